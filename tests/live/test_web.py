@@ -59,7 +59,7 @@ def test_the_page_is_the_playground_with_two_files_more(page: FlaskClient) -> No
 
 def test_a_live_cluster_has_a_ring_actions_and_a_story(sample: Sample) -> None:
     found = parts(sample.state)
-    assert {"cluster", "actions", "story", "overview", RING} == found.keys()
+    assert {"cluster", "actions", "story", "overview", "cut", RING} == found.keys()
     assert found["cluster"]["phase"] == "live"
     assert found["cluster"]["kubeconfig"] == KUBECONFIG
 

@@ -38,11 +38,12 @@ def test_the_order_of_decisions_is_the_one_that_the_code_documents() -> None:
 
 
 def test_every_page_can_be_reached_from_the_index() -> None:
-    """The index names the pages that readers look for; those lead to the others."""
+    """The index names the pages that readers look for; those lead to the others. Moved pages only lead on."""
     reached, found = set(), [PROJECT / "docs" / "README.md"]
     while found:
         page = found.pop().resolve()
         if page.suffix == ".md" and page not in reached:
             reached.add(page)
             found += [page.parent / target for target, _ in _LINK.findall(page.read_text()) if "://" not in target]
-    assert sorted(page.name for page in (PROJECT / "docs").rglob("*.md") if page not in reached) == []
+    others = set((PROJECT / "docs").rglob("*.md")) - reached
+    assert [page.name for page in others if "This is now part of" not in page.read_text()] == []
