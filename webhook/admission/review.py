@@ -43,6 +43,8 @@ _NO_POD = caution(
 MOST_VALUES = 100_000
 """The maximum number of names and values in the JSON of a review. Each takes up to 250 bytes of memory."""
 
+_CHUNK = 32 * 1024
+
 _UID = re.compile(r"[\w-]{1,64}", re.ASCII)
 """A valid uid. The API server sends a UUID (apiserver, pkg/admission/plugin/webhook/request)."""
 
@@ -175,20 +177,21 @@ def _found(value: Mapping[str, Any]) -> KubeObject:
     return KubeObject(value, (), _text(value, "apiVersion"), _text(value, "kind"))
 
 
-def _begun(text: bytes) -> int:
-    """Return how many characters begin a value in JSON. They may also be text in a string."""
-    return len(text) - len(text.translate(None, b",:{["))
+def _count_values(body: bytes) -> int:
+    """Return about how many names and values a JSON text has, without parsing it, as that takes memory for each.
 
-
-def _counted(body: bytes) -> int:
-    """Return how many names and values a JSON text has, without parsing it, as that takes memory for each."""
-    if b"\\" in body:
-        body = body.replace(rb"\\", b"").replace(rb"\"", b"")
-    strings = body.count(b'"') // 2
-    if strings > MOST_VALUES:
-        return strings
-    bare = b'"'.join(body.split(b'"')[::2])
-    return _begun(bare) - bare.count(b"{}") - bare.count(b"[]")
+    It reads chunks, because no other thread runs during an operation on bytes.
+    """
+    count = quotes = 0
+    chunk = b""
+    for start in range(0, len(body), _CHUNK):
+        escape = b"\\" if chunk.endswith(b"\\") else b""
+        chunk = (escape + body[start : start + _CHUNK]).replace(rb"\\", b"").replace(rb"\"", b"")
+        parts = chunk.split(b'"')
+        bare = b'"'.join(parts[quotes % 2 :: 2])
+        quotes += len(parts) - 1
+        count += len(bare) - len(bare.translate(None, b",:{[")) - bare.count(b"{}") - bare.count(b"[]")
+    return count
 
 
 def _weigh(body: bytes) -> None:
@@ -198,9 +201,7 @@ def _weigh(body: bytes) -> None:
     """
     if len(body) <= 2 * MOST_VALUES:  # each value takes a character, and another one before it
         return
-    count = _begun(body)
-    if count > MOST_VALUES:
-        count = _counted(body)
+    count = _count_values(body)
     if count <= MOST_VALUES:
         return
     said = f"the object has about {count} values"
