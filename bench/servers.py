@@ -23,7 +23,7 @@ from tests.controlplane.client import wait_for
 from tests.controlplane.cluster import ControlPlane
 from tests.controlplane.processes import Process
 from tests.support.controller_rights import SERVE, SERVE_ACCOUNT, installed_as_shipped
-from tests.support.inpod import InPod
+from tests.support.inpod import MALLOC, InPod
 from webhook.inject import Operation
 from webhook.inject.decide import INJECTION_LABEL
 
@@ -37,7 +37,7 @@ WATCHING = "habitat-webhook, as installed"
 FIXED_LABEL = "bench.habitat.sh/fixed"
 """What the fixed patch of bare/main.go and flask_fixed.py adds to a pod."""
 
-_OURS_PROGRAM = (str(Path(sys.executable).with_name("habitat-webhook")),)
+_OURS_PROGRAM = ("env", *MALLOC, str(Path(sys.executable).with_name("habitat-webhook")))
 _REPOSITORY = Path(__file__).resolve().parents[1]
 _LOOPBACK = "127.0.0.1"
 _FLASK_THREADS = 8

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-CPU_TIMES_BARE = {"3 KiB": 5.0, "7 KiB": 4.0, "47 KiB": 1.5}
+CPU_TIMES_BARE = {"3 KiB": 5.0, "7 KiB": 3.5, "47 KiB": 1.3}
 """CPU time of a review at CPU_CONNECTIONS connections, as a multiple of the bare handler's."""
 
 CPU_CONNECTIONS = 16

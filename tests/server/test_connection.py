@@ -19,6 +19,7 @@ def test_the_methods_that_are_overridden_are_these() -> None:
         "data_received",
         "on_headers_complete",
         "on_message_begin",
+        "on_message_complete",
         "on_response_complete",
         "pause_writing",
         "resume_writing",
@@ -35,7 +36,7 @@ def test_methods_take_the_same_arguments(name: str) -> None:
 @pytest.mark.parametrize(
     ("cls", "names"),
     [
-        (HttpToolsProtocol, {"transport", "loop", "flow", "cycle", "parser"}),
+        (HttpToolsProtocol, {"transport", "loop", "flow", "cycle", "scope", "parser"}),
         (RequestResponseCycle, {"response_complete", "more_body"}),
     ],
 )

@@ -10,6 +10,14 @@ from tests.controlplane.client import Cluster
 
 _PROJECT = Path(__file__).resolve().parents[2]
 
+MALLOC = tuple(
+    f"{name}={value}"
+    for setting in dockerfile.read(_PROJECT / "Dockerfile").stages[-1].all("ENV")
+    for name, value in setting.pairs({}).items()
+    if name.startswith("MALLOC_")
+)
+"""The image's settings of memory, as arguments of `env`."""
+
 
 class InPod:
     """What a kubelet gives to a pod, and the image's settings of memory.
@@ -21,11 +29,8 @@ class InPod:
         host, _, port = cluster.url.removeprefix("https://").rpartition(":")
         variables = {"KUBERNETES_SERVICE_HOST": host, "KUBERNETES_SERVICE_PORT": port}
         variables["PYTHONPATH"] = str(_PROJECT)
-        image = dockerfile.read(_PROJECT / "Dockerfile").stages[-1]
-        for setting in image.all("ENV"):
-            variables |= {name: value for name, value in setting.pairs({}).items() if name.startswith("MALLOC_")}
         program = (sys.executable, "-m", "tests.support.podprocess", str(directory))
-        self.command = ("env", *(f"{name}={value}" for name, value in variables.items()), *program)
+        self.command = ("env", *MALLOC, *(f"{name}={value}" for name, value in variables.items()), *program)
         directory.mkdir(parents=True)
         (directory / "token").write_text(cluster.token(namespace, account))
         (directory / "namespace").write_text(namespace)

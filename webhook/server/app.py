@@ -111,7 +111,9 @@ class Admission:
         try:
             length = announced(scope["headers"])
             if length <= INLINE_BYTES:
-                status, body = await self._answer(path, await self.bodies.read(receive))
+                # Most bodies arrive with their head, and need no timer.
+                whole = (await receive()).get("body") if "received" in scope["state"] else None
+                status, body = await self._answer(path, await self.bodies.read(receive) if whole is None else whole)
             else:
                 with self.bodies.room(length) as large:
                     status, body = await self._answer(path, await self.bodies.read(receive, large))

@@ -1,8 +1,8 @@
 """A client's connection: HTTP by uvicorn, with the deadlines and limits that it lacks.
 
 This is the only file that relies on names that uvicorn does not document: it overrides methods of HttpToolsProtocol,
-and uses its attributes `transport`, `loop`, `flow`, `cycle` and `parser`. tests/server/test_connection.py fails if they
-change.
+and uses its attributes `transport`, `loop`, `flow`, `cycle`, `scope` and `parser`. tests/server/test_connection.py
+fails if they change.
 """
 
 from __future__ import annotations
@@ -133,6 +133,10 @@ class Connection(HttpToolsProtocol):
     def on_headers_complete(self) -> None:
         super().on_headers_complete()
         self._enter("answer")
+
+    def on_message_complete(self) -> None:
+        super().on_message_complete()
+        self.scope["state"]["received"] = True
 
     def on_response_complete(self) -> None:
         super().on_response_complete()

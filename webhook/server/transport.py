@@ -47,6 +47,7 @@ class Sender:
 
     def __init__(self, transport: Any) -> None:
         self._transport = transport
+        self.is_closing = transport.is_closing  # called twice for each request, and __getattr__ is slow
         self._head = b""
 
     def write(self, data: bytes) -> None:
