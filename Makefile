@@ -9,9 +9,11 @@
 PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
-JOBS ?= 2
 # Many tests wait for a server to start or to stop.
-WORKERS ?= 4
+JOBS ?= 4
+WORKERS ?= $(JOBS)
+# Several control planes share a few cores. One thread each and fewer garbage collections save CPU time.
+GO_RUNTIME = GOGC=400 GOMAXPROCS=1
 # pytest keeps compiled tests beside them, unless this variable forbids it.
 TESTS = PYTHONDONTWRITEBYTECODE= $(BIN)/pytest -q
 PYTEST ?=
@@ -41,10 +43,10 @@ test: lint ## lint, and every test that needs neither a cluster nor Go (PYTEST='
 	@$(TESTS) -n $(WORKERS) -m 'not cluster and not go' $(PYTEST)
 
 test-cluster: venv ## the tests on a real API server, and those of the chart and the image
-	@$(TESTS) -n $(JOBS) -m cluster $(PYTEST)
+	@$(GO_RUNTIME) $(TESTS) -n $(JOBS) -m cluster $(PYTEST)
 
 test-go: venv ## the tests that compile Go programs, promtool among them (fetches Go where it is missing)
-	@$(TESTS) -n $(JOBS) -m go $(PYTEST)
+	@$(TESTS) -n 2 -m go $(PYTEST)
 
 test-all: test test-cluster test-go test-node ## all four
 

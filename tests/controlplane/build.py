@@ -23,7 +23,7 @@ STRIPPED = "-ldflags=-s -w"
 # Others' programs are compiled once and run for seconds. Without inlining that takes a third less time.
 QUICK = "-gcflags=all=-l -c=1"
 # The compiler collects no garbage before it holds this much: another sixth less.
-COMPILER = {"GOGC": "off", "GOMEMLIMIT": "2GiB"}
+COMPILER = {"GOGC": "off", "GOMEMLIMIT": "2GiB", "GOMAXPROCS": ""}
 
 
 @dataclass(frozen=True, slots=True)

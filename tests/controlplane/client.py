@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import dataclasses
+import functools
 import http.client
 import json
 import os
@@ -15,6 +16,9 @@ import urllib.parse
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
+
+import orjson
+import urllib3
 
 from tests.controlplane.config import write_kubeconfig
 from tests.controlplane.pki import Pair
@@ -150,19 +154,18 @@ class Cluster:
         headers = {"Accept": "application/json", "Content-Type": "application/json"}
         if token is not None:
             headers["Authorization"] = f"Bearer {token}"
-        with contextlib.closing(self.connect(administrator=token is None)) as connection:
-            connection.request(method, path, json.dumps(body) if body is not None else None, headers)
-            answer = connection.getresponse()
-            content = answer.read()
-            if answer.headers.get_content_type() == "application/json":
-                return answer.status, json.loads(content)
-            return answer.status, content.decode(errors="replace")
+        pool = _pool(self.url, _tls(self.ca, self.access.client if token is None else None))
+        try:
+            answer = pool.urlopen(method, path, None if body is None else json.dumps(body), headers, retries=False)
+        except urllib3.exceptions.HTTPError as error:
+            raise ConnectionError(f"{method} {path}: {error}") from error
+        if answer.headers.get("Content-Type", "").startswith("application/json"):
+            return answer.status, orjson.loads(answer.data)
+        return answer.status, answer.data.decode(errors="replace")
 
     def connect(self, *, administrator: bool = True) -> http.client.HTTPSConnection:
         """A connection to the API server, for requests that are to share one; opened by its first request."""
-        context = ssl.create_default_context(cafile=str(self.ca))
-        if administrator and self.access.client is not None:
-            context.load_cert_chain(self.access.client.certificate, self.access.client.key)
+        context = _tls(self.ca, self.access.client if administrator else None)
         host = urllib.parse.urlsplit(self.url).netloc
         return http.client.HTTPSConnection(host, context=context, timeout=REQUEST_SECONDS)
 
@@ -214,16 +217,32 @@ class Cluster:
         return answer
 
 
+@functools.cache
+def _tls(ca: Path, client: Pair | None) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=str(ca))
+    if client is not None:
+        context.load_cert_chain(client.certificate, client.key)
+    return context
+
+
+@functools.cache
+def _pool(url: str, context: ssl.SSLContext) -> urllib3.HTTPConnectionPool:
+    """Keep connections open: a handshake costs more than most requests."""
+    return urllib3.connection_from_url(url, ssl_context=context, timeout=REQUEST_SECONDS, maxsize=16)
+
+
 def wait_for(what: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:
     """See Cluster.wait."""
     deadline, pause = time.monotonic() + seconds, POLL_SECONDS / 10
     while True:
+        began = time.monotonic()
         answer = attempt()
         if answer:
             return answer
         if time.monotonic() > deadline:
             raise WaitError(f"waited {seconds:.0f} s in vain for {what}; the last answer was {answer!r}")
-        time.sleep(pause)
+        # An attempt that runs kubectl must leave the CPU to the programs that it waits for.
+        time.sleep(max(pause, min(time.monotonic() - began, 5 * pause)))
         pause = min(2 * pause, POLL_SECONDS)
 
 

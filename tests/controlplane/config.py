@@ -76,8 +76,7 @@ def etcd_flags() -> list[str]:
         # The data need not survive the machine's death, only etcd's.
         "--unsafe-no-fsync",
         # It has no other member to wait for before it elects itself.
-        "--heartbeat-interval=10",
-        "--election-timeout=100",
+        "--election-timeout=500",
         "--log-level=warn",
     ]
 

@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 
-from tests.controlplane.client import Cluster
+from tests.controlplane.client import Cluster, wait_for
 from tests.controlplane.cluster import ControlPlane
 from webhook.controller.rings.pods import SELECTOR
 
@@ -127,7 +127,8 @@ def assert_ends(run: Run, *, least: int) -> None:
     assert len(children) >= least
     run.process.send_signal(signal.SIGTERM)
     assert run.process.wait() == 0
-    assert [pid for pid in children if Path(f"/proc/{pid}").exists()] == []
+    # A killed process whose parent is gone is listed until init has reaped it.
+    wait_for("its processes to end", lambda: not any(Path(f"/proc/{pid}").exists() for pid in children), seconds=10)
 
 
 def once(*arguments: str) -> subprocess.CompletedProcess[str]:

@@ -11,7 +11,7 @@ import yaml
 
 from deploy.release import semantic
 from tests.deploy.chart import CHART, SHIPPED, HelmError, Render, cases, renders, run_helm, shipped, template
-from tests.support.manifests import RENDERS, Document, install, named, rendered
+from tests.support.manifests import RENDERS, Document, install, named, parse, rendered
 from webhook import __version__
 from webhook.cli.controller import controller
 from webhook.cli.imagebuilder import image_builder
@@ -293,7 +293,7 @@ def test_serve_and_the_controller_use_the_same_list_of_rings_and_an_upgrade_keep
 @pytest.mark.parametrize("secrets", [["default", "cache"], []])
 @pytest.mark.usefixtures("programs")
 def test_controller_reads_the_keys_of_the_named_rings_alone(secrets: list[str]) -> None:
-    made = [d for d in yaml.safe_load_all(template(f"--set-json=rings.adoptKeys={json.dumps(secrets)}")) if d]
+    made = parse(template(f"--set-json=rings.adoptKeys={json.dumps(secrets)}"))
     role = named(made, "ClusterRole", "habitat-webhook-controller")
     read = [r["resourceNames"] for r in role["rules"] if r["resources"] == ["secrets"] and r["verbs"] == ["get"]]
     assert read == ([[f"habitat-ring-{name}-key" for name in secrets]] if secrets else [])
@@ -304,7 +304,7 @@ def test_controller_reads_the_keys_of_the_named_rings_alone(secrets: list[str]) 
 @pytest.mark.parametrize(("values", "writes"), [((), True), (("--set=serve.events=false",), False)])
 @pytest.mark.usefixtures("programs")
 def test_without_events_serve_has_no_side_effects(values: tuple[str, ...], writes: bool) -> None:
-    made = [d for d in yaml.safe_load_all(template(*values)) if d]
+    made = parse(template(*values))
     [container] = named(made, "Deployment", "habitat-webhook")["spec"]["template"]["spec"]["containers"]
     rights = [rule["resources"] for role in roles_of("habitat-webhook", made) for rule in role["rules"]]
     effects = {w["sideEffects"] for w in named(made, "MutatingWebhookConfiguration", "habitat-webhook")["webhooks"]}
@@ -314,7 +314,7 @@ def test_without_events_serve_has_no_side_effects(values: tuple[str, ...], write
 
 @pytest.mark.usefixtures("programs")
 def test_controller_has_a_way_to_the_api_and_to_supervisors_whatever_ports_the_api_has() -> None:
-    made = [d for d in yaml.safe_load_all(template("--set=networkPolicy.apiServerPorts={6443}")) if d]
+    made = parse(template("--set=networkPolicy.apiServerPorts={6443}"))
     ways = named(made, "NetworkPolicy", "habitat-webhook-controller")["spec"]["egress"]
     assert [{port.get("port") for port in way["ports"]} for way in ways] == [{6443, 53}, {None}]
     assert [way["podSelector"] for way in ways[1]["to"]] == [
@@ -326,14 +326,14 @@ def test_controller_has_a_way_to_the_api_and_to_supervisors_whatever_ports_the_a
 def test_serve_has_a_way_out_only_where_it_calls_the_api() -> None:
     policy = named(install(), "NetworkPolicy", "habitat-webhook")["spec"]
     assert policy["egress"] == named(install(), "NetworkPolicy", "habitat-webhook-controller")["spec"]["egress"][:1]
-    without = [d for d in yaml.safe_load_all(template("--set=serve.namespaces=none")) if d]
+    without = parse(template("--set=serve.namespaces=none"))
     policy = named(without, "NetworkPolicy", "habitat-webhook")["spec"]
     assert (policy["policyTypes"], "egress" in policy) == (["Ingress", "Egress"], False)
 
 
 @pytest.mark.usefixtures("programs")
 def test_in_another_namespace_nothing_points_to_the_usual_one() -> None:
-    made = [d for d in yaml.safe_load_all(template("--set=namespace.create=true", namespace="elsewhere")) if d]
+    made = parse(template("--set=namespace.create=true", namespace="elsewhere"))
     usual = json.dumps(made).count
     assert {d["metadata"].get("namespace", "elsewhere") for d in made} == {"elsewhere"}
     assert {s["namespace"] for d in made for s in d.get("subjects", ())} == {"elsewhere"}
@@ -373,7 +373,7 @@ def test_with_cert_manager_nobody_of_ours_touches_certificates() -> None:
 
 @pytest.mark.usefixtures("programs")
 def test_with_certificates_of_your_own_nothing_makes_them_or_writes_ca_bundle() -> None:
-    made = [d for d in yaml.safe_load_all(template("--set=certificates.mode=none")) if d]
+    made = parse(template("--set=certificates.mode=none"))
     kinds = {(d["apiVersion"], d["kind"], d["metadata"]["name"]) for d in made}
     with_cert_manager = {(d["apiVersion"], d["kind"], d["metadata"]["name"]) for d in rendered("cert-manager")}
     assert kinds == {one for one in with_cert_manager if not one[0].startswith("cert-manager.io/")}

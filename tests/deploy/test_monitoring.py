@@ -16,7 +16,7 @@ from deploy.metrics_page import RULES, page, roles, rules
 from tests.controlplane.programs import ensure_program
 from tests.deploy.chart import template
 from tests.docs.page import DOCS, anchors
-from tests.support.manifests import DEPLOY
+from tests.support.manifests import DEPLOY, parse
 from tests.support.promql import Selector, selectors
 from webhook.annotations.situation import DOCS_URL
 from webhook.runtime.metrics import PREFIX, Metric
@@ -239,7 +239,7 @@ def test_an_alert_is_not_what_fires_when_nothing_changes_for_long(tmp_path: Path
 @pytest.mark.usefixtures("programs")
 def test_the_chart_brings_the_rules_and_the_dashboard_as_they_are() -> None:
     enabled = ("--set=monitoring.alerts.enabled=true", "--set=monitoring.dashboards.enabled=true")
-    made = [d for d in yaml.safe_load_all(template(*enabled, "--set=monitoring.alerts.labels.release=p")) if d]
+    made = parse(template(*enabled, "--set=monitoring.alerts.labels.release=p"))
     (rule,) = [d for d in made if d["kind"] == "PrometheusRule"]
     assert rule["spec"] == yaml.safe_load(RULES.read_text())
     assert rule["metadata"]["labels"]["release"] == "p"

@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from tests.deploy.chart import CHART, NAMESPACE, HelmError, cases, helm, template
-from tests.support.manifests import Document, named
+from tests.support.manifests import Document, named, parse
 
 pytestmark = pytest.mark.usefixtures("programs")
 
@@ -28,7 +28,7 @@ CREDENTIALS = {
 def made(**values: Any) -> list[Document]:
     """The objects that the chart renders. Each value is set by its path, with `_` for a dot."""
     arguments = [f"--set-json={name.replace('_', '.')}={json.dumps(value)}" for name, value in values.items()]
-    return [document for document in yaml.safe_load_all(template(*arguments)) if document]
+    return parse(template(*arguments))
 
 
 def pods(documents: list[Document]) -> list[Document]:
@@ -235,6 +235,6 @@ def test_parent_chart_can_turn_it_on_and_off(parent: Path, enabled: bool | None)
     if enabled is not None:
         values["habitat-webhook"]["enabled"] = enabled
     (parent / "values.yaml").write_text(yaml.safe_dump(values))
-    documents = [d for d in yaml.safe_load_all(helm("template", "platform", str(parent), "-n", NAMESPACE)) if d]
+    documents = parse(helm("template", "platform", str(parent), "-n", NAMESPACE))
     images = {pod["containers"][0]["image"].partition(":")[0] for pod in pods(documents)}
     assert images == (set() if enabled is False else {"mirror.example.com/habitat-webhook"})

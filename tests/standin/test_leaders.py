@@ -79,7 +79,9 @@ def leader_hands_over_when_its_pod_is_evicted(ring: Ring) -> None:
 
 
 def leader_that_stays_unhealthy_is_replaced_once(ring: Ring) -> None:
-    assert ring.start(3, topology="leader", leader_unhealthy_after="5").well
+    assert ring.start(3, topology="leader").well
+    # Only now, because the first leader can take longer than this to become Ready.
+    ring.rings.cluster.kubectl("label", "pods", "--all", "-n", ring.namespace, "habitat.sh/leader-unhealthy-after=5")
     before, since = follows(ring), version(ring.rings, ring.namespace)
     become_ill(ring, before)
     heard(ring.rings, ring.namespace, "LeaderHandedOver", "Service", note=f"after {before}, which was not Ready")

@@ -176,8 +176,9 @@ def forbidden(calls: Iterable[Call], expected: Iterable[tuple[str, str]] = ()) -
     expected: (verb, resource) of calls that are to be refused, resource as in a rule ("pods", "pods/status").
     """
     allowed = set(expected)
-    refused = {c: c for c in calls if c.code in REFUSED and (c.verb, _resource(c)) not in allowed}
-    return sorted(refused.values())
+    relevant = (c for c in calls if "because it is being terminated" not in c.message)  # no right allows these
+    refused = {c for c in relevant if c.code in REFUSED and (c.verb, _resource(c)) not in allowed}
+    return sorted(refused)
 
 
 def unused_rules(roles: Sequence[Mapping[str, Any]], calls: Iterable[Call]) -> list[Right]:

@@ -20,6 +20,7 @@ RENDERS = Path(__file__).resolve().parents[1] / "deploy" / "renders"
 
 # PyYAML has the one in C on most machines. It takes a tenth of the time.
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+_DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 
 Document = dict[str, Any]
 
@@ -34,6 +35,11 @@ def rendered(case: str) -> list[Document]:
     return _documents(RENDERS / f"{case}.yaml")
 
 
+def parse(text: str) -> list[Document]:
+    """Return the documents of a YAML text, without empty ones."""
+    return [d for d in yaml.load_all(text, _LOADER) if d is not None]
+
+
 def named(documents: Iterable[Document], kind: str, name: str) -> Document:
     """The one of this kind and name; LookupError lists what there is."""
     there = {(d["kind"], d["metadata"]["name"]): d for d in documents}
@@ -44,7 +50,7 @@ def named(documents: Iterable[Document], kind: str, name: str) -> Document:
 
 def as_text(documents: Iterable[Document]) -> str:
     """For `kubectl apply -f -`."""
-    return "---\n".join(yaml.safe_dump(d) for d in documents)
+    return yaml.dump_all(documents, Dumper=_DUMPER)
 
 
 def _documents(path: Path) -> list[Document]:
@@ -55,4 +61,4 @@ def _documents(path: Path) -> list[Document]:
 
 @functools.cache
 def _read(path: Path) -> str:
-    return json.dumps([d for d in yaml.load_all(path.read_text(), _LOADER) if d is not None])
+    return json.dumps(parse(path.read_text()))

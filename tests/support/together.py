@@ -14,14 +14,16 @@ if TYPE_CHECKING:
     from xdist.workermanage import WorkerController
 
 CLUSTERS = (
-    "tests/controller/certificates/live/",
-    "tests/controller/follow/",
     "tests/controller/rings/live/",
     "tests/deploy/",
-    "tests/docs/",
     "tests/standin/",
+    "tests/image/",
+    "tests/controller/certificates/live/",
+    "tests/controller/follow/",
+    "tests/docs/",
+    "tests/live/",
 )
-"""Folders whose files share a cluster of their own, or an installation."""
+"""Folders whose files share a cluster of their own, an installation or an image. The slowest are first."""
 
 SERVERS = (
     "tests/golden/",
@@ -40,6 +42,12 @@ class Together(LoadScopeScheduling):
         without_cluster = self.config.option.markexpr.startswith("not cluster")
         shared = next((path for path in (SERVERS if without_cluster else CLUSTERS) if nodeid.startswith(path)), None)
         return shared or nodeid.partition("[" if without_cluster else "::")[0]
+
+    def _assign_work_unit(self, node: WorkerController) -> None:
+        """Start with the folders that take longest, so that no worker is busy with one at the end."""
+        if longest := next((path for path in CLUSTERS if path in self.workqueue), None):
+            self.workqueue.move_to_end(longest, last=False)
+        super()._assign_work_unit(node)
 
     def mark_test_complete(self, node: WorkerController, item_index: int, duration: float = 0) -> None:
         """Forget units that are done. Otherwise, each test would take longer to schedule than the one before."""

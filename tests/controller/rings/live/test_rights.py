@@ -19,15 +19,12 @@ KEY = re.compile(
 )
 """What a ring key always has, whichever it is: 32 bytes in base64; and as a Secret's data, its first line."""
 
-ENDING = "because it is being terminated"
-"""In the API server's refusal to make anything in a namespace that is being deleted: nobody is allowed that."""
-
 FULL = "exceeded quota"
 """In a refusal by the quota that test_keys.py and others have put into the way."""
 
 
 def test_nothing_that_a_controller_has_asked_was_forbidden(rings: Installation) -> None:
-    assert [c for c in rings.forbidden() if ENDING not in c.message and FULL not in c.message] == []
+    assert [c for c in rings.forbidden() if FULL not in c.message] == []
 
 
 @pytest.mark.usefixtures("whole")

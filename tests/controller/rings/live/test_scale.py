@@ -26,31 +26,31 @@ def uids(pods: list[dict[str, Any]]) -> set[str]:
     return {p["metadata"]["uid"] for p in pods}
 
 
-def test_ring_grows_from_1_to_500_pods_loses_200_of_them_at_once_and_shrinks_to_1(
+def test_ring_grows_from_1_to_100_pods_loses_40_of_them_at_once_and_shrinks_to_1(
     rings: Installation, namespace: str, leader: ControllerProcess
 ) -> None:
-    """In one test, since 500 pods take the machine a while."""
+    """`make bench-rings` goes up to 5,000 pods."""
     rings.deploy(namespace, "stays", 1, ring="payments")
     rings.ring(namespace, 1)
-    rings.deploy(namespace, "goes", 200, ring="payments")
-    rings.scale(namespace, "stays", 300)
-    rings.ring(namespace, 500)
+    rings.deploy(namespace, "goes", 40, ring="payments")
+    rings.scale(namespace, "stays", 60)
+    rings.ring(namespace, 100)
     grown = rings.patches(namespace)
-    assert grown.total() <= 500 + FEW
+    assert grown.total() <= 100 + FEW
     assert max(grown.values()) <= WHOLE, "without a death each write makes a list longer"
 
     before = uids(rings.pods(namespace, "app=goes"))
     status, answer = rings.cluster.request("DELETE", f"/api/v1/namespaces/{namespace}/pods?labelSelector=app=goes")
     assert status == 200, answer
-    rings.wait("the 200 to go", lambda: not before & uids(rings.pods(namespace, "app=goes")))
-    rings.ring(namespace, 500)
+    rings.wait("the 40 to go", lambda: not before & uids(rings.pods(namespace, "app=goes")))
+    rings.ring(namespace, 100)
     healed = rings.patches(namespace)
-    assert healed.total() - grown.total() <= most_writes(500, 200)
+    assert healed.total() - grown.total() <= most_writes(100, 40)
 
     rings.scale(namespace, "goes", 0)
     rings.scale(namespace, "stays", 1)
     rings.ring(namespace, 1)
-    assert rings.patches(namespace).total() - healed.total() <= most_writes(500, 499)
+    assert rings.patches(namespace).total() - healed.total() <= most_writes(100, 99)
     assert leader.metric("writes_total", kind="peers", result="error") == 0
 
 
