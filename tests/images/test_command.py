@@ -31,6 +31,7 @@ def test_image_goes_to_standard_output(origins, tmp_path):
         (["redis"], "allowed: origin/name, origin/name/version or origin/name/version/release"),
         (["core/redis", "--key-fingerprint", "core=1"], "allowed: ORIGIN=SHA256, with 64 hexadecimal digits"),
         (["core/redis", "--push", "https://registry.example.com"], "allowed: HOST[:PORT][/PATH], without https://"),
+        (["core/redis", "--push", "http://registry.example.com"], "--plain-http"),
         (["core/nginx"], "has no release of core/nginx for x86_64-linux"),
         (["core/redis", "--supervisor", "1.6"], "has no release of core/hab for x86_64-linux"),
     ],

@@ -43,7 +43,8 @@ Examples:
 
 def _registry(text: str) -> str:
     if not _REGISTRY.fullmatch(text):
-        raise ValueError(f"{shown(text)} is not a registry; allowed: HOST[:PORT][/PATH], without https://")
+        hint = "with --plain-http instead of http://" if text.startswith("http://") else "without https://"
+        raise ValueError(f"{shown(text)} is not a registry; allowed: HOST[:PORT][/PATH], {hint}")
     return text.rstrip("/")
 
 
