@@ -60,7 +60,7 @@ def _kill_leader(group: Group) -> Plan:
     return Plan(
         "kill-leader",
         "Kill the leader",
-        "The others notice, and elect the next leader.",
+        "Its Supervisor crashes, and another pod takes over.",
         "The leader is killed",
         ready=leader is not None and len(group.pods) > 1,
         done=lambda now: bool(now.leads) and now.leads != group.leads,
@@ -89,7 +89,7 @@ def _cut_network(group: Group) -> Plan:
 
     def act(nodes: SupervisorNodes, tell: Callable[[str], None]) -> None:
         with nodes.cut(one, other):
-            tell(f"no packet passes between {_listed(one)} and {_listed(other)}")
+            tell(f"no packet passes between {_listed(one)} and {_listed(other)}; they notice after some seconds")
             time.sleep(CUT_SECONDS)
         tell("the network is whole again")
 

@@ -15,7 +15,7 @@ from tests.live.state import Action, Entry, NotReadyError, State
 from webhook.controller.rings.pods import full_name, member
 
 LEADER = "deploy/examples/leader.yaml"
-PATIENCE_SECONDS = 120.0
+DEADLINE_SECONDS = 120.0
 REPORT_SECONDS = 10.0
 """Until the controller has reported who leads; it does so when the pod has its label."""
 
@@ -107,7 +107,7 @@ class Demo:
             return self._over or news.leader_reported
 
         with contextlib.suppress(WaitError):
-            wait_for(plan.event, lambda: whole() or errors or self._over, seconds=PATIENCE_SECONDS)
+            wait_for(plan.event, lambda: whole() or errors or self._over, seconds=DEADLINE_SECONDS)
         well = not errors and whole()
         if well:
             size = len(news.group.pods)
@@ -117,7 +117,7 @@ class Demo:
                 with contextlib.suppress(WaitError):
                     wait_for("the controller's report", reported, seconds=REPORT_SECONDS)
         elif not errors and not self._over:
-            self._state.tell(entry, f"the ring is not whole after {PATIENCE_SECONDS:.0f} s", "error")
+            self._state.tell(entry, f"the ring is not whole after {DEADLINE_SECONDS:.0f} s", "error")
         self._state.end(entry)
         return well
 

@@ -34,7 +34,7 @@ class News:
         for report in reversed(overview.get("actions") or ()):
             if report["at"] >= self._entry.at and report["note"] not in self._reports:
                 self._reports.add(report["note"])
-                self._state.tell(self._entry, self._shortened(report["note"]), "controller")
+                self._state.tell(self._entry, "controller: " + self._shortened(report["note"]), "controller")
 
     @property
     def leader_reported(self) -> bool:

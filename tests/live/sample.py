@@ -108,7 +108,7 @@ FORMING: Scenes = (
 DEATH: Scenes = (
     (0.1, "The Supervisor of …4kd2p was killed", "you", DURING),
     (1.1, "…h8zqv leads", "ring", ELECTED),
-    (0.3, "…h8zqv leads redis.production after its leader ended. No leader for 1.1 seconds.", "controller", ELECTED),
+    (0.3, "controller: …h8zqv leads redis.production. No leader for 1.1 seconds.", "controller", ELECTED),
     (2.0, "The ring is whole: 3 pods know each other", "ring", AFTER),
 )
 

@@ -127,7 +127,8 @@ function deed({ id, title, text, command: same, ready, busy }) {
 }
 
 function entry({ id, title, command: same, at, done, lines }) {
-  const said = lines.map(({ after, text, kind }) => element("li", kind, element("span", "quiet", seconds(after)), element("span", "", text)));
+  const unbroken = (text) => text.split(/(…\w+)/).map((part, at) => (at % 2 ? element("span", "pod-name", part) : part));
+  const said = lines.map(({ after, text, kind }) => element("li", kind, element("span", "quiet", seconds(after)), element("span", "", ...unbroken(text))));
   const head = element("h4", "", title, element("time", "quiet", time(at)));
   const made = element("li", done ? "" : "now", head, ...(same ? [command(same)] : []), element("ol", "", ...said));
   made.dataset.id = `story ${id}`;
