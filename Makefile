@@ -92,7 +92,7 @@ docs: venv ## write the pages and the dashboard that are made from the code, and
 
 DASHBOARD := deploy/chart/dashboards/habitat-webhook.json
 
-screenshot: venv ## take the pictures of the playground and the dashboard (needs chromium and chromium-driver)
+screenshot: venv ## take the pictures in docs/ (needs chromium and chromium-driver)
 	@$(BIN)/python -m tests.playground.screenshot
 
 install-yaml: venv ## write deploy/install.yaml from deploy/chart

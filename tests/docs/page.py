@@ -15,8 +15,9 @@ _INLINE = re.compile(r"`(?P<command>(?:kubectl|habitat-webhook) [^`]+)`")
 
 
 def anchors(page: str | Path) -> set[str]:
-    """Of its headings, as GitHub makes them: lower case, spaces to hyphens, punctuation dropped. page: in docs/."""
-    headings = _HEADING.findall((DOCS / page).read_text())
+    """Return the ids in a page of docs/, and those that GitHub makes of its headings."""
+    text = (DOCS / page).read_text()
+    headings = _HEADING.findall(text) + re.findall(r'<a id="([\w-]+)">', text)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 

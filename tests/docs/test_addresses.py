@@ -6,6 +6,8 @@ import ast
 import re
 from collections.abc import Iterator
 
+import pytest
+
 from tests.docs.page import DOCS, anchors
 from webhook import REPOSITORY
 from webhook.annotations.situation import DOCS_URL
@@ -42,3 +44,15 @@ def test_every_linked_page_and_section_exists() -> None:
     assert linked
     for page, section in linked:
         assert not section or section in anchors(page)
+
+
+@pytest.mark.parametrize(
+    "link",
+    [
+        *("check.md", "doctor.md", "ring-status.md", "troubleshooting.md#invalid"),
+        *("upgrade-uninstall.md#from-010-rings-get-keys", "what-is-injected.md#precedence"),
+    ],
+)
+def test_links_that_earlier_versions_print_lead_on(link: str) -> None:
+    page, _, section = link.partition("#")
+    assert section in {"", *anchors(page)}

@@ -31,10 +31,10 @@ def test_every_reason_code_has_its_place_in_troubleshooting(reason: Reason) -> N
 
 
 def test_the_order_of_decisions_is_the_one_that_the_code_documents() -> None:
-    page = (PROJECT / "docs" / "who-is-injected.md").read_text()
-    order = re.findall(r"^\| .* \| (\w+) \|$", page[page.index("## The order of decisions") :], re.MULTILINE)
+    page = (PROJECT / "docs" / "troubleshooting.md").read_text()
+    order = re.findall(r"^\| <a id=.*?</a>(\w+) \|", page, re.MULTILINE)
     code = (PROJECT / "webhook" / "inject" / "decide.py").read_text()
-    assert order == re.findall(r"^\| .* \| (\w+) \|$", code[: code.index('"""', 3)], re.MULTILINE)
+    assert order == re.findall(r"^\| .* \| ([A-Z]\w+) \|$", code[: code.index('"""', 3)], re.MULTILINE)
 
 
 def test_every_page_can_be_reached_from_the_index() -> None:

@@ -1,4 +1,4 @@
-"""`make screenshot`: take the pictures of the pages, docs/playground.png and docs/dashboard.png."""
+"""`make screenshot`: take the pictures of the pages, in docs/."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from selenium.webdriver import Chrome
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import Select, WebDriverWait
 
+from tests.demo.test_run import running
+from tests.live.test_run import PAGE, address
 from tests.playground.browser import browser, missing, resize
 from tests.playground.clusters import busy
 from webhook.playground.dashboard import dashboard
@@ -25,6 +27,8 @@ LINE = By.XPATH, "//button[contains(., '--topology=leader') and not(contains(., 
 """An injected line that the picture explains."""
 
 MEMBER = By.CSS_SELECTOR, ".member.error"
+KILL = By.CSS_SELECTOR, "[data-do=kill-leader][aria-disabled=false]"
+STILL = "return document.getAnimations().every((one) => one.playState !== 'running')"
 
 
 @contextmanager
@@ -39,6 +43,18 @@ def picture(driver: Chrome, app: flask.Flask, name: str) -> Iterator[WebDriverWa
     print(f"{file}: {file.stat().st_size // 1024} KiB")
 
 
+def ring(driver: Chrome) -> None:
+    """Save the page of `make run` after its leader was killed."""
+    with running("http://", *PAGE) as run:
+        resize(driver, 1360, 850)
+        driver.get(address(run))
+        wait = WebDriverWait(driver, 120)
+        wait.until(lambda d: d.find_elements(*KILL))[0].click()
+        wait.until_not(lambda d: d.find_elements(*KILL))
+        wait.until(lambda d: d.find_elements(*KILL) and d.execute_script(STILL))
+        driver.save_screenshot(str(DOCS / "ring.png"))
+
+
 def main() -> None:
     if missing():
         sys.exit(missing())
@@ -51,6 +67,7 @@ def main() -> None:
         feed.publish(busy())
         with picture(driver, dashboard(feed, webhook.ask, budget), "dashboard.png") as wait:
             wait.until(lambda d: d.find_elements(*MEMBER))[0].click()
+        ring(driver)
 
 
 if __name__ == "__main__":
