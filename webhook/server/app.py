@@ -33,12 +33,11 @@ from webhook.admission.review import (
 from webhook.annotations.situation import Situation
 from webhook.objects.namespaces import Namespace
 from webhook.runtime.log import Log, trace
-from webhook.server.bodies import INLINE_BYTES, Bodies, announced
+from webhook.server.bodies import INLINE_BYTES, Bodies, Receive, announced
 from webhook.server.errors import JSON, RequestError, error_body, error_kind
 from webhook.server.metrics import EndpointName, ErrorKind, ServeMetrics
 
 Scope: TypeAlias = Mapping[str, Any]
-Receive: TypeAlias = Callable[[], Awaitable[Mapping[str, Any]]]
 Send: TypeAlias = Callable[[Mapping[str, Any]], Awaitable[None]]
 ASGI: TypeAlias = Callable[[Scope, Receive, Send], Awaitable[None]]
 Engine: TypeAlias = Callable[[ReviewRequest, Situation], Answer]
@@ -53,36 +52,15 @@ class SituationSource(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """A path for the API server.
-
-    read: parses the body.
-    engine: answers the parsed request.
-    """
+    """A path for the API server."""
 
     name: EndpointName
     read: Callable[[bytes], ReviewRequest]
     engine: Callable[[Any, Situation], Answer]
 
 
-def endpoints(pods: Engine = answer) -> dict[str, Endpoint]:
-    """Return the endpoints by path.
-
-    pods: reviews pods. Only tests replace it.
-    """
-    return {
-        "/mutate": Endpoint("mutate", read, pods),
-        "/validate": Endpoint("validate", read_workload, advise),
-    }
-
-
 class Admission:
-    """Answers the API server.
-
-    engine: reviews pods. Only tests replace it.
-    budget: limits the CPU time of reviews.
-    bodies: reads what clients send.
-    events: writes Events about warnings.
-    """
+    """Answers the API server. engine: reviews pods; only tests replace it."""
 
     def __init__(
         self,
@@ -98,7 +76,10 @@ class Admission:
         self.surroundings = surroundings
         self.metrics = metrics
         self.log = log
-        self.endpoints = endpoints(engine)
+        self.endpoints = {
+            "/mutate": Endpoint("mutate", read, engine),
+            "/validate": Endpoint("validate", read_workload, advise),
+        }
         self.budget = budget or Budget()
         self.bodies = bodies or Bodies()
         self.events = events

@@ -10,6 +10,8 @@ from typing import Any
 
 from webhook.server.errors import JSON, RequestError
 
+Receive = Callable[[], Awaitable[Mapping[str, Any]]]
+
 MAX_BODY = 7 * 1024 * 1024
 """The maximum size of a request.
 
@@ -76,7 +78,7 @@ class Bodies:
             if large in self._large:
                 self._large.remove(large)
 
-    async def read(self, receive: Callable[[], Awaitable[Mapping[str, Any]]], large: Large | None = None) -> bytes:
+    async def read(self, receive: Receive, large: Large | None = None) -> bytes:
         """Return the body. Raises RequestError if it does not arrive in time, or not completely."""
         parts: list[bytes] = []
         more = True

@@ -83,8 +83,6 @@ def _assign_number(arbiter: Arbiter, worker: ReviewWorker) -> None:
 class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
     """The state of a `serve` process. `run` returns only by SystemExit.
 
-    engine: reviews pods. Only tests replace it.
-
     Raises ConfigError.
     """
 
@@ -139,9 +137,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
             "control_socket_disable": True,
             "worker_tmp_dir": str(_SHARED_MEMORY) if os.access(_SHARED_MEMORY, os.W_OK) else None,
             "logger_class": _Logger,
-            "loglevel": "warning"
-            if settings.log_level == "info"
-            else settings.log_level,  # gunicorn logs a lot at level info
+            "loglevel": "warning" if settings.log_level == "info" else settings.log_level,  # gunicorn's info is verbose
         }.items():
             self.cfg.set(name, value)
 
@@ -227,8 +223,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
 
     def switch_log(self) -> None:
         """Switch the log level. The worker calls this on SIGHUP."""
-        announce = Log("info")  # at any level
-        announce("info", "log level", log_level=self.log.switch(), pid=os.getpid())
+        Log("info")("info", "log level", log_level=self.log.switch(), pid=os.getpid())  # at any level
 
     def _certificate_loaded(self, not_after: datetime) -> None:
         self.metrics.certificate_loaded.inc()
