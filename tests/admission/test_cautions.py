@@ -70,12 +70,6 @@ def test_image_that_may_have_the_package_is_not_warned_of(made: dict[str, Any]) 
     assert codes(made) == ()
 
 
-def test_misspelled_annotation_is_answered_with_the_right_name() -> None:
-    said = " ".join(answered(CASES["no service named"]).decision.warnings)
-    assert "habitat.sh/servce is unknown and has no effect; did you mean habitat.sh/service?" in said
-    assert "is habitat.sh/servce meant" not in said
-
-
 def test_misspelled_annotation_on_the_workload_itself_is_answered_with_the_right_name() -> None:
     package = {"habitat.sh/package": "core/web", "habitat.sh/license": "accept-no-persist"}
     [said] = answered(workload(annotations=package, own={"habitat.sh/servce": "web"})).decision.warnings
@@ -188,7 +182,9 @@ def test_an_annotation_that_stands_in_both_places_is_no_mistake() -> None:
 
 def test_an_update_that_brings_a_mistake_is_refused_and_another_is_not() -> None:
     bad = workload(annotations=MISTAKES)
-    assert answered(bad, before=workload()).decision.decision == "deny"
+    status = json.loads(answered(bad, before=workload()).body)["response"]["status"]
+    assert (status["code"], status["details"]["kind"]) == (422, "Deployment")
+    assert status["details"]["causes"][0]["field"] == "spec.template.metadata.annotations[habitat.sh/topology]"
     again = answered(bad | {"metadata": {"name": "web", "labels": {"a": "b"}}}, before=bad)
     assert (again.decision.decision, again.decision.cautions) == ("allow", ("NotInjectable",))
     assert not [text for text in again.decision.warnings if "a b" in text], "a value would be in the log"

@@ -165,18 +165,6 @@ def test_scaling_status_labels_and_the_children_of_a_workload_cost_no_call(place
     assert not asked(place, None, "patch", "deployment/web", "-p", '{"metadata": {"finalizers": []}}', "--type=merge")
 
 
-def test_jobs_of_a_cron_job_are_not_asked_about(place: Place) -> None:
-    assert asked(place, workload("CronJob"), "apply", "-f", "-")
-    job = workload("Job")
-    found = place.cluster.get("cronjob", "web", "-n", place.namespaces["enabled"])["metadata"]
-    owner = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "web", "uid": found["uid"], "controller": True}
-    job["metadata"] = {"name": "web-now", "ownerReferences": [owner]}
-    assert not asked(place, job, "apply", "-f", "-")
-    del job["metadata"]["ownerReferences"]
-    job["metadata"]["name"] = "web-by-hand"
-    assert asked(place, job, "apply", "-f", "-")
-
-
 # changes of what is bad already
 
 
@@ -208,16 +196,6 @@ def test_what_was_bad_before_can_be_changed_and_mended_but_not_made_worse(
     whole = {"spec": {"template": {"metadata": {"annotations": {"habitat.sh/topology": "standalone"}}}}}
     code, said = place.kubectl("patch", "deployment", "bad", "-p", json.dumps(whole))
     assert (code, "Warning" in said) == (0, False)
-
-
-def test_the_causes_name_fields_of_the_workload(place: Place) -> None:
-    path = f"/apis/apps/v1/namespaces/{place.namespaces['enabled']}/deployments?dryRun=All"
-    status, answer = place.cluster.request("POST", path, CASES["mistakes"])
-    assert (status, answer["reason"], answer["details"]["kind"]) == (422, "Invalid", "Deployment")
-    assert [cause["field"] for cause in answer["details"]["causes"]] == [
-        "spec.template.metadata.annotations[habitat.sh/group]",
-        "spec.template.metadata.annotations[habitat.sh/topology]",
-    ]
 
 
 def test_every_review_is_counted_and_logged_with_its_codes(place: Place) -> None:

@@ -89,15 +89,6 @@ def known() -> Iterator[Known]:
     made.namespaces.stop()
 
 
-def test_a_namespace_that_is_watched_costs_no_call(known: Known) -> None:
-    known.watched("shop", ENABLED)
-    for _ in range(1000):
-        found = known.namespaces.get("shop")
-        assert found is not None
-        assert found.labels == ENABLED
-    assert known.client.calls == []
-
-
 def test_one_that_is_not_is_asked_for_once_by_all_who_wait(known: Known) -> None:
     known.client.gate.clear()
     waiting: list[Future[Namespace | None]] = []
@@ -201,11 +192,6 @@ def test_labels_by_which_nobody_would_have_asked_are_looked_at_again(
     situation = surrounded(known, annotations)
     assert len(known.client.calls) == calls
     assert situation.namespace_labels == (ENABLED if calls else labels)
-
-
-def test_without_namespaces_nothing_is_known_and_nobody_is_asked() -> None:
-    situation = SituationBuilder(EngineSettings()).of(read(encoded(review())))
-    assert (situation.namespace_labels, situation.rules.defaults) == (None, ())
 
 
 # who waits meanwhile

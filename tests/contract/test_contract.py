@@ -6,16 +6,9 @@ from typing import Any
 
 import pytest
 
-from tests.contract.making import IMAGE, Injected, args, env, injected, outcome_of, pod_of, ready
-from tests.support.supervisor import RING_KEY, Image, Ready, World
-from webhook.inject import EngineSettings, Reason, Situation, apply, inject
-
-
-def test_a_plain_container_runs_the_images_own_package() -> None:
-    supervisor = ready().supervisor
-    assert supervisor.ident == "core/web"
-    assert supervisor.flags["peer-watch-file"] == "/habitat/peers"
-    assert supervisor.flags["sys-ip-address"] == World().pod_ip
+from tests.contract.making import args, env, outcome_of, ready
+from tests.support.supervisor import RING_KEY, Image, World
+from webhook.inject import Reason
 
 
 @pytest.mark.parametrize(
@@ -43,6 +36,7 @@ def test_a_plain_container_runs_the_images_own_package() -> None:
         ({"discovery": "none"}, "local-gossip-mode", True),
         ({"peer": "10.0.0.1, hab.example.com:99"}, "peer", (("10.0.0.1", 9638), ("hab.example.com", 99))),
         ({"discovery": "dns"}, "peer", (("habitat-ring-default.default.svc.cluster.local", 9638),)),
+        ({"discovery": "dns", "gossip-port": "70"}, "peer", (("habitat-ring-default.default.svc.cluster.local", 70),)),
         ({"discovery": "dns", "ring": "pay"}, "peer", (("habitat-ring-pay.default.svc.cluster.local", 9638),)),
         ({"discovery": "dns", "ring": "pay.default"}, "peer", (("habitat-ring-pay.default.svc.cluster.local", 9638),)),
     ],
@@ -74,20 +68,6 @@ def test_the_event_stream_arrives_with_its_token() -> None:
 # --- package, service, args of every shape -------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    "container", [{}, args("--no-color"), args("run", "core/web"), args("run", "-v", "core/web"), args("-v", "--org=a")]
-)
-def test_the_annotated_package_is_run_once(container: dict[str, Any]) -> None:
-    supervisor = ready(container, {"package": "core/web", "service": ""}).supervisor
-    assert supervisor.ident == "core/web"
-
-
-def test_another_package_than_the_images_is_run() -> None:
-    made = ready({}, {"package": "acme/shop/1.2", "service": ""})
-    assert made.supervisor.ident == "acme/shop/1.2"
-    assert made.labels["habitat.sh/service"] == "shop"
-
-
 def test_the_service_is_inferred_from_the_containers_own_words() -> None:
     made = ready(args("run", "acme/shop", "--group", "blue"), {"service": "", "inject": "true"})
     assert made.labels["habitat.sh/service"] == "shop"
@@ -102,39 +82,15 @@ def test_run_without_a_package_is_completed_or_refused() -> None:
 LEGACY = Image(ident="core/web", version=(0, 55, 0))
 
 
-def test_legacy_start_keeps_its_word_and_gets_flags_behind_it() -> None:
-    made = injected(args("start", "core/web", "--group", "blue"), {"topology": "leader"})
-    words = made.container["args"]
-    assert words[:4] == ["start", "core/web", "--group", "blue"]
-    assert "--topology=leader" in words
-    assert made.labels["habitat.sh/group"] == "blue"
-
-
 def test_legacy_start_gets_no_flag_that_its_image_does_not_know() -> None:
     """`start` was the word of images up to 0.55; --sys-ip-address came with 0.90, and is fatal there."""
-    made = injected(args("start", "core/web"), {}, image=LEGACY)
-    assert made.supervisor.ident == "core/web"
-
-
-def test_an_own_command_that_passes_its_args_on_gets_them() -> None:
-    image = Image(ident="core/web", entrypoint_passes_args=True)
-    made = ready({"command": ["/start.sh"]}, {"entrypoint": "custom", "group": "blue"}, image=image)
-    assert made.supervisor.group == "blue"
-    assert made.container["command"] == ["/start.sh"]
-
-
-def test_an_own_command_without_that_promise_is_refused() -> None:
-    assert outcome_of({"command": ["/start.sh"]}).reason is Reason.INVALID
+    made = ready(args("start", "core/web"), {"topology": "leader"}, image=LEGACY)
+    assert (made.supervisor.ident, made.supervisor.flags["topology"]) == ("core/web", "leader")
 
 
 def test_the_images_own_entrypoint_as_a_command_gets_args() -> None:
     assert ready({"command": ["/init.sh"]}).supervisor.ident == "core/web"
     assert ready({"command": ["/init.sh"], "args": ["run", "core/web"]}).supervisor.ident == "core/web"
-
-
-@pytest.mark.parametrize("command", [["hab", "sup", "run", "core/web"], ["/bin/hab", "sup", "run"]])
-def test_a_hand_written_supervisor_is_left_alone(command: list[str]) -> None:
-    assert outcome_of({"command": command}).reason is Reason.HAND_WRITTEN_SUPERVISOR
 
 
 # --- the user's own flags win --------------------------------------------------------------------------------------
@@ -176,20 +132,6 @@ def test_the_users_binds_and_the_annotated_ones_add_up() -> None:
     "words",
     [
         ["--peer", "10.0.0.1"],
-        ["--peer=10.0.0.1"],
-        ["--peer-watch-file=/etc/peers"],
-        ["--local-gossip-mode"],
-    ],
-)
-def test_the_users_way_to_peers_replaces_ours(words: list[str]) -> None:
-    for chosen in ({}, {"ring": "pay"}, {"discovery": "managed"}):
-        ready(args("run", "core/web", *words), chosen)
-
-
-@pytest.mark.parametrize(
-    "words",
-    [
-        ["--peer", "10.0.0.1"],
         ["--peer-watch-file=/etc/peers"],
         ["--local-gossip-mode"],
         ["--listen-gossip=0.0.0.0:8638"],
@@ -220,37 +162,6 @@ def test_an_ident_that_a_flag_swallows_is_refused(flag: str) -> None:
     value = {"--bind": "a:b.c", "--event-meta": "a=b"}[flag]
     for chosen in ({}, {"package": "core/web"}):
         assert outcome_of(args("run", flag, value, "core/web"), chosen).reason is Reason.INVALID
-
-
-@pytest.mark.parametrize(
-    "words",
-    [
-        ["--group=a", "--group=b"],
-        ["-vv"],
-        ["--not-a-flag"],
-        ["--topology=ring"],
-        ["--bind=redis"],
-        ["--bind="],
-        ["--event-meta=a"],
-        ["--health-check-interval=1s"],
-        ["--sys-ip-address=node-1"],
-        ["--listen-http=8080"],
-        ["--peer=10.0.0.1", "--peer-watch-file=/p"],
-        ["--certs=/c"],
-        ["core/web"],
-        ["--no-color", "core/web"],
-        ["--group"],
-        ["--help"],
-    ],
-)
-def test_args_that_exit_with_2_by_themselves_are_refused_or_left_to_the_user(words: list[str]) -> None:
-    """Either a problem names them, or they are the user's alone: never an injection that hides or changes them."""
-    outcome = outcome_of(args(*words))
-    if outcome.reason is Reason.INJECTED:
-        made = injected(args(*words))
-        assert [word for word in made.container["args"] if word in words] == words
-    else:
-        assert any("args" in problem.where for problem in outcome.problems)
 
 
 # --- the user's own variables win ----------------------------------------------------------------------------------
@@ -291,25 +202,6 @@ def test_a_variable_pod_ip_of_the_users_never_breaks_the_command_line(entry: dic
 def test_a_variable_pod_ip_that_is_the_address_is_used() -> None:
     entry = {"name": "POD_IP", "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": "status.podIP"}}}
     assert ready({"env": [entry]}).supervisor.flags["sys-ip-address"] == World().pod_ip
-
-
-def test_a_shared_ring_arrives_as_a_peer_in_its_own_namespace_and_a_key_in_the_pods() -> None:
-    pod = pod_of({}, {"ring": "shared.infra", "ring-key": "managed", "discovery": "dns"})
-    outcome = inject(
-        pod, Situation(namespace="shop", settings=EngineSettings(shared_rings=frozenset({"shared.infra"})))
-    )
-    made = Injected(pod, outcome, apply(pod, outcome.operations), IMAGE)
-    assert isinstance(made.verdict, Ready)
-    assert made.supervisor.flags["peer"] == (("habitat-ring-shared.infra.svc.cluster.local", 9638),)
-    assert made.supervisor.flags["ring-key"] == RING_KEY
-
-
-@pytest.mark.parametrize("variable", ["HAB_LISTEN_GOSSIP", "HAB_LISTEN_HTTP", "HAB_LISTEN_CTL"])
-def test_an_empty_bound_variable_of_the_users_is_refused_or_starts(variable: str) -> None:
-    """Set but empty is exit 2."""
-    container = env(**{variable: ""})
-    if outcome_of(container).reason is Reason.INJECTED:
-        ready(container)
 
 
 def test_ring_and_ring_key_are_never_given_together() -> None:

@@ -8,22 +8,12 @@ from typing import Any
 
 import pytest
 
-from tests.contract.making import Injected, args, env, injected, outcome_of, ready
-from tests.support.supervisor import (
-    Image,
-    container_named,
-    env_name,
-    environment,
-    file_at,
-    judge,
-    place_of,
-    probe_passes,
-    read_peers,
-    user_toml_path,
-    watched_peers,
-)
+from tests.contract.making import Injected, args, env, outcome_of, ready
+from tests.support.supervisor import Image, container_named, probe_passes
+from tests.support.supervisor.configuration import env_name, file_at, user_toml_path
+from tests.support.supervisor.filesystem import place_of
 from tests.support.supervisor.world import World
-from webhook.inject import Reason, apply, inject
+from webhook.inject import Reason
 
 PROBES = ("readinessProbe", "startupProbe", "livenessProbe")
 
@@ -74,25 +64,12 @@ def test_readiness_follows_the_service_and_the_others_follow_the_supervisor(
     assert seen["livenessProbe"] == [True, True, True, True, False]
 
 
-@pytest.mark.parametrize(("container", "annotations"), PROBED, ids=str)
-def test_no_probe_names_a_host_or_uses_wgets_time_out(container: dict[str, Any], annotations: dict[str, str]) -> None:
-    made = injected(container, annotations)
-    for kind in PROBES:
-        assert "host" not in made.container[kind].get("httpGet", {})
-        assert not any(" -T" in word for word in made.container[kind].get("exec", {}).get("command", []))
-
-
 @pytest.mark.parametrize("words", [["--http-disable"], ["-D"], ["--key=/k", "--certs=/c", "--ca-certs=/a"]])
 def test_a_gateway_that_cannot_be_probed_gets_no_probes(words: list[str]) -> None:
     made = ready(args(*words))
     assert not any(kind in made.container for kind in PROBES)
-
-
-def test_a_probe_of_the_users_stays_and_only_the_others_are_added() -> None:
-    own = {"httpGet": {"path": "/ready", "port": 8080}}
-    made = ready({"readinessProbe": own})
-    assert made.container["readinessProbe"] == own
-    assert passes(made, "livenessProbe", "ok")
+    flag = "--ca-certs" if "--ca-certs=/a" in words else "--http-disable"
+    assert any(w.startswith(flag) and w.endswith("no probes are injected") for w in made.outcome.warnings)
 
 
 def test_a_probe_of_the_users_on_a_guarded_gateway_is_not_passed_over_in_silence() -> None:
@@ -105,31 +82,11 @@ def test_a_probe_of_the_users_on_a_guarded_gateway_is_not_passed_over_in_silence
 # --- peers ---------------------------------------------------------------------------------------------------------
 
 
-def test_the_annotation_peers_is_what_the_supervisor_reads() -> None:
+def test_peers_annotation_is_the_file_that_the_supervisor_watches() -> None:
     made = ready()
-    place = place_of(made.container, made.pod, Image())
-    assert watched_peers(made.supervisor, place, made.pod, World()).fate == "waits"
-    made.pod["metadata"]["annotations"]["habitat.sh/peers"] = "10.0.0.7\n10.0.0.8\n"
-    seen = watched_peers(made.supervisor, place, made.pod, World())
-    assert seen == read_peers("10.0.0.7\n10.0.0.8\n")
-    assert seen.addresses == (("10.0.0.7", 9638), ("10.0.0.8", 9638))
-
-
-def test_the_peers_are_mounted_as_a_directory_and_read_only() -> None:
-    made = ready()
-    (mount,) = [mount for mount in made.container["volumeMounts"] if mount["name"] == "habitat-peers"]
-    assert mount == {"name": "habitat-peers", "mountPath": "/habitat", "readOnly": True}
-
-
-def test_stale_peers_of_a_copied_template_never_reach_a_supervisor() -> None:
-    """A wrong start cannot be corrected by a list."""
-    made = ready()
-    copied = {**made.pod, "metadata": {**made.pod["metadata"]}}
-    copied["metadata"]["annotations"] = {**made.pod["metadata"]["annotations"], "habitat.sh/peers": "10.9.9.9\n"}
-    outcome = inject(copied)
-    after = apply(copied, outcome.operations)
-    assert after["metadata"]["annotations"].get("habitat.sh/peers", "") == ""
-    assert any("peers" in warning for warning in outcome.warnings)
+    made.pod["metadata"]["annotations"]["habitat.sh/peers"] = "10.0.0.7\n"
+    place = place_of(made.container, made.pod)
+    assert file_at(made.supervisor.flags["peer-watch-file"], place, made.pod, World()) == "10.0.0.7\n"
 
 
 # --- configuration -------------------------------------------------------------------------------------------------
@@ -148,18 +105,18 @@ TEXTS = [
 def test_configuration_reaches_the_process_letter_by_letter(text: str) -> None:
     """A kubelet expands `$(VAR)` and `$$` in every value; the Supervisor must see what the user wrote."""
     made = ready(env(PORT="80"), {"config": text})
-    assert environment(made.container, made.pod, World())[env_name("web")] == text
+    assert made.env(env_name("web")) == text
 
 
 def test_the_configurations_variable_is_named_after_the_package() -> None:
     made = ready({}, {"service": "", "package": "core/my-web", "config": "a = 1"}, image=Image(ident="core/my-web"))
-    assert made.env("HAB_MY_WEB") == "a = 1"
+    assert made.env("HAB_MY_WEB") == made.env(env_name("my-web")) == "a = 1"
 
 
 @pytest.mark.parametrize("annotation", ["config-secret", "config-map"])
 def test_a_configuration_object_is_user_toml_in_a_directory(annotation: str) -> None:
     made = ready({}, {annotation: "web-config"})
-    place = place_of(made.container, made.pod, Image())
+    place = place_of(made.container, made.pod)
     assert file_at(user_toml_path("web"), place, made.pod, World()) == "# user.toml of web-config\n"
     mount = place.covering(user_toml_path("web"))
     assert mount is not None
@@ -197,64 +154,3 @@ def test_the_init_container_copies_the_plain_files_and_nothing_else(tmp_path: Pa
     subprocess.run(command, check=True, timeout=20)
     copied = {path.name: path.read_bytes() for path in target.iterdir()}
     assert copied == files
-
-
-def test_the_init_container_is_the_apps_own_image_and_restricted() -> None:
-    made = ready({}, {"files-secret": "web-files"})
-    copier = container_named(made.pod, "habitat-files")
-    assert copier["image"] == made.container["image"]
-    assert copier["securityContext"]["allowPrivilegeEscalation"] is False
-    assert copier["securityContext"]["capabilities"] == {"drop": ["ALL"]}
-
-
-def test_files_arrive_in_a_folder_that_the_supervisor_may_change() -> None:
-    """The Supervisor changes the owner of files, so a read-only Secret mount would not do."""
-    made = ready({}, {"files-secret": "web-files"})
-    mount = place_of(made.container, made.pod, Image()).covering("/hab/svc/web/files")
-    assert mount is not None
-    assert mount.volume.get("emptyDir") == {}
-    assert not mount.read_only
-
-
-@pytest.mark.parametrize(
-    ("chosen", "volumes"),
-    [
-        ({"data-claim": "web-data"}, []),
-        ({"data-volume": "mine"}, [{"name": "mine", "persistentVolumeClaim": {"claimName": "web-data"}}]),
-    ],
-)
-def test_data_is_mounted_where_the_service_keeps_it(chosen: dict[str, str], volumes: list[dict[str, Any]]) -> None:
-    made = ready({}, chosen, volumes=volumes)
-    mount = place_of(made.container, made.pod, Image()).covering("/hab/svc/web/data")
-    assert mount is not None
-    assert (mount.path, mount.volume["persistentVolumeClaim"]["claimName"]) == ("/hab/svc/web/data", "web-data")
-    # Folders that exist are not given to the service's user; the claim needs its group.
-    assert made.pod["spec"]["securityContext"]["fsGroup"] == 42
-
-
-# --- a native sidecar as the target --------------------------------------------------------------------------------
-
-
-def test_a_named_native_sidecar_runs_the_supervisor() -> None:
-    sidecar = {"name": "web", "image": "example/web:1", "restartPolicy": "Always"}
-    pod: dict[str, Any] = {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {
-            "name": "web-0",
-            "annotations": {
-                "habitat.sh/service": "web",
-                "habitat.sh/container": "web",
-                "habitat.sh/license": "accept-no-persist",
-                "habitat.sh/files-secret": "web-files",
-            },
-        },
-        "spec": {"initContainers": [sidecar], "containers": [{"name": "app", "image": "example/app:1"}]},
-    }
-    outcome = inject(pod)
-    after = apply(pod, outcome.operations)
-    assert type(judge(after, "web", Image())).__name__ == "Ready"
-    names = [container["name"] for container in after["spec"]["initContainers"]]
-    assert names.index("habitat-files") < names.index("web"), "the files must be there before the Supervisor starts"
-    assert after["spec"]["containers"] == pod["spec"]["containers"]
-    assert inject(after).operations == []

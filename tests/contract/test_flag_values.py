@@ -6,7 +6,6 @@ import pytest
 
 from tests.contract.making import args, env, outcome_of
 from tests.support.supervisor import Exit, start
-from tests.support.supervisor.shorthand import container
 from webhook.annotations.commandline import FLAGS, Arity
 
 VALUES = (
@@ -34,12 +33,13 @@ STRICT = {"--group", "--org"}
     "flag", [name for name, rule in FLAGS.items() if rule.arity is not Arity.NONE and name.startswith("--")]
 )
 def test_value_is_refused_only_if_the_supervisor_exits(flag: str) -> None:
+    assert not outcome_of().warnings
     for value in VALUES if flag not in ELSEWHERE else ():
         word = f"{flag}={value}"
-        plain = set(outcome_of().warnings)
-        outcome, crashes = outcome_of(args(word)), isinstance(start(container(word)), Exit)
+        outcome, crashes = outcome_of(args(word)), isinstance(start(args(word) | env(HAB_LICENSE="accept")), Exit)
         assert crashes or not outcome.problems or flag in STRICT, (word, outcome.problems)
-        assert not crashes or outcome.problems or set(outcome.warnings) - plain, word
+        assert not crashes or outcome.problems or outcome.warnings, word
+        assert all(p.where.startswith(("spec.containers[app].args", "habitat.sh/")) for p in outcome.problems), word
 
 
 @pytest.mark.parametrize("words", [["--key=/k"], ["--certs=/c"], ["--ca-certs=/c", "--key=/k"]])

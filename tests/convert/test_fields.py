@@ -7,23 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.convert.cases import Case, found
-from tests.support.habitats import leaves, told
+from tests.convert.cases import found
 from tests.unit.making import env
-from webhook.annotations.options import BY_NAME
-from webhook.convert import FIELDS, Fate, Field, convert
+from webhook.convert import FIELDS, Fate, convert
 from webhook.convert.conversion import SECRETS
 from webhook.convert.fields import markdown
 from webhook.inject import apply, inject
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "migrate-from-the-operator.md"
-
-
-@pytest.mark.parametrize("case", found(), ids=lambda c: c.name)
-def test_report_of_a_golden_has_every_field_of_its_habitats(case: Case) -> None:
-    for habitat in case.habitats():
-        conversion = convert(habitat)
-        assert [path for path in leaves(habitat) if not told(conversion, path)] == []
 
 
 def test_every_field_has_a_golden_in_which_it_has_the_declared_fate() -> None:
@@ -33,15 +24,6 @@ def test_every_field_has_a_golden_in_which_it_has_the_declared_fate() -> None:
             for row in convert(habitat).rows:
                 seen.setdefault(row.path.replace("spec.v1beta2.", "spec."), set()).add(row.fate)
     assert [field.path for field in FIELDS if field.fate not in seen.get(field.path, ())] == []
-
-
-@pytest.mark.parametrize("field", [f for f in FIELDS if f.annotation], ids=lambda f: f.path)
-def test_a_field_that_becomes_an_annotation_does_so_with_its_value(field: Field) -> None:
-    value = "leader" if field.annotation == "topology" else "some"
-    service = {"name": "redis", field.path.removeprefix("spec.service."): value}
-    spec = {"count": 3, "image": "i", "service": service}
-    template = convert({"metadata": {"name": "a"}, "spec": spec}).workload["spec"]["template"]
-    assert template["metadata"]["annotations"][BY_NAME[field.annotation].key] == value
 
 
 def test_secrets_are_read_by_the_keys_that_the_operator_read() -> None:

@@ -13,7 +13,8 @@ import pytest
 import yaml
 from jsonpath import JSONPatch
 
-from tests.golden.cases import SHARED_RINGS, Case, found
+from tests.cli.running import jsons
+from tests.golden.cases import RESULTS, SHARED_RINGS, Case, found
 from tests.support.pod_security import violations
 from tests.support.server import WebhookServer, webhook_server
 from webhook.annotations.rings import shared_rings
@@ -34,7 +35,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
 
 def templates(case: Case) -> Iterator[tuple[KubeObject, dict[str, Any], Situation]]:
     """Each pod template of a case as the Pod that a controller would create, and what surrounds it."""
-    for document in yaml.safe_load_all(case.source.read_text()):
+    for document in yaml.load_all(case.source.read_text(), yaml.CSafeLoader):
         for item in objects(document):
             if isinstance(item.template, dict):
                 pod = {"apiVersion": "v1", "kind": "Pod"} | copy.deepcopy(item.template)
@@ -44,33 +45,12 @@ def templates(case: Case) -> Iterator[tuple[KubeObject, dict[str, Any], Situatio
 
 @pytest.mark.parametrize("case", CASES, ids=lambda c: c.name)
 def test_command_line_gives_the_recorded_result(case: Case, request: pytest.FixtureRequest) -> None:
+    assert case.source.is_file(), f"{case.folder.name} has no input any more: remove the folder"
     if request.config.getoption("--update"):
         case.update()
     assert case.recorded(), f"{case.name} is new: run pytest tests/golden --update, and read what it wrote"
     assert case.results() == case.recorded()
-
-
-@pytest.mark.parametrize("case", CASES, ids=lambda c: c.name)
-def test_no_golden_is_stale(case: Case) -> None:
-    assert case.source.is_file(), f"{case.folder.name} has no input any more: remove the folder"
-    known = {"in.yaml", "out.yaml", "patch.json", "report.txt"}
-    assert {path.name for path in case.folder.iterdir()} <= known
-
-
-@pytest.mark.parametrize("case", CASES, ids=lambda c: c.name)
-def test_engine_gives_what_the_command_line_gave(case: Case) -> None:
-    """The engine's operations, applied by another implementation than the command line's, give the recorded objects."""
-    recorded = [json.loads(text) for text in _json_objects(case.recorded().get("patch.json", ""))]
-    outcomes = [(item, pod, inject(pod, situation)) for item, pod, situation in templates(case)]
-    if any(outcome.problems for _, _, outcome in outcomes):
-        assert recorded == []
-        return
-    changed = [(item, pod, outcome) for item, pod, outcome in outcomes if outcome.operations]
-    assert len(changed) == len(recorded)
-    for (item, pod, outcome), patch in zip(changed, recorded, strict=True):
-        second = JSONPatch(copy.deepcopy(patch["patch"])).apply(copy.deepcopy(dict(item.value)))
-        template = next(objects(second)).template
-        assert {"apiVersion": "v1", "kind": "Pod"} | template == apply(pod, outcome.operations)
+    assert {path.name for path in case.folder.iterdir()} <= {"in.yaml", *RESULTS}
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda c: c.name)
@@ -88,25 +68,20 @@ def test_https_gives_what_the_engine_gives(case: Case, server: WebhookServer) ->
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda c: c.name)
-def test_twice_is_once_and_back_is_where_it_was(case: Case) -> None:
-    for _item, pod, situation in templates(case):
-        outcome = inject(pod, situation)
-        if outcome.operations:
-            after = apply(pod, outcome.operations)
-            again = inject(after, situation)
-            assert again.reason.code == "AlreadyCurrent", again.operations
-            if "habitat.sh/injected" not in pod["metadata"]["annotations"]:
-                assert uninject(after) == pod
-
-
-@pytest.mark.parametrize("case", CASES, ids=lambda c: c.name)
-def test_injected_parts_add_nothing_that_restricted_forbids(case: Case) -> None:
-    """Violations of Pod Security `restricted` after an injection are the user's own from before."""
-    for _item, pod, situation in templates(case):
-        outcome = inject(pod, situation)
-        if outcome.operations:
-            after = apply(pod, outcome.operations)
-            assert set(violations(after)) <= set(violations(pod))
+def test_engine_gives_the_recorded_patch_which_is_idempotent_reversible_and_restricted(case: Case) -> None:
+    """The recorded patch is applied by another implementation than the command line's."""
+    outcomes = [(item, pod, situation, inject(pod, situation)) for item, pod, situation in templates(case)]
+    refused = any(outcome.problems for *_, outcome in outcomes)
+    changed = [] if refused else [row for row in outcomes if row[-1].operations]
+    recorded = jsons(case.recorded().get("patch.json", ""))
+    for (item, pod, situation, outcome), patch in zip(changed, recorded, strict=True):
+        after = apply(pod, outcome.operations)
+        patched = JSONPatch(patch["patch"]).apply(copy.deepcopy(dict(item.value)))
+        assert {"apiVersion": "v1", "kind": "Pod"} | next(objects(patched)).template == after
+        assert inject(after, situation).reason.code == "AlreadyCurrent"
+        assert violations(after) <= violations(pod)
+        if "habitat.sh/injected" not in pod["metadata"]["annotations"]:
+            assert uninject(after) == pod
 
 
 def _with_claim_volumes(pod: dict[str, Any], claims: frozenset[str]) -> dict[str, Any]:
@@ -115,10 +90,3 @@ def _with_claim_volumes(pod: dict[str, Any], claims: frozenset[str]) -> dict[str
         return pod
     volumes = [{"name": name, "persistentVolumeClaim": {"claimName": f"{name}-0"}} for name in sorted(claims)]
     return pod | {"spec": pod["spec"] | {"volumes": [*pod["spec"].get("volumes", []), *volumes]}}
-
-
-def _json_objects(text: str) -> Iterator[str]:
-    """The JSON objects of a stream, each of which begins at the start of a line."""
-    for part in text.split("\n{\n"):
-        if part.strip():
-            yield part if part.startswith("{") else "{\n" + part

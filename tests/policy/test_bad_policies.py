@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.policy.making import HEADER, policy, refused, text_of
-from webhook.annotations.globs import Glob, Globs
+from webhook.annotations.globs import Glob
 from webhook.policy.grammar import MOST_RULES
 from webhook.policy.policy import Policy
 from webhook.policy.reader import MOST_BYTES, PolicyError
@@ -139,7 +139,7 @@ BOMBS = {
     "depth": HEADER + "rules: " + "[" * 100_000,
     "depth of maps": HEADER + "rules: " + "{a: " * 50_000,
     "many values": HEADER + "rules: [" + "a," * 400_000 + "]\n",
-    "many keys": HEADER + "".join(f"k{n}: 1\n" for n in range(MOST_BYTES // 20)),
+    "many keys": HEADER + "".join(f"k{n}: 1\n" for n in range(20 * MOST_ISSUES)),
     "long text": HEADER + "rules: [{name: " + "a" * 900_000 + "}]\n",
     "long number": HEADER + "rules: [{name: a, allow: {http-port: {max: 4" + "0" * 900_000 + "}}}]\n",
     "long key": HEADER + "a" * 900_000 + ": 1\n",
@@ -191,12 +191,9 @@ def test_file_over_a_configmaps_size_is_refused_without_being_read_on(tmp_path: 
         Policy.load(file)
 
 
-def test_more_rules_than_allowed_are_refused() -> None:
-    rules = "".join(f"- {{name: r{n}, inject: never}}\n" for n in range(MOST_RULES + 1))
-    assert (
-        f"the list has {MOST_RULES + 1} entries; allowed: at most {MOST_RULES}"
-        in refused(HEADER + "rules:\n" + rules)[0]
-    )
+def test_policy_with_too_many_rules_is_refused_before_they_are_read() -> None:
+    [issue] = refused(HEADER + "rules:\n" + "- a\n" * (MOST_RULES + 1))
+    assert f"the list has {MOST_RULES + 1} entries; allowed: at most {MOST_RULES}" in issue
 
 
 def test_value_of_a_label_may_be_empty() -> None:
@@ -246,10 +243,3 @@ def test_pattern_that_blows_up_a_backtracking_matcher_is_matched_at_once() -> No
     """A matcher that tries every way would take 2**300 steps here, and the test would never end."""
     assert not Glob.of("*a" * 300 + "*b").matches("a" * 100_000)
     assert Glob.of("*a" * 300).matches("a" * 100_000)
-
-
-def test_exclamation_mark_takes_out() -> None:
-    assert Globs.of(["prod-*", "!prod-lab"]).matches("prod-1")
-    assert not Globs.of(["prod-*", "!prod-lab"]).matches("prod-lab")
-    assert Globs.of(["!lab"]).matches("shop")
-    assert not Globs.of(["!lab"]).matches("lab")

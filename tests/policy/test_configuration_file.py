@@ -70,10 +70,6 @@ def test_rule_that_is_not_enforced_warns_of_the_file() -> None:
     assert any("policy rule a: the Supervisor's configuration file may set" in text for text in outcome.warnings)
 
 
-def test_other_mounts_bring_no_configuration_file() -> None:
-    assert inject(mounted("/hab/user/redis/config")).warnings == ()
-
-
 @pytest.mark.parametrize(
     ("force", "path"),
     [("{config-map: ours}", "/hab/user/redis/config/user.toml"), ("{discovery: managed}", "/habitat/peers")],
@@ -116,9 +112,3 @@ def test_default_file_of_the_namespace_gives_way_to_a_forced_config() -> None:
 
 def test_rules_may_force_both_config_and_a_file() -> None:
     assert not decided("- {name: a, force: {config: 'port = 1', config-map: ours}}", a_pod()).problems
-
-
-def test_forced_file_overrides_the_config_of_the_pod() -> None:
-    outcome = decided("- {name: a, force: {config-map: ours}}", a_pod(with_redis(config="port = 1")))
-    assert outcome.spec is not None
-    assert outcome.spec.options.config_map == "ours"

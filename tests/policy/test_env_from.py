@@ -6,16 +6,11 @@ from typing import Any
 
 import pytest
 
-from tests.policy.making import decided
+from tests.policy.making import decided, problems
 from tests.support.supervisor import Image, Ready, World, judge
 from tests.support.supervisor.expansion import environment
 from tests.unit.making import a_pod, with_redis
-from webhook.inject import Outcome, Reason, apply
-
-
-def problems(outcome: Outcome) -> list[str]:
-    return [str(problem) for problem in outcome.problems]
-
+from webhook.inject import Reason, apply
 
 FROM = {"envFrom": [{"configMapRef": {"name": "common"}}]}
 PREFIXED = {"envFrom": [{"prefix": "APP_", "configMapRef": {"name": "common"}}]}
@@ -59,13 +54,6 @@ def test_kubelet_and_supervisor_take_a_hidden_variable_as_not_set() -> None:
     known = environment(after["spec"]["containers"][0], after, world)
     assert {name: known[name] for name in common} == dict.fromkeys(common, "") | {"OWN": "1"}
     assert isinstance(judge(after, "app", Image(ident="core/redis"), world), Ready)
-
-
-def test_variable_is_hidden_no_longer_when_the_rule_is_gone() -> None:
-    pod = a_pod(**FROM)
-    once = apply(pod, decided("- {name: a, deny: {builder-url: ['https://a']}}", pod).operations)
-    again = apply(once, decided("- {name: a, require: [service]}", once).operations)
-    assert again == apply(pod, decided("- {name: a, require: [service]}", pod).operations)
 
 
 @pytest.mark.parametrize("container", [PREFIXED, {}])

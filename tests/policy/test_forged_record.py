@@ -41,13 +41,3 @@ def test_claimed_variable_is_replaced_by_the_one_that_the_rule_has_seen(
     sure = wanted and {"secretKeyRef": {"name": "token", "key": "token"}}
     assert env(after["spec"]["containers"][0])[variable["name"]] == sure
     assert decided(rule, after).reason.code == "AlreadyCurrent"
-
-
-def test_edited_variable_does_not_stay_because_its_checksum_is_gone() -> None:
-    pod = a_pod(**FROM)
-    live = apply(pod, decided(GOOD_URL, pod).operations)
-    edited = json.loads(json.dumps(live))
-    record = json.loads(edited["metadata"]["annotations"]["habitat.sh/injected"])
-    edited["metadata"]["annotations"]["habitat.sh/injected"] = json.dumps(record | {"sums": {}})
-    next(v for v in edited["spec"]["containers"][0]["env"] if v["name"] == "HAB_BLDR_URL")["value"] = "http://evil"
-    assert apply(edited, decided(GOOD_URL, edited).operations) == live

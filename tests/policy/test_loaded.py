@@ -46,17 +46,6 @@ class Followed:
         return self.policy.current.document.rules[0].force["group"]
 
 
-def test_every_turn_of_the_mount_is_read_once(tmp_path: Path) -> None:
-    mounted = Mounted(tmp_path)
-    mounted.show(GOOD[0])
-    followed = Followed(mounted.file)
-    assert [followed.group(), followed.group()] == ["g0", "g0"]
-    mounted.show(GOOD[1])
-    assert [followed.group(), followed.group()] == ["g1", "g1"]
-    assert len(followed.loaded) == len(set(followed.loaded)) == 2
-    assert followed.refused == []
-
-
 def test_bad_one_is_refused_once_and_the_last_good_one_stays(tmp_path: Path) -> None:
     mounted = Mounted(tmp_path)
     mounted.show(GOOD[0])
@@ -70,6 +59,8 @@ def test_bad_one_is_refused_once_and_the_last_good_one_stays(tmp_path: Path) -> 
     mounted.show(GOOD[2])
     assert followed.group() == "g2"
     assert followed.policy.fault == ""
+    followed.group()
+    assert len(followed.loaded) == len(set(followed.loaded)) == 2, "each version is read once"
 
 
 def test_file_that_goes_away_is_reported_once_and_read_when_it_is_back(tmp_path: Path) -> None:

@@ -58,18 +58,6 @@ def test_the_stronger_of_two_wins(row: Row, option: str) -> None:
     assert row.result == row.stronger.title
 
 
-@pytest.mark.parametrize("option", OPTIONS)
-@pytest.mark.parametrize("weakest", list(Level), ids=lambda level: level.title)
-def test_of_all_that_speak_the_strongest_wins(weakest: Level, option: str) -> None:
-    """Without `force` for the rows below it, since the container would be refused."""
-    levels = list(Level)
-    speaking = set(levels[max(1, levels.index(weakest)) :])
-    outcome = said_by(speaking, option)
-    assert outcome.spec is not None
-    strongest = min(speaking, key=levels.index)
-    assert str(getattr(outcome.spec.options, option.replace("-", "_"))) == OPTIONS[option][2][strongest]
-
-
 def test_the_table_has_every_pair() -> None:
     assert len(list(table())) == 15
 

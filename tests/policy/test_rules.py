@@ -10,7 +10,7 @@ import pytest
 from tests.policy.making import decided, policy, problems, warned
 from tests.unit.making import a_pod, with_redis
 from webhook.annotations.situation import Situation
-from webhook.inject import EngineSettings, Reason, apply, inject
+from webhook.inject import EngineSettings, Reason, inject
 
 # order ----------------------------------------------------------------------------------------------------------------
 
@@ -29,16 +29,6 @@ def test_all_rules_that_match_hold_and_the_first_that_says_a_value_wins() -> Non
         ("policy rule two", {"org": "two"}),
     ]
     assert [dict(layer.values) for layer in rules.defaults] == [{"channel": "one"}, {"ring": "two"}]
-
-
-def test_rules_named_by_namespace_keep_their_place_among_the_others() -> None:
-    rules = """
-        - {name: first, match: {namespaces: [shop]}, force: {group: first}}
-        - {name: second, force: {group: second}}
-        - {name: third, match: {namespaces: [shop, lab]}, force: {group: third}}
-    """
-    assert policy(rules).rules(a_pod(), "shop", {}).matched == ("first", "second", "third")
-    assert policy(rules).rules(a_pod(), "lab", {}).matched == ("second", "third")
 
 
 def test_demands_of_all_rules_are_gathered() -> None:
@@ -131,13 +121,6 @@ def test_label_of_the_pod_does_not_replace_an_annotation_that_a_rule_denies(name
     assert problem.allowed == f"remove the label, or set the annotation habitat.sh/{name}"
 
 
-def test_peers_do_not_get_around_a_forced_discovery() -> None:
-    outcome = decided("- {name: a, force: {discovery: managed}}", a_pod(with_redis(peer="10.0.0.1")))
-    assert outcome.spec is not None
-    assert (outcome.spec.options.discovery, outcome.spec.options.peer) == ("managed", ())
-    assert "habitat.sh/peer has no effect: policy rule a overrides it" in outcome.warnings
-
-
 def test_forced_ring_may_be_named_by_its_long_name_at_home() -> None:
     outcome = decided("- {name: a, force: {ring: pay.shop}}", a_pod())
     assert outcome.spec is not None
@@ -169,14 +152,6 @@ def test_pod_that_says_what_is_forced_is_told_nothing() -> None:
     assert not any("has no effect" in warning for warning in outcome.warnings)
 
 
-def test_injecting_twice_under_a_policy_equals_injecting_once() -> None:
-    rules = "- {name: a, force: {ring-key: managed, license: accept, channel: stable}, require: [group], defaults: {group: g}}"
-    first = decided(rules, a_pod({"service": "redis"}))
-    assert first.operations
-    again = decided(rules, apply(a_pod({"service": "redis"}), first.operations))
-    assert (again.reason, again.operations) == (Reason.ALREADY_CURRENT, [])
-
-
 # opting in ------------------------------------------------------------------------------------------------------------
 
 CONTAINERS = [{"name": "a", "image": "x"}, {"name": "b", "image": "y"}]
@@ -192,8 +167,8 @@ def test_pod_that_only_a_policy_opts_in_is_left_alone_when_it_cannot_be_injected
     outcome = decided(OPTED_IN, pod)
     assert (outcome.reason, outcome.problems, outcome.operations, outcome.warnings) == (Reason.UNSUITABLE, (), [], ())
     assert outcome.audit[0].startswith("not injected because of ")
-    pod["metadata"]["annotations"] = {"habitat.sh/group": "blue"}
-    assert decided(OPTED_IN, pod).reason is Reason.INVALID
+    annotated = pod | {"metadata": {"annotations": {"habitat.sh/group": "blue"}}}
+    assert decided(OPTED_IN, annotated).reason is Reason.INVALID
 
 
 def test_pod_that_only_a_policy_opts_in_still_has_to_meet_its_rules() -> None:

@@ -14,7 +14,7 @@ import yaml
 
 from tests.cli.running import run
 from tests.policy.making import HEADER, refused, text_of
-from tests.policy.test_shipped import EXAMPLES, POLICIES
+from tests.policy.test_shipped import POLICIES
 from webhook.policy.policy import Policy
 
 if TYPE_CHECKING:
@@ -56,9 +56,8 @@ SAVED: dict[str, Callable[[str], str | bytes]] = {
 
 
 @pytest.mark.parametrize("saved", SAVED)
-@pytest.mark.parametrize("file", EXAMPLES, ids=lambda file: file.stem)
-def test_saved_policy_has_the_same_rules(file: Path, saved: str) -> None:
-    text = file.read_text()
+def test_saved_policy_has_the_same_rules(saved: str) -> None:
+    text = (POLICIES / "regulated.yaml").read_text()
     made = SAVED[saved](text)
     policy = Policy.of(made if isinstance(made, bytes) else made.encode())
 

@@ -175,8 +175,15 @@ def test_values_of_the_chart_become_a_policy() -> None:
 # the commands ---------------------------------------------------------------------------------------------------------
 
 
-def test_check_says_every_mistake_and_ends_with_1(tmp_path: Path) -> None:
-    file = tmp_path / "p.yaml"
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    """A policy with RULES, beside a pod."""
+    (tmp_path / "pod.yaml").write_text(POD)
+    (tmp_path / "p.yaml").write_text(text_of(RULES))
+    return tmp_path / "p.yaml"
+
+
+def test_check_says_every_mistake_and_ends_with_1(file: Path) -> None:
     file.write_text(of("force: {topology: star}", "acton: warn"))
     done = run("policy", "check", file)
     assert done.exit_code == 1
@@ -187,8 +194,7 @@ def test_check_says_every_mistake_and_ends_with_1(tmp_path: Path) -> None:
     ]
 
 
-def test_check_warns_and_strict_makes_it_a_mistake(tmp_path: Path) -> None:
-    file = tmp_path / "p.yaml"
+def test_check_warns_and_strict_makes_it_a_mistake(file: Path) -> None:
     file.write_text(text_of("- name: a"))
     assert "4:11: warning: policy rule a: it has no effect" in run("policy", "check", file).stdout
     assert run("policy", "check", file).exit_code == 0
@@ -198,7 +204,7 @@ def test_check_warns_and_strict_makes_it_a_mistake(tmp_path: Path) -> None:
     assert (strict.exit_code, "needs policy.optIn" in strict.stdout) == (0, True), (
         "the chart's values are not in the file"
     )
-    assert run("policy", "check", tmp_path / "none.yaml").exit_code == 2
+    assert run("policy", "check", file.with_name("none.yaml")).exit_code == 2
 
 
 POD = """\
@@ -220,9 +226,7 @@ RULES = """
 """
 
 
-def test_explain_says_which_rules_hold_why_others_do_not_and_who_said_a_value(tmp_path: Path) -> None:
-    file = tmp_path / "p.yaml"
-    file.write_text(text_of(RULES))
+def test_explain_says_which_rules_hold_why_others_do_not_and_who_said_a_value(file: Path) -> None:
     done = run("policy", "explain", "-f", "-", "-n", "shop", "--policy", file, stdin=POD)
     assert done.exit_code == 0
     lines = [" ".join(line.split()) for line in done.stdout.splitlines()]
@@ -239,9 +243,7 @@ def test_explain_says_which_rules_hold_why_others_do_not_and_who_said_a_value(tm
         assert wanted in lines
 
 
-def test_explain_ends_with_1_for_a_workload_that_is_refused_and_gives_json(tmp_path: Path) -> None:
-    file = tmp_path / "p.yaml"
-    file.write_text(text_of(RULES))
+def test_explain_ends_with_1_for_a_workload_that_is_refused_and_gives_json(file: Path) -> None:
     labels = "tier=web,habitat.sh/injection=enabled"
     options = ("-f", "-", "--policy", file, "--namespace-labels", labels, "-o", "json")
     done = run("policy", "explain", *options, stdin=POD)
@@ -252,17 +254,14 @@ def test_explain_ends_with_1_for_a_workload_that_is_refused_and_gives_json(tmp_p
     assert found["problems"][0].startswith("habitat.sh/gateway-auth-secret: policy rule by-label: it is missing;")
 
 
-def test_explain_knows_the_defaults_of_a_namespace_among_the_manifests(tmp_path: Path) -> None:
-    file = tmp_path / "p.yaml"
+def test_explain_knows_the_defaults_of_a_namespace_among_the_manifests(file: Path) -> None:
     file.write_text(text_of("- {name: a, require: [group]}"))
     done = run("policy", "explain", "-", "-n", "shop", "--policy", file, stdin=SHOP + POD)
     assert done.exit_code == 0, done.stdout
     assert "group ours namespace shop" in " ".join(done.stdout.split())
 
 
-def test_explain_does_not_refuse_a_ring_that_the_installation_may_share(tmp_path: Path) -> None:
-    file = tmp_path / "p.yaml"
-    file.write_text(text_of(RULES))
+def test_explain_does_not_refuse_a_ring_that_the_installation_may_share(file: Path) -> None:
     done = run(
         "policy", "explain", "-", "--policy", file, stdin=POD.replace("habitat.sh/org: own", "habitat.sh/ring: a.b")
     )
@@ -270,18 +269,14 @@ def test_explain_does_not_refuse_a_ring_that_the_installation_may_share(tmp_path
     assert "warning: habitat.sh/ring: the webhook refuses a.b unless its --shared-rings lists it" in done.stdout
 
 
-def test_explain_needs_a_policy_and_a_workload(tmp_path: Path) -> None:
+def test_explain_needs_a_policy_and_a_workload(file: Path) -> None:
     done = run("policy", "explain", "-", stdin=POD)
     assert (done.exit_code, "Missing option '--policy'" in done.stderr) == (2, True)
-    file = tmp_path / "p.yaml"
-    file.write_text(text_of(RULES))
     done = run("policy", "explain", "--policy", file, file)
     assert (done.exit_code, done.stderr) == (2, f"Error: {file}: it has no workload to explain\n")
 
 
-def test_inject_goes_by_a_policy(tmp_path: Path) -> None:
-    file = tmp_path / "p.yaml"
-    file.write_text(text_of(RULES))
+def test_inject_goes_by_a_policy(file: Path) -> None:
     assert "--group=forced" in run("inject", "-f", "-", "--policy", file, stdin=POD).stdout
     refused = run("inject", "-f", "-", "--policy", file, "--namespace-labels", "tier=web", stdin=POD)
     assert refused.stderr.startswith("Pod/redis: skipped: NamespaceNotEnabled")
@@ -308,9 +303,8 @@ def suite(expect: str) -> str:
         ("{warnings: []}", ["warnings", "- nothing like it", "+ policy rule by-label is not applied, because the"]),
     ],
 )
+@pytest.mark.usefixtures("file")
 def test_case_that_comes_out_otherwise_shows_what_and_how(tmp_path: Path, expect: str, said: list[str]) -> None:
-    (tmp_path / "p.yaml").write_text(text_of(RULES))
-    (tmp_path / "pod.yaml").write_text(POD)
     (tmp_path / "suite.yaml").write_text(suite(expect))
     done = run("policy", "test", tmp_path)
     assert done.exit_code == 1
@@ -323,9 +317,8 @@ def test_case_that_comes_out_otherwise_shows_what_and_how(tmp_path: Path, expect
 
 
 @pytest.mark.parametrize("labels", ["{}", "{team: ''}"])
+@pytest.mark.usefixtures("file")
 def test_case_can_have_a_namespace_without_labels_or_with_empty_ones(tmp_path: Path, labels: str) -> None:
-    (tmp_path / "p.yaml").write_text(text_of(RULES))
-    (tmp_path / "pod.yaml").write_text(POD)
     (tmp_path / "suite.yaml").write_text(suite("{reason: NamespaceNotEnabled}") + f"    namespaceLabels: {labels}\n")
     done = run("policy", "test", tmp_path)
     assert done.exit_code == 0, done.stderr
@@ -344,9 +337,8 @@ def test_case_can_have_a_namespace_without_labels_or_with_empty_ones(tmp_path: P
         ("a: 1\n", "no test found"),
     ],
 )
+@pytest.mark.usefixtures("file")
 def test_suite_that_cannot_be_run_ends_with_2(tmp_path: Path, content: str, said: str) -> None:
-    (tmp_path / "p.yaml").write_text(text_of(RULES))
-    (tmp_path / "pod.yaml").write_text(POD)
     (tmp_path / "suite.yaml").write_text(content)
     done = run("policy", "test", tmp_path)
     assert done.exit_code == 2

@@ -25,7 +25,15 @@ _VALUES = {
     "HAB_SUP_GATEWAY_AUTH_TOKEN": ("t",),
     "HOME": ("/var/tmp",),  # not /tmp: a variable that equals an injected one counts as injected
 }
-_FLAGS = ("--certs=/c", "--sys-ip-address=10.0.0.1", "--group=green", "--http-disable", "--verbose", "--peer=10.0.0.9")
+_FLAGS = (
+    "--certs=/c --key=/k",
+    "--listen-http=0.0.0.0:7001 --listen-gossip=0.0.0.0:7000",
+    "--sys-ip-address=10.0.0.1",
+    "--group=green",
+    "--http-disable",
+    "--verbose",
+    "--peer=10.0.0.9",
+)
 _FIELDS = (
     ("image", "example/app:2"),
     ("imagePullPolicy", "Always"),
@@ -66,7 +74,7 @@ def _variable(name: str, value: str) -> Edit:
 
 
 def _flag(flag: str) -> Edit:
-    return lambda _pod, container: container.update(args=[*(container.get("args") or []), flag])
+    return lambda _pod, container: container.update(args=[*(container.get("args") or []), *flag.split()])
 
 
 def _field(name: str, value: Any) -> Edit:

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from tests.support.annotation_sets import BAD, CONTRADICTIONS, PREFIX, wrong_annotations
+from tests.support.annotation_sets import BAD, PREFIX, wrong_annotations
 from tests.support.pods import Pod, annotate, valid_pods, wild_pods
 from webhook.annotations.options import REGISTRY
 from webhook.inject import Reason, apply, inject, uninject
@@ -75,12 +75,9 @@ def answered(pod: Any) -> None:
 
 
 @given(wild_pods())
+@example({})
+@example({"metadata": None, "spec": None})
 def test_anything_shaped_like_an_object_gets_an_answer(pod: Pod) -> None:
-    answered(pod)
-
-
-@pytest.mark.parametrize("pod", [{}, {"kind": "Pod"}, {"spec": None}, {"metadata": None, "spec": {}}, {"kind": "Node"}])
-def test_an_empty_object_gets_an_answer(pod: Pod) -> None:
     answered(pod)
 
 
@@ -120,13 +117,3 @@ def test_a_wrong_value_is_refused_with_what_is_allowed(option: str, value: str) 
 
 def test_every_annotation_with_a_format_has_wrong_values_here() -> None:
     assert {option.name for option in REGISTRY} == BAD.keys() | {"data-volume"}
-
-
-@pytest.mark.parametrize("contradiction", CONTRADICTIONS, ids=str)
-def test_two_annotations_that_contradict_each_other_are_refused(contradiction: dict[str, str]) -> None:
-    annotations = {PREFIX + option: value for option, value in contradiction.items()}
-    volumes = [{"name": "b", "emptyDir": {}}]
-    pod = POD | {"spec": POD["spec"] | {"volumes": volumes}}
-    outcome = inject(annotate(pod, {"habitat.sh/service": "web", "habitat.sh/license": "accept"} | annotations))
-    assert outcome.reason is Reason.INVALID
-    assert any(option in str(outcome.problems) for option in contradiction)

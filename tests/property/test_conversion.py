@@ -13,23 +13,13 @@ from webhook.convert import convert
 
 
 @given(habitats())
-def test_every_field_is_in_the_report(habitat: dict[str, Any]) -> None:
+def test_conversion_reports_every_field_and_no_value_of_a_variable(habitat: dict[str, Any]) -> None:
     before = copy.deepcopy(habitat)
     conversion = convert(habitat)
     assert habitat == before
     untold = [path for path in leaves(habitat) if not told(conversion, path)]
     assert untold == []
-
-
-@given(habitats())
-def test_a_habitat_is_either_converted_or_has_problems(habitat: dict[str, Any]) -> None:
-    conversion = convert(habitat)
     assert bool(conversion.objects) is not bool(conversion.problems)
-
-
-@given(habitats())
-def test_no_value_of_the_environment_is_told(habitat: dict[str, Any]) -> None:
-    conversion = convert(habitat)
     assert CONFIDENTIAL not in str((conversion.rows, conversion.warnings, conversion.problems))
 
 

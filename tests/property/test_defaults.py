@@ -38,16 +38,10 @@ def layers(draw: st.DrawFn) -> tuple[Layer, ...]:
 
 
 @given(cases(Shape()), layers())
-def test_a_pod_that_is_accepted_without_defaults_is_accepted_with_any(case: Case, defaults: tuple[Layer, ...]) -> None:
+def test_defaults_never_make_a_pod_fail_or_change_twice(case: Case, defaults: tuple[Layer, ...]) -> None:
     assume(not inject(case.pod).problems)
-    outcome = inject(case.pod, Situation(rules=Rules(defaults=defaults)))
-    assert not outcome.problems, outcome.message()
-
-
-@given(cases(Shape()), layers())
-def test_injecting_again_under_defaults_that_give_way_changes_nothing(case: Case, defaults: tuple[Layer, ...]) -> None:
     situation = Situation(rules=Rules(defaults=defaults))
     outcome = inject(case.pod, situation)
-    assume(outcome.reason is Reason.INJECTED)
+    assert not outcome.problems, outcome.message()
     again = inject(apply(case.pod, outcome.operations), situation)
     assert (again.reason, again.operations) == (Reason.ALREADY_CURRENT, [])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import pytest
@@ -11,7 +12,7 @@ from hypothesis import strategies as st
 
 from tests.policy.making import policy
 from tests.support.hostile import PARTS, hostile_pod
-from tests.support.work import counted, work
+from tests.support.work import counted, held, peak, steps
 from webhook.admission.cautions import ReviewedWorkload, warnings_about
 from webhook.annotations.situation import Situation
 from webhook.inject import Pod, inject
@@ -26,16 +27,17 @@ STEPS, MEMORY = 500, 96 * 1024
 """What may be spent once, however large the pod is: a longer message, a table that grows in steps."""
 
 
-def expect_linear(call: Callable[[int], Callable[[], Any]], size: int = SIZE) -> None:
-    """call: from a size to what is to be measured."""
-    one, two, four = (work(call(factor * size)) for factor in (1, 2, 4))
-    if size == SIZE and two.steps < one.steps:
-        expect_linear(call, 2 * size)  # twice as much is beyond a limit, and refused with less work
+def expect_linear(call: Callable[[Any], object], make: Callable[[int], Any], size: int = SIZE) -> None:
+    """Measure a call with inputs of three sizes."""
+    calls = [partial(call, counted(make(factor * size))) for factor in (1, 2, 4)]
+    one, two, four = map(steps, calls)
+    if size == SIZE and two < one:
+        expect_linear(call, make, 2 * size)  # twice as much is beyond a limit, and refused with less work
         return
-    for name, slack in (("steps", STEPS), ("memory", MEMORY)):
-        first = getattr(two, name) - getattr(one, name)
-        second = getattr(four, name) - getattr(two, name)
-        assert second <= MORE * max(first, 0) + slack, f"{name}: {first} from 1 to 2, {second} from 2 to 4"
+    assert four - two <= MORE * max(two - one, 0) + STEPS, "steps grow faster than the input"
+    if held(calls[-1]) > MEMORY:  # otherwise the check cannot fail
+        one, two, four = map(peak, calls)
+        assert four - two <= MORE * max(two - one, 0) + MEMORY, "bytes grow faster than the input"
 
 
 POLICY = policy(
@@ -73,27 +75,15 @@ def judged(pod: Pod) -> None:
     ids=["loops", "comparisons", "memory"],
 )
 def test_work_that_grows_faster_is_noticed(quadratic: Callable[[list[str]], object]) -> None:
-    def call(size: int) -> Callable[[], Any]:
-        texts = counted([str(number) for number in range(size)])
-        return lambda: quadratic(texts)
-
-    with pytest.raises(AssertionError, match="from 1 to 2"):
-        expect_linear(call)
+    with pytest.raises(AssertionError, match="grow faster"):
+        expect_linear(quadratic, lambda size: [str(number) for number in range(size)])
 
 
 @pytest.mark.parametrize("part", PARTS)
 def test_twice_as_much_of_anything_takes_at_most_twice_the_work(part: str) -> None:
-    def call(size: int) -> Callable[[], Any]:
-        pod = counted(hostile_pod([part], size))
-        return lambda: judged(pod)
-
-    expect_linear(call)
+    expect_linear(judged, partial(hostile_pod, [part]))
 
 
 @given(parts=st.lists(st.sampled_from(sorted(PARTS)), min_size=2, max_size=5, unique=True))
 def test_so_does_twice_as_much_of_several_things(parts: list[str]) -> None:
-    def call(size: int) -> Callable[[], Any]:
-        pod = counted(hostile_pod(parts, size))
-        return lambda: judged(pod)
-
-    expect_linear(call)
+    expect_linear(judged, partial(hostile_pod, parts))

@@ -7,9 +7,7 @@ import json
 import re
 from typing import Any
 
-import pytest
 from hypothesis import assume, given
-from hypothesis import strategies as st
 from jsonpath import JSONPatch
 
 from tests.support.pod_parts import TAME, Shape
@@ -40,10 +38,6 @@ def result(case: Case) -> tuple[Outcome, Pod]:
     return outcome, apply(case.pod, outcome.operations)
 
 
-def target_before_and_after(case: Case, after: Pod) -> tuple[dict[str, Any], dict[str, Any]]:
-    return dict(container_named(case.pod, case.target)), dict(container_named(after, case.target))
-
-
 @given(cases())
 def test_a_tame_pod_whose_args_can_start_is_injected_into_the_container_that_was_meant(case: Case) -> None:
     assume(isinstance(judge(licensed(case), case.target, case.image), Ready))
@@ -53,15 +47,11 @@ def test_a_tame_pod_whose_args_can_start_is_injected_into_the_container_that_was
 
 
 @given(cases(ANY))
-def test_injecting_twice_equals_injecting_once(case: Case) -> None:
+def test_injection_is_idempotent_and_reversible(case: Case) -> None:
     _, once = result(case)
+    assert uninject(once) == case.pod
     again = inject(once)
     assert (again.reason, again.operations) == (Reason.ALREADY_CURRENT, [])
-
-
-@given(cases(ANY))
-def test_injecting_after_the_api_servers_defaulting_changes_nothing(case: Case) -> None:
-    _, once = result(case)
     fill_in_defaults(once)
     assert inject(once).operations == []
 
@@ -88,69 +78,36 @@ LATER_INJECTORS = {
 }
 
 
-@pytest.mark.parametrize("later", LATER_INJECTORS)
-@given(case=cases(TAME))
-def test_another_injector_afterwards_changes_nothing(later: str, case: Case) -> None:
+@given(cases(TAME))
+def test_injection_stays_current_after_another_injector(case: Case) -> None:
     _, once = result(case)
-    LATER_INJECTORS[later](once)
-    again = inject(once)
-    assert (again.reason, again.operations) == (Reason.ALREADY_CURRENT, [])
+    for name, change in LATER_INJECTORS.items():
+        pod = copy.deepcopy(once)
+        change(pod)
+        again = inject(pod)
+        assert (again.reason, again.operations) == (Reason.ALREADY_CURRENT, []), name
 
 
 @given(cases(ANY))
-def test_nothing_of_the_users_is_lost_or_reordered_or_changed(case: Case) -> None:
+def test_injection_loses_nothing_and_weakens_nothing(case: Case) -> None:
     _, after = result(case)
     assert list(losses(case.pod, after)) == []
-
-
-@given(cases(ANY))
-def test_other_containers_stay_as_they_are(case: Case) -> None:
-    _, after = result(case)
+    assert violations(after) <= violations(case.pod)
     for key in ("containers", "initContainers"):
-        for container in case.pod["spec"].get(key) or []:
-            if container["name"] != case.target:
-                assert container in after["spec"][key]
+        assert all(c in after["spec"][key] for c in case.pod["spec"].get(key) or [] if c["name"] != case.target)
 
 
 @given(cases(ANY))
-def test_only_add_and_replace_under_the_allowed_paths(case: Case) -> None:
-    outcome, _ = result(case)
+def test_patch_has_allowed_paths_and_one_meaning_for_three_implementations(case: Case) -> None:
+    before = copy.deepcopy(case.pod)
+    outcome, after = result(case)
+    assert JSONPatch(json.dumps(outcome.operations)).apply(copy.deepcopy(case.pod)) == after
+    assert rehearse(case.pod, outcome.operations) == after
+    assert case.pod == before
     for operation in outcome.operations:
         assert operation.keys() == {"op", "path", "value"}
         assert operation["op"] in {"add", "replace"}
         assert any(re.fullmatch(pattern, operation["path"]) for pattern in ALLOWED), operation["path"]
-
-
-@given(cases(ANY))
-def test_three_implementations_of_rfc_6902_agree(case: Case) -> None:
-    outcome, after = result(case)
-    assert JSONPatch(outcome.operations).apply(copy.deepcopy(case.pod)) == after
-    assert rehearse(case.pod, outcome.operations) == after
-
-
-@given(cases(ANY))
-def test_a_patch_survives_being_sent_as_json(case: Case) -> None:
-    outcome, after = result(case)
-    assert apply(json.loads(json.dumps(case.pod)), json.loads(json.dumps(outcome.operations))) == after
-
-
-@given(cases(ANY))
-def test_the_pod_that_came_in_is_never_changed(case: Case) -> None:
-    before = copy.deepcopy(case.pod)
-    outcome = inject(case.pod)
-    rehearse(case.pod, outcome.operations)
-    apply(case.pod, outcome.operations)
-    uninject(case.pod)
-    assert case.pod == before
-
-
-@given(cases(ANY))
-def test_the_outcomes_parts_belong_together(case: Case) -> None:
-    outcome = inject(case.pod)
-    assert bool(outcome.operations) == (outcome.reason is Reason.INJECTED)
-    assert bool(outcome.problems) == (outcome.reason is Reason.INVALID)
-    for problem in outcome.problems:
-        assert str(problem) in outcome.message()
 
 
 def licensed(case: Case) -> Pod:
@@ -173,64 +130,35 @@ def test_what_could_start_before_becomes_ready_after(case: Case) -> None:
     assert isinstance(verdict, Ready), (verdict, outcome.warnings)
 
 
-@given(cases(ANY))
-def test_injected_parts_satisfy_restricted(case: Case) -> None:
-    _, after = result(case)
-    for level in ("baseline", "restricted"):
-        assert set(violations(after, level)) <= set(violations(case.pod, level))
+def unique(items: list[Any]) -> bool:
+    return len(set(items)) == len(items)
 
 
 @given(cases(ANY))
-def test_injected_variables_are_never_empty_and_come_last(case: Case) -> None:
-    _, after = result(case)
-    old, new = (container.get("env") or [] for container in target_before_and_after(case, after))
-    assert new[: len(old)] == old
-    for entry in new[len(old) :]:
-        assert entry.get("value") or entry.get("valueFrom"), entry
-    assert len({entry["name"] for entry in new}) == len(new)
+def test_injected_parts_are_valid_and_collide_with_nothing(case: Case) -> None:
+    outcome, after = result(case)
+    assert all(0 < len(warning) <= 120 and warning.isprintable() for warning in outcome.warnings)
+    old, new = (container_named(pod, case.target) for pod in (case.pod, after))
 
+    own = old.get("env") or []
+    assert new["env"][: len(own)] == own
+    assert all(entry.get("value") or entry.get("valueFrom") for entry in new["env"][len(own) :])
+    assert unique([entry["name"] for entry in new["env"]])
 
-@given(cases(ANY))
-def test_injected_flags_are_one_word_each(case: Case) -> None:
-    _, after = result(case)
-    old, new = (container.get("args") or [] for container in target_before_and_after(case, after))
-    added = [word for word in new if word not in old]
+    added = set(new.get("args") or ()) - set(old.get("args") or ())
     assert all(word.startswith("--") for word in added if "/" not in word and word != "run"), added
 
+    ports = new.get("ports") or []
+    assert unique([(port["containerPort"], port.get("protocol", "TCP")) for port in ports])
+    assert unique([port["name"] for port in ports if "name" in port])
+    assert all(len(port.get("name", "")) <= 15 for port in ports)
 
-@given(cases(ANY))
-def test_ports_keep_their_number_and_protocol_to_themselves(case: Case) -> None:
-    _, after = result(case)
-    old, new = (container.get("ports") or [] for container in target_before_and_after(case, after))
-    keys = [(port["containerPort"], port.get("protocol", "TCP")) for port in new]
-    assert len(keys) == len(set(keys)) or len(new) == len(old)
-    names = [port["name"] for port in new if "name" in port]
-    assert len(names) == len(set(names))
-    assert all(len(name) <= 15 for name in names)
-
-
-@given(cases(ANY))
-def test_mounts_and_volumes_keep_their_names_and_paths_to_themselves(case: Case) -> None:
-    _, after = result(case)
     volumes = [volume["name"] for volume in after["spec"].get("volumes") or []]
-    assert len(volumes) == len(set(volumes))
+    assert unique(volumes)
     for container in [*after["spec"]["containers"], *(after["spec"].get("initContainers") or [])]:
-        paths = [mount["mountPath"] for mount in container.get("volumeMounts") or []]
-        assert len(paths) == len(set(paths))
-        assert {mount["name"] for mount in container.get("volumeMounts") or []} <= set(volumes)
-
-
-@given(cases(ANY))
-def test_warnings_are_short_and_single_lines(case: Case) -> None:
-    for warning in inject(case.pod).warnings:
-        assert 0 < len(warning) <= 120
-        assert warning.isprintable()
-
-
-@given(cases(ANY))
-def test_taking_it_out_again_gives_the_pod_that_came_in(case: Case) -> None:
-    _, after = result(case)
-    assert uninject(after) == case.pod
+        mounts = container.get("volumeMounts") or []
+        assert unique([mount["mountPath"] for mount in mounts])
+        assert {mount["name"] for mount in mounts} <= set(volumes)
 
 
 @given(valid_pods())
@@ -238,19 +166,3 @@ def test_a_pod_without_annotations_is_left_alone(pod: Pod) -> None:
     outcome = inject(pod)
     assert (outcome.reason, outcome.operations, outcome.warnings) == (Reason.NOT_ANNOTATED, [], ())
     assert uninject(pod) == pod
-
-
-@given(cases(ANY), st.data())
-def test_a_second_annotation_set_over_an_injected_pod_equals_a_fresh_injection(case: Case, data: st.DataObject) -> None:
-    """A template copied from a live pod brings our parts; they are written afresh, not kept."""
-    _, once = result(case)
-    group = data.draw(st.sampled_from(["blue", "green"]))
-    changed = copy.deepcopy(case.pod)
-    changed["metadata"]["annotations"]["habitat.sh/group"] = group
-    once["metadata"]["annotations"]["habitat.sh/group"] = group
-    fresh = inject(changed)
-    assume(fresh.reason in {Reason.INJECTED, Reason.ALREADY_CURRENT})
-    over = inject(once)
-    assert over.reason in {Reason.INJECTED, Reason.ALREADY_CURRENT}, over.message()
-    verdict = judge(apply(once, over.operations), case.target, case.image)
-    assert type(verdict) is type(judge(apply(changed, fresh.operations), case.target, case.image))

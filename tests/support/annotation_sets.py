@@ -106,21 +106,6 @@ BAD: dict[str, tuple[str, ...]] = {
 }
 """For every annotation, values that must be refused."""
 
-CONTRADICTIONS: tuple[dict[str, str], ...] = (
-    {"config-secret": "a", "config-map": "b"},
-    {"data-claim": "a", "data-volume": "b"},
-    {"discovery": "managed", "peer": "10.0.0.1"},
-    {"discovery": "none", "peer": "10.0.0.1"},
-    {"discovery": "dns", "peer": "10.0.0.1"},
-    {"discovery": "external"},
-    {"gossip-port": "9631"},
-    {"http-port": "7000", "gossip-port": "7000"},
-    {"http-port": "7000", "ctl-port": "7000"},
-    {"event-stream-url": "automate.example.com:4222"},
-    {"service": "redis", "package": "core/web"},
-)
-"""Pairs whose members are right and cannot be had together."""
-
 
 _SOME = st.lists(st.sampled_from(sorted(GOOD)), max_size=8, unique=True)
 _SOME_GROUPS = st.lists(st.sampled_from(sorted(GROUPS)), max_size=3, unique=True)

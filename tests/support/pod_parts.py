@@ -57,7 +57,7 @@ class Shape:
     """What a strategy may mix in.
 
     invented: fields that no API server knows. nulls: null for an absent or empty list, as a template can have it.
-    habitat: the user's own HAB_* variables, Supervisor ports, mounts below /hab. known: names that exist already.
+    habitat: the user's own HAB_* variables, Supervisor ports, mounts below /hab.
     """
 
     invented: bool = True
@@ -66,8 +66,6 @@ class Shape:
 
 
 TAME = Shape(invented=True, nulls=False, habitat=False)
-STRICT = Shape(invented=False, nulls=False, habitat=True)
-"""What a real API server takes with strict field validation."""
 
 _NAMES = ["LOG_LEVEL", "DB_HOST", "PORT", "GREETING", "JAVA_OPTS", "no_proxy", "my.dotted-name", "A"]
 _HABITAT_NAMES = ["POD_IP", "POD_NAME", "HAB_LICENSE", "HAB_BLDR_URL", "HABITAT_RING", "HAB_AUTH_TOKEN"]

@@ -8,7 +8,7 @@ with a set of annotations that goes with them.
 from __future__ import annotations
 
 import copy
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
@@ -209,7 +209,6 @@ class Case:
     pod: Pod
     image: Image
     target: str
-    annotations: dict[str, str] = field(default_factory=dict)
 
 
 def target_of(pod: Pod) -> str:
@@ -232,7 +231,7 @@ def cases(draw: st.DrawFn, shape: Shape = TAME) -> Case:
     pod = draw(valid_pods(shape, ident))
     target = target_of(pod)
     annotations = draw(annotations_for(pod, target, ident, suit_args=not shape.habitat))
-    return Case(annotate(pod, annotations), Image(ident=ident), target, annotations)
+    return Case(annotate(pod, annotations), Image(ident=ident), target)
 
 
 @st.composite

@@ -11,18 +11,8 @@ import gc
 import sys
 import tracemalloc
 from collections.abc import Callable
-from dataclasses import dataclass
 from types import FrameType, SimpleNamespace
 from typing import Any
-
-
-@dataclass(frozen=True, slots=True)
-class Work:
-    """steps: lines and comparisons. memory: bytes at the peak, beyond what was there before."""
-
-    steps: int
-    memory: int
-
 
 _counter = SimpleNamespace(steps=0)
 
@@ -96,10 +86,10 @@ def peak(call: Callable[[], Any]) -> int:
     The lower of two results, because caches are filled and threads of earlier tests work at the same time. Without
     garbage collection, which runs sooner or later depending on what was done before.
     """
-    return min(_held(call), _held(call))
+    return min(held(call), held(call))
 
 
-def _held(call: Callable[[], Any]) -> int:
+def held(call: Callable[[], Any]) -> int:
     gc.disable()
     tracemalloc.start()
     try:
@@ -108,8 +98,3 @@ def _held(call: Callable[[], Any]) -> int:
     finally:
         tracemalloc.stop()
         gc.enable()
-
-
-def work(call: Callable[[], Any]) -> Work:
-    """Carry out the call several times, for its steps and for its memory."""
-    return Work(steps(call), peak(call))

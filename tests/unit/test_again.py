@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.alike import alike
 from tests.unit.making import SYS, a_pod, app_of, changed, env, live, with_redis
-from webhook.inject import Situation, apply, inject, uninject
+from webhook.inject import apply, inject, uninject
 
 EVERYTHING = with_redis(
     group="blue", config="a = 1", config_map="c", files_secret="f", data_claim="d", ring_key="managed", org="o"
@@ -77,14 +77,6 @@ def test_copy_by_kubectl_debug_starts_outside_the_ring(changes: dict[str, Any], 
     assert inject(after).reason.code == "OptedOut"
 
 
-def test_lost_part_comes_back() -> None:
-    pod = live()
-    del pod["spec"]["containers"][0]["env"][3:]
-    outcome = inject(pod)
-    assert outcome.reason.code == "Injected"
-    assert alike(apply(pod, outcome.operations), live())
-
-
 @pytest.mark.parametrize(
     "change",
     [
@@ -151,10 +143,3 @@ def test_spec_copied_without_its_record_stays_in_the_ring() -> None:
     after = apply(pod, inject(pod).operations)
     assert after["metadata"]["labels"]["habitat.sh/ring"] == "default"
     assert after["spec"]["containers"][0]["args"] == live()["spec"]["containers"][0]["args"]
-
-
-def test_manifest_injected_for_another_namespace_is_mended() -> None:
-    pod = live()
-    after = apply(pod, inject(pod, Situation(namespace="shop")).operations)
-    said = env(after["spec"]["containers"][0])["HABITAT_RING_SERVICE"]
-    assert said == "habitat-ring-default.shop.svc.cluster.local"

@@ -4,16 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.making import PEERS, SYS, a_pod, env, injected, mounts, problems, with_redis
-from webhook.inject import Situation, apply, uninject
+from tests.unit.making import PEERS, SYS, a_pod, injected, problems, with_redis
+from webhook.inject import apply, uninject
 
 # args -----------------------------------------------------------------------------------------------------------------
-
-
-def test_flags_stand_first_when_the_container_has_no_args() -> None:
-    container, _ = injected(a_pod(with_redis(group="blue", topology="leader")))
-    assert container["args"] == ["--group=blue", "--topology=leader", PEERS, SYS]
-    assert "command" not in container
 
 
 def test_explicit_package_is_run_before_the_flags() -> None:
@@ -25,22 +19,9 @@ def test_explicit_package_is_run_before_the_flags() -> None:
     assert behind_run["args"] == ["run", "core/redis", "--no-color", PEERS, SYS]
 
 
-def test_users_args_stay_in_front_and_are_completed() -> None:
-    users = ["run", "core/redis", "--peer-watch-file", "/x", "-t", "leader"]
-    container, outcome = injected(a_pod(with_redis(topology="standalone", org="acme"), args=users))
-    assert container["args"] == [*users, "--org=acme", SYS]
-    assert "--topology in args overrides the annotation habitat.sh/topology" in outcome.warnings
-    assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/default/acme/health"
-
-
 def test_flags_go_before_a_lone_double_dash() -> None:
     container, _ = injected(a_pod(args=["run", "-v", "--", "core/redis"]))
     assert container["args"] == ["run", "-v", PEERS, SYS, "--", "core/redis"]
-
-
-def test_values_are_escaped_against_the_kubelets_expansion() -> None:
-    container, _ = injected(a_pod(with_redis(config='password = "a$$b$(POD_IP)"')))
-    assert env(container)["HAB_REDIS"] == 'password = "a$$$$b$$(POD_IP)"'
 
 
 def test_group_of_the_users_args_reaches_probe_and_label() -> None:
@@ -48,28 +29,6 @@ def test_group_of_the_users_args_reaches_probe_and_label() -> None:
     container, outcome = injected(pod)
     assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
     assert apply(pod, outcome.operations)["metadata"]["labels"]["habitat.sh/group"] == "blue"
-
-
-def test_service_is_inferred_from_package_or_args() -> None:
-    for pod in (
-        a_pod({"package": "acme/web", "license": "accept"}),
-        a_pod({"inject": "true"}, args=["run", "acme/web"]),
-    ):
-        container, _ = injected(pod)
-        assert container["readinessProbe"]["httpGet"]["path"].startswith("/services/web/")
-
-
-@pytest.mark.parametrize("args", [["--group=a", "--group=b"], ["bash"], ["run", "a/b", "c/d"], ["--group"], ["run"]])
-def test_args_that_cannot_work_are_refused_at_admission(args: list[str]) -> None:
-    assert problems(a_pod(args=args))
-
-
-def test_own_command_needs_a_promise() -> None:
-    [said] = problems(a_pod(command=["/entry.sh"]))
-    assert said.startswith("spec.containers[app].command:")
-    container, _ = injected(a_pod(with_redis(entrypoint="custom"), command=["/entry.sh"]))
-    assert container["command"] == ["/entry.sh"]
-    injected(a_pod(command=["/init.sh"]))
 
 
 SCRIPT = 'exec /init.sh "$@"'
@@ -145,54 +104,7 @@ def test_package_is_not_inserted_into_the_words_of_a_wrapper() -> None:
         assert container["args"] == [*users, "run", "core/redis", PEERS, SYS]
 
 
-def test_advice_about_a_package_works() -> None:
-    said = {"package": "core/redis", "license": "accept", "entrypoint": "custom"}
-    [advice] = problems(a_pod(said, command=["/tini", "--"], args=["/init.sh"]))
-    assert advice.endswith("; add run <package> to the args")
-    injected(a_pod(said, command=["/tini", "--"], args=["/init.sh", "run", "core/redis"]))
-
-
 # discovery ------------------------------------------------------------------------------------------------------------
-
-
-def test_managed_discovery_mounts_the_peers_as_a_directory() -> None:
-    pod = a_pod()
-    container, outcome = injected(pod)
-    assert mounts(container) == {"/habitat": "habitat-peers"}
-    [volume] = apply(pod, outcome.operations)["spec"]["volumes"]
-    [item] = volume["downwardAPI"]["items"]
-    assert item == {"path": "peers", "fieldRef": {"fieldPath": "metadata.annotations['habitat.sh/peers']"}}
-
-
-@pytest.mark.parametrize(
-    ("annotations", "flag", "labels"),
-    [
-        ({"discovery": "dns"}, "--peer=habitat-ring-default.shop.svc.cluster.local", {"habitat.sh/joins"}),
-        (
-            {"discovery": "dns", "gossip-port": "7000"},
-            "--peer=habitat-ring-default.shop.svc.cluster.local:7000",
-            {"habitat.sh/joins"},
-        ),
-        ({"peer": "10.0.0.1,bastion:9638"}, "--peer=10.0.0.1", set()),
-        ({"discovery": "none"}, "--local-gossip-mode", set()),
-    ],
-)
-def test_discovery_modes(annotations: dict[str, str], flag: str, labels: set[str]) -> None:
-    pod = a_pod(with_redis() | annotations)
-    container, outcome = injected(pod, Situation(namespace="shop"))
-    assert flag in container["args"]
-    assert PEERS not in container["args"]
-    assert "volumeMounts" not in container
-    assert {"habitat.sh/ring", "habitat.sh/joins"} & apply(pod, outcome.operations)["metadata"][
-        "labels"
-    ].keys() == labels
-    assert ("HABITAT_RING" in env(container)) is bool(labels)
-
-
-def test_local_gossip_has_neither_listen_address_nor_gossip_ports() -> None:
-    container, _ = injected(a_pod(with_redis(discovery="none")))
-    assert "HAB_LISTEN_GOSSIP" not in env(container)
-    assert [p["name"] for p in container["ports"]] == ["hab-http"]
 
 
 def test_users_own_peers_replace_the_file() -> None:

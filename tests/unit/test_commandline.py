@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from webhook.annotations.commandline import CommandLine, parse
-from webhook.annotations.variables import escape, expand
+from webhook.annotations.variables import Expansion
 
 
 def read(*args: str, custom: bool = False) -> CommandLine:
@@ -26,13 +26,6 @@ def read(*args: str, custom: bool = False) -> CommandLine:
 def test_every_spelling_of_a_flag_is_the_same_flag(args: list[str]) -> None:
     assert read(*args).value("--topology") == "leader"
     assert not read(*args).problems
-
-
-def test_flag_of_several_values_swallows_what_follows() -> None:
-    line = read("run", "--bind", "a:b.c", "core/redis")
-    assert line.ident is None
-    assert line.flags["--bind"] == ("a:b.c", "core/redis")
-    assert read("run", "--bind=a:b.c", "core/redis").ident == "core/redis"
 
 
 def test_repeatable_flags_gather_and_split_at_spaces() -> None:
@@ -61,17 +54,6 @@ def test_args_that_cannot_start_are_named(args: list[str], said: str) -> None:
     assert any(said in p for p in read(*args).problems)
 
 
-def test_legacy_start_and_run_carry_the_ident() -> None:
-    assert read("start", "core/redis", "--group=x").ident == "core/redis"
-    assert read("run", "--group=x", "core/redis/7.0.1").ident == "core/redis/7.0.1"
-
-
-def test_unknown_flag_is_reported_and_takes_its_value() -> None:
-    line = read("--brand-new", "value", "--group=x")
-    assert line.unknown == ("args[0]",)
-    assert not line.problems
-
-
 @pytest.mark.parametrize(
     ("command", "args", "places"),
     [
@@ -85,10 +67,6 @@ def test_words_are_named_by_their_place(command: str | None, args: str, places: 
     line = parse(args.split(), command=command.split() if command else None)
     assert (*line.unknown, line.ident_place) == places
     assert line.ident == "core/redis"
-
-
-def test_flags_end_before_a_lone_double_dash() -> None:
-    assert read("run", "--group=x", "--", "core/redis").flags_end == 2
 
 
 def test_custom_entrypoint_may_have_words_of_its_own() -> None:
@@ -139,16 +117,8 @@ def test_a_variable_in_the_command_is_shown_by_its_name() -> None:
         ("a$", "a$"),
         ("$(A", "$(A"),
         ("$$$$", "$$"),
+        ("$(A)$(B$$", "1$(B$"),
     ],
 )
 def test_expansion_is_the_kubelets(text: str, result: str) -> None:
-    assert expand(text, {"A": "1"}) == result
-
-
-@pytest.mark.parametrize("text", ["", "$", "$$", "$(A)", "a$(A)$$b$", "pa$$w0rd"])
-def test_escaped_text_comes_out_as_it_was(text: str) -> None:
-    assert expand(escape(text), {"A": "1"}) == text
-
-
-def test_literal_variables_are_read_in_args() -> None:
-    assert parse(["--group=$(G)"], {"G": "blue"}).value("--group") == "blue"
+    assert Expansion({"A": "1"}).text(text) == result

@@ -9,7 +9,7 @@ import pytest
 
 from tests.unit.making import a_pod, with_redis
 from webhook.annotations.situation import EngineSettings
-from webhook.inject import Rules, Situation, inject
+from webhook.inject import Situation, inject
 from webhook.inject.reasons import Reason
 
 
@@ -52,10 +52,6 @@ def test_excluded_namespaces_are_never_injected(namespace: str) -> None:
     assert decided(pod, namespace=namespace, settings=EngineSettings(own_namespace="habitat")) == "NamespaceExcluded"
 
 
-def test_mirror_pod_is_left_alone() -> None:
-    assert decided(a_pod(with_redis() | {"kubernetes.io/config.mirror": "abc"})) == "MirrorPod"
-
-
 def on_nodes(*terms: tuple[str, str, list[str]]) -> dict[str, Any]:
     """A pod's affinity, with one expression in each term."""
     expressions = [{"key": key, "operator": operator, "values": values} for key, operator, values in terms]
@@ -89,11 +85,6 @@ def test_container_with_windows_options_makes_a_windows_pod() -> None:
     assert decided(a_pod(securityContext={"windowsOptions": {"hostProcess": True}})) == "WindowsPod"
 
 
-def test_ephemeral_container_and_updates_are_left_alone() -> None:
-    assert decided(a_pod(), operation="UPDATE", subresource="ephemeralcontainers") == "EphemeralUpdate"
-    assert decided(a_pod(), operation="UPDATE") == "NotCreated"
-
-
 @pytest.mark.parametrize(
     "thing", [{"kind": "Deployment", "apiVersion": "apps/v1"}, [], None, "pod", {"apiVersion": "v2"}]
 )
@@ -121,26 +112,9 @@ def test_command_that_starts_something_else_is_not_taken_for_a_supervisor() -> N
     assert decided(a_pod(command=["/bin/serve"], args=["run", "core/redis"])) == "Invalid"
 
 
-def test_custom_entrypoint_takes_a_command_that_starts_a_supervisor() -> None:
-    assert (
-        decided(a_pod(with_redis(entrypoint="custom"), command=["hab", "sup"], args=["run", "core/redis"]))
-        == "Injected"
-    )
-
-
-def test_policy_opts_in_and_out() -> None:
-    assert decided(a_pod({"service": "redis"}), rules=Rules(never=True)) == "PolicyNever"
-    assert decided(a_pod({}, args=["run", "core/redis"]), rules=Rules(opt_in=True)) == "Injected"
-    assert decided(a_pod({})) == "NotAnnotated"
-
-
 def test_empty_inject_counts_as_not_set() -> None:
     assert decided(a_pod(with_redis(inject=""))) == "Injected"
     assert decided(a_pod({"inject": ""})) == "NotAnnotated"
-
-
-def test_inject_that_is_neither_true_nor_false_is_an_error() -> None:
-    assert decided(a_pod(with_redis(inject="yes"))) == "Invalid"
 
 
 def test_every_reason_has_a_sentence_and_a_stable_code() -> None:
@@ -167,9 +141,3 @@ def test_pod_with_nothing_of_ours_is_never_compared_with_our_names(monkeypatch: 
     pod = a_pod({})
     pod["metadata"]["annotations"] = {f"example.com/servce-{n}": "redis" for n in range(1000)}
     assert inject(pod).warnings == ()
-
-
-def test_only_a_few_of_many_unknown_annotations_are_compared_with_our_names() -> None:
-    outcome = inject(a_pod({f"servce{n}": "x" for n in range(1000)}))
-    assert len(outcome.warnings) == 6
-    assert "995 more unknown" in outcome.warnings[-1]

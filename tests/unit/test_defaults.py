@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.unit.making import a_pod, injected, with_redis
-from webhook.annotations.demands import Action, Demand, Values
-from webhook.annotations.globs import Glob
+from webhook.annotations.demands import Demand
 from webhook.annotations.options import BY_NAME, REGISTRY, Option
 from webhook.annotations.problems import Problem
 from webhook.annotations.situation import Layer
@@ -72,14 +71,6 @@ def test_empty_value_turns_every_weaker_default_off(option: Option) -> None:
 def test_secret_called_none_is_warned_of() -> None:
     _, outcome = injected(a_pod(with_redis(gateway_auth_secret="none")))
     assert "habitat.sh/gateway-auth-secret: none is read as the name of an object" in outcome.warnings[0]
-
-
-def test_default_that_a_rule_does_not_allow_is_ignored() -> None:
-    demand = Demand("a", Action.ENFORCE, deny={"update-strategy": Values((Glob.of("rolling"),))})
-    _, outcome = injected(a_pod(), under(demand, update_strategy="rolling"))
-    assert (
-        'update-strategy of namespace shop is ignored: policy rule a: "rolling" is not allowed' in outcome.warnings[0]
-    )
 
 
 def test_pod_that_fails_by_itself_hears_of_its_own_mistakes_alone() -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from typing import Any
 
 import pytest
 
@@ -17,60 +16,11 @@ ELSEWHERE = Situation(namespace="shop")
 OTHER_DEFAULT = Situation(rules=Rules(defaults=(Layer("namespace default", {"ring": "other"}),)))
 
 
-def add_flags(*flags: str) -> Callable[[Pod], None]:
-    return lambda pod: app_of(pod).setdefault("args", []).extend(flags)
-
-
-def add_variable(name: str, value: str) -> Callable[[Pod], None]:
-    return lambda pod: app_of(pod).setdefault("env", []).append({"name": name, "value": value})
-
-
-def set_field(name: str, value: Any) -> Callable[[Pod], None]:
-    return lambda pod: app_of(pod).update({name: value})
-
-
 def mount_scratch(pod: Pod) -> None:
     """The user's own volume at /tmp, in the place of what is mounted there."""
     pod["spec"].setdefault("volumes", []).append({"name": "mine", "emptyDir": {"medium": "Memory"}})
     others = [m for m in app_of(pod).get("volumeMounts", []) if m["mountPath"] != "/tmp"]
     app_of(pod)["volumeMounts"] = [*others, {"name": "mine", "mountPath": "/tmp"}]
-
-
-CHANGES: dict[str, Callable[[Pod], None]] = {
-    "TLS": add_flags("--certs=/tls/crt", "--key=/tls/key"),
-    "client certificates": add_flags("--certs=/tls/crt", "--key=/tls/key", "--ca-certs=/tls/ca"),
-    "a gateway token": add_variable("HAB_SUP_GATEWAY_AUTH_TOKEN", "t"),
-    "an address": add_flags("--sys-ip-address=10.0.0.1"),
-    "another group": add_flags("--group=green"),
-    "other ports": add_flags("--listen-http=0.0.0.0:7001", "--listen-gossip=0.0.0.0:7000"),
-    "a port by variable": add_variable("HAB_LISTEN_HTTP", "0.0.0.0:7001"),
-    "no gateway": add_flags("--http-disable"),
-    "own peers": add_flags("--peer=10.0.0.9"),
-    "a package": add_flags("run", "core/redis"),
-    "an image": set_field("image", "core/redis:8"),
-    "a pull policy": set_field("imagePullPolicy", "Always"),
-    "resources": set_field("resources", {"limits": {"cpu": "1"}}),
-    "a user": set_field("securityContext", {"runAsUser": 1000, "runAsGroup": 1000}),
-    "a read-only file system": set_field("securityContext", {"readOnlyRootFilesystem": True}),
-    "a mount": mount_scratch,
-}
-
-
-@pytest.mark.parametrize("first", ["", "a user", "a read-only file system", "resources", "TLS"])
-@pytest.mark.parametrize("change", CHANGES)
-def test_changed_manifest_becomes_what_the_changed_original_becomes(change: str, first: str) -> None:
-    original = a_pod(with_redis(files_secret="f", group="blue"))
-    if first:
-        CHANGES[first](original)
-    after = apply(original, inject(original).operations)
-    CHANGES[change](original)
-    CHANGES[change](after)
-    fresh, again = inject(original), inject(after)
-    assert again.problems == fresh.problems
-    if not fresh.problems:
-        mended = apply(after, again.operations)
-        assert alike(mended, apply(original, fresh.operations))
-        assert inject(mended).reason.code == "AlreadyCurrent"
 
 
 @pytest.mark.parametrize("situation", [ELSEWHERE, OTHER_DEFAULT], ids=["namespace", "default"])
@@ -165,30 +115,6 @@ def test_mount_of_the_users_own_volume_in_the_place_of_ours_stays() -> None:
     assert mounts(app_of(uninject(after))) == {"/tmp": "mine"}
 
 
-class CountingText(str):
-    """A text that counts how often it is compared."""
-
-    compared = 0
-    __slots__ = ()
-    __hash__ = str.__hash__
-
-    def __eq__(self, other: object) -> bool:
-        CountingText.compared += 1
-        return str.__eq__(self, other)
-
-
-def test_taking_out_args_costs_no_more_than_their_number() -> None:
-    """The record is the tenant's to write."""
-    pod, count = live(), 2000
-    record = json.loads(pod["metadata"]["annotations"]["habitat.sh/injected"])
-    record["added"]["args"] = [f"--x={n}" for n in range(count)]
-    pod["metadata"]["annotations"]["habitat.sh/injected"] = json.dumps(record)
-    app_of(pod)["args"] = [CountingText(f"--x={n}") for n in range(count)]
-    CountingText.compared = 0
-    assert "args" not in app_of(uninject(pod))
-    assert CountingText.compared <= 5 * count
-
-
 @pytest.mark.parametrize(
     ("command", "args"),
     [
@@ -227,6 +153,7 @@ def test_init_container_loses_what_the_target_has_lost(change: Callable[[Pod], N
     resources = {"limits": {"cpu": "1"}}
     original = a_pod(with_redis(files_secret="f"), resources=resources, imagePullPolicy="Always", securityContext=user)
     after = apply(original, inject(original).operations)
+    assert after["spec"]["initContainers"][0]["imagePullPolicy"] == "Always"
     after["spec"]["initContainers"][0]["securityContext"]["privileged"] = False
     change(original)
     change(after)

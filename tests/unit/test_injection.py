@@ -6,45 +6,10 @@ from typing import Any
 
 import pytest
 
-from tests.unit.making import PEERS, a_pod, env, injected, mounts, problems, with_redis
-from webhook.annotations.situation import Layer
-from webhook.inject import Rules, Situation, apply, inject, uninject
+from tests.unit.making import PEERS, a_pod, injected, problems, with_redis
+from webhook.inject import Situation, apply, inject, uninject
 
 # environment ----------------------------------------------------------------------------------------------------------
-
-
-def test_environment_is_appended_and_never_empty() -> None:
-    users = [{"name": "A", "value": "1"}, {"name": "B", "value": "$(A)"}]
-    container, _ = injected(a_pod(with_redis(ring="cache", config="a = 1"), env=users), Situation(namespace="shop"))
-    assert container["env"][:2] == users
-    said = env(container)
-    assert said["HAB_LISTEN_GOSSIP"] == "0.0.0.0:9638"
-    assert said["HAB_LISTEN_HTTP"] == "0.0.0.0:9631"
-    assert said["HAB_LISTEN_CTL"] == "127.0.0.1:9632"
-    assert said["HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS"] == "60"
-    assert said["HABITAT_RING"] == "cache"
-    assert said["HABITAT_RING_SERVICE"] == "habitat-ring-cache.shop.svc.cluster.local"
-    assert said["HAB_LICENSE"] == "accept-no-persist"
-    assert said["HAB_REDIS"] == "a = 1"
-    assert said["POD_IP"] == {"fieldRef": {"fieldPath": "status.podIP"}}
-    assert all(said.values())
-
-
-def test_secrets_come_by_reference() -> None:
-    annotations = {"ring-key": "managed", "gateway-auth-secret": "gw", "builder-auth-secret": "bldr", "ring": "cache"}
-    container, _ = injected(a_pod(with_redis() | annotations))
-    said = env(container)
-    assert said["HAB_RING_KEY"] == {"secretKeyRef": {"name": "habitat-ring-cache-key", "key": "ring-key"}}
-    assert said["HAB_SUP_GATEWAY_AUTH_TOKEN"] == {"secretKeyRef": {"name": "gw", "key": "token"}}
-    assert said["HAB_AUTH_TOKEN"] == {"secretKeyRef": {"name": "bldr", "key": "token"}}
-
-
-def test_users_variable_wins_and_a_value_from_elsewhere_is_named() -> None:
-    users = [{"name": "POD_IP", "value": "10.9.9.9"}, {"name": "HAB_LICENSE", "valueFrom": {"configMapKeyRef": {}}}]
-    container, outcome = injected(a_pod(env=users))
-    assert container["env"][:2] == users
-    assert [v["name"] for v in container["env"]].count("POD_IP") == 1
-    assert any("HAB_LICENSE" in w and "valueFrom" in w for w in outcome.warnings)
 
 
 def test_users_listen_address_moves_ports_and_probes() -> None:
@@ -56,15 +21,9 @@ def test_users_listen_address_moves_ports_and_probes() -> None:
     assert any("overrides the annotation habitat.sh/http-port" in w for w in outcome.warnings)
 
 
-def test_empty_variable_that_stops_the_supervisor_is_refused() -> None:
-    [said] = problems(a_pod(env=[{"name": "HAB_RING_KEY", "value": ""}]))
-    assert "HAB_RING_KEY is empty" in said
-
-
-def test_missing_licence_is_said_and_never_accepted() -> None:
-    container, outcome = injected(a_pod({"service": "redis"}))
-    assert "HAB_LICENSE" not in env(container)
-    assert any("Chef's license is not accepted" in w for w in outcome.warnings)
+@pytest.mark.parametrize("name", ["HAB_RING_KEY", "HAB_LISTEN_GOSSIP", "HAB_LISTEN_HTTP", "HAB_LISTEN_CTL"])
+def test_empty_variable_that_stops_the_supervisor_is_refused(name: str) -> None:
+    assert f"{name} is empty" in problems(a_pod(env=[{"name": name, "value": ""}]))[-1]
 
 
 @pytest.mark.parametrize("value", ["", "yes", "deny"])
@@ -99,33 +58,6 @@ def test_no_message_holds_the_value_of_a_variable() -> None:
 # configuration, files, data -------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("kind", ["config-secret", "config-map"])
-def test_configuration_is_a_directory_without_subpath(kind: str) -> None:
-    container, _ = injected(a_pod(with_redis() | {kind: "conf"}))
-    mount = next(m for m in container["volumeMounts"] if m["mountPath"] == "/hab/user/redis/config")
-    assert mount == {"name": "habitat-config", "mountPath": "/hab/user/redis/config", "readOnly": True}
-
-
-def test_files_are_copied_by_a_restricted_init_container_of_the_same_image() -> None:
-    pod = a_pod(with_redis(files_secret="f"), imagePullPolicy="Never")
-    container, outcome = injected(pod)
-    [init] = apply(pod, outcome.operations)["spec"]["initContainers"]
-    assert init["image"] == container["image"]
-    assert init["imagePullPolicy"] == "Never"
-    assert init["securityContext"]["runAsNonRoot"] is True
-    assert mounts(container)["/hab/svc/redis/files"] == "habitat-files"
-
-
-def test_files_are_copied_before_a_native_sidecar_target_starts() -> None:
-    sidecar = {"name": "hab", "image": "i", "restartPolicy": "Always"}
-    pod = a_pod(with_redis(container="hab", files_secret="f"), spec={"initContainers": [{"name": "x"}, sidecar]})
-    outcome = inject(pod)
-    after = apply(pod, outcome.operations)
-    assert [c["name"] for c in after["spec"]["initContainers"]] == ["x", "habitat-files", "hab"]
-    assert inject(after).reason.code == "AlreadyCurrent"
-    assert uninject(after) == pod
-
-
 def test_data_volume_must_exist_or_come_from_a_claim_template() -> None:
     pod = a_pod(with_redis(data_volume="data"))
     [said] = problems(pod)
@@ -141,27 +73,11 @@ def test_users_mount_of_the_same_volume_may_end_with_a_slash() -> None:
     assert [m for m in container["volumeMounts"] if m["name"] == "data"] == own
 
 
-def test_users_mount_at_our_path_is_a_problem() -> None:
-    taken = [{"name": "mine", "mountPath": "/hab/user/redis/config/"}]
-    [said] = problems(a_pod(with_redis(config_map="c"), volumeMounts=taken))
-    assert said.startswith("spec.containers[app].volumeMounts:")
-
-
-def test_users_volume_under_our_name_is_a_problem() -> None:
-    [said] = problems(a_pod(spec={"volumes": [{"name": "habitat-peers", "emptyDir": {}}]}))
-    assert said.startswith("spec.volumes:")
-
-
 # target ---------------------------------------------------------------------------------------------------------------
 
 
 def many(*names: str) -> dict[str, Any]:
     return {"containers": [{"name": n, "image": "i"} for n in names]}
-
-
-def test_target_is_what_is_left_without_well_known_sidecars() -> None:
-    _, outcome = injected(a_pod(spec=many("istio-proxy", "web")))
-    assert outcome.container == "web"
 
 
 def test_target_by_annotation_then_by_kubectls_default() -> None:
@@ -231,12 +147,6 @@ def test_defaults_filled_in_between_do_not_cause_a_second_patch() -> None:
     assert inject(live).reason.code == "AlreadyCurrent"
 
 
-def test_forged_record_does_not_stop_an_injection() -> None:
-    for text in ("{}", "not json", '{"version":1}', "null", '{"version":"9","container":"app","digest":"0"}'):
-        container, _ = injected(a_pod(with_redis() | {"injected": text}))
-        assert PEERS in container["args"]
-
-
 def test_uninject_gives_back_what_was_there() -> None:
     every = with_redis(ring_key="k", config="a = 1", config_map="c", files_secret="f", data_volume="v", org="o")
     pod = a_pod(
@@ -251,42 +161,10 @@ def test_uninject_gives_back_what_was_there() -> None:
     assert uninject(bare) is bare
 
 
-def test_injection_never_changes_its_input() -> None:
-    pod = a_pod(with_redis(config_map="c"), env=[{"name": "A", "value": "1"}], args=["-v"])
-    before = repr(pod)
-    apply(pod, inject(pod).operations)
-    assert repr(pod) == before
-
-
-# precedence -----------------------------------------------------------------------------------------------------------
-
-
-def layered() -> Situation:
-    forced = Layer("policy guard", {"group": "production"})
-    defaults = (
-        Layer("namespace shop", {"ring": "shop", "org": "acme"}),
-        Layer("policy base", {"ring": "base", "channel": "stable"}),
-    )
-    return Situation(rules=Rules(forced=(forced,), defaults=defaults))
-
-
-def test_each_layer_beats_the_ones_below_it() -> None:
-    container, _ = injected(a_pod(with_redis(group="mine", org="own")), layered())
-    assert {"--group=production", "--org=own", "--channel=stable"} <= set(container["args"])
-    assert env(container)["HABITAT_RING"] == "shop"
-
-
-def test_args_cannot_overrule_what_a_policy_forces() -> None:
-    outcome = inject(a_pod(args=["--group=mine"]), layered())
-    [said] = [str(p) for p in outcome.problems]
-    assert 'group has another value here, but policy guard forces "production"' in said
-    injected(a_pod(args=["--group=production"]), layered())
-
-
-def test_default_never_denies_a_pod_that_says_otherwise() -> None:
-    rules = Rules(defaults=(Layer("namespace shop", {"peer": "10.0.0.1"}),))
-    container, _ = injected(a_pod(with_redis(discovery="managed")), Situation(rules=rules))
-    assert PEERS in container["args"]
+def test_forged_record_does_not_stop_an_injection() -> None:
+    for text in ("{}", "not json", '{"version":1}', "null", '{"version":"9","container":"app","digest":"0"}'):
+        container, _ = injected(a_pod(with_redis() | {"injected": text}))
+        assert PEERS in container["args"]
 
 
 # surroundings ---------------------------------------------------------------------------------------------------------
@@ -325,7 +203,6 @@ def test_pod_that_needs_the_clusters_dns_and_does_not_use_it_is_warned_of(spec: 
 
 def test_warnings_fit_into_120_characters() -> None:
     odd = with_redis(ring="r" * 50, update_strategy="rolling", shutdown_timeout="100", discovery="none")
-    pod = a_pod(odd | {"x" * 300: "y"}, args=["--" + "z" * 300], spec={"hostNetwork": True})
+    pod = a_pod(odd | {"x" * 300: "y"}, args=["--" + "z" * 300, "--event-stream-site=a b"], spec={"hostNetwork": True})
     outcome = inject(pod)
-    assert outcome.warnings
-    assert all(len(w) <= 120 for w in outcome.warnings)
+    assert max(map(len, outcome.warnings)) == 120

@@ -3,23 +3,17 @@
 from __future__ import annotations
 
 import re
-from dataclasses import fields
 
 import pytest
 
 from tests.unit.making import a_pod, problems, with_redis
-from webhook.annotations.options import BY_NAME, REGISTRY, Option, Options
+from webhook.annotations.options import REGISTRY, Option
 from webhook.annotations.situation import DOCS_URL
 from webhook.inject import inject
 
 NASTY = (" ", "\n", "a\nb", "\0", "-x", "--group=x", "a b", "💥", "x" * 5000, "../..", "$(HOME)", "a\tb")
 FREE_TEXT = {"config"}
 """`config` is TOML: what is refused is what does not parse, tested below."""
-
-
-def test_registry_is_the_options_class() -> None:
-    assert [o.field for o in REGISTRY] == [f.name for f in fields(Options)]
-    assert len(BY_NAME) == len(REGISTRY)
 
 
 @pytest.mark.parametrize("option", REGISTRY, ids=lambda o: o.name)
@@ -77,11 +71,6 @@ def test_config_is_taken_up_to_what_linux_takes_as_a_variable() -> None:
     assert len(inject(a_pod(with_redis(config="a = '" + "x" * 200_000))).message()) < 1000
 
 
-def test_unknown_annotation_is_a_warning_with_the_nearest_name() -> None:
-    outcome = inject(a_pod(with_redis(topologie="leader")))
-    assert outcome.warnings == ("habitat.sh/topologie is unknown and has no effect; did you mean habitat.sh/topology?",)
-
-
 def test_many_unknown_annotations_make_few_warnings() -> None:
     outcome = inject(a_pod(with_redis() | {f"zz{i}": "x" for i in range(200)}))
     assert len(outcome.warnings) == 6
@@ -100,7 +89,10 @@ def test_a_list_with_200_bad_entries_is_one_problem() -> None:
         ({"data-claim": "a", "data-volume": "b"}, "habitat.sh/data-volume"),
         ({"package": "core/postgresql"}, "habitat.sh/service"),
         ({"peer": "10.0.0.1", "discovery": "managed"}, "habitat.sh/peer"),
+        ({"peer": "10.0.0.1", "discovery": "none"}, "habitat.sh/peer"),
+        ({"peer": "10.0.0.1", "discovery": "dns"}, "habitat.sh/peer"),
         ({"discovery": "external"}, "habitat.sh/discovery"),
+        ({"http-port": "7000", "ctl-port": "7000"}, "habitat.sh/ctl-port"),
         ({"gossip-port": "9631"}, "habitat.sh/gossip-port"),
         ({"event-stream-url": "nats://a:4222"}, "habitat.sh/event-stream-application"),
         ({"bind": "db:a.b db:c.d"}, "habitat.sh/bind"),

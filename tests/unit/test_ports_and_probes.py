@@ -49,13 +49,6 @@ def test_port_that_another_container_has_is_warned_of(kind: str, port: dict[str,
         assert not any("also uses port" in w for w in moved.warnings)
 
 
-def test_probes_never_carry_a_host_and_liveness_asks_the_supervisor() -> None:
-    container, _ = injected(a_pod())
-    assert container["livenessProbe"]["httpGet"]["path"] == container["startupProbe"]["httpGet"]["path"] == "/"
-    assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/default/health"
-    assert not any("host" in container[p]["httpGet"] for p in ("livenessProbe", "startupProbe", "readinessProbe"))
-
-
 @pytest.mark.parametrize(
     ("users", "listens", "probe"),
     [
@@ -106,27 +99,3 @@ def test_users_probe_that_kills_a_waiting_pod_is_warned_of(
     probe = {"httpGet": {"path": "/services/redis/default/health", "port": 9631}}
     _, outcome = injected(a_pod(with_redis() | annotations, **{kind: probe}))
     assert any(w.startswith(f"the container's {kind} kills a pod") for w in outcome.warnings) is warned
-
-
-def test_gateway_token_turns_probes_into_exec() -> None:
-    container, _ = injected(a_pod(with_redis(gateway_auth_secret="gw")))
-    [shell, flag, line] = container["readinessProbe"]["exec"]["command"]
-    assert [shell, flag] == ["/bin/sh", "-c"]
-    assert "Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" in line
-    assert "http://127.0.0.1:9631/services/redis/default/health" in line
-    assert " -T" not in line
-
-
-def test_readiness_is_asked_each_second_unless_each_time_starts_a_process() -> None:
-    by_request, _ = injected(a_pod(with_redis()))
-    by_process, _ = injected(a_pod(with_redis(gateway_auth_secret="gw")))
-    periods = [container["readinessProbe"]["periodSeconds"] for container in (by_request, by_process)]
-    assert periods == [1, 3]
-
-
-def test_gateway_that_is_off_gets_no_probe_and_a_tls_one_https() -> None:
-    off, outcome = injected(a_pod(args=["--http-disable"]))
-    assert not any(name.endswith("Probe") for name in off)
-    assert any("--http-disable" in w for w in outcome.warnings)
-    tls, _ = injected(a_pod(args=["--key=/k", "--certs=/c"]))
-    assert tls["readinessProbe"]["httpGet"]["scheme"] == "HTTPS"

@@ -13,7 +13,7 @@ from tests.support.reviews import SERVICE, answered, encoded, pod, review
 from webhook.admission.review import MOST_VALUES, Answer, ReviewError, TooMuchError, read
 from webhook.annotations.options import PREFIX
 from webhook.annotations.situation import EngineSettings
-from webhook.inject import Situation, apply, inject
+from webhook.inject import Situation, inject
 from webhook.server.settings import ServeSettings
 
 SETTINGS = EngineSettings(own_namespace="habitat-system")
@@ -36,18 +36,10 @@ def test_answer_echoes_uid_version_and_kind() -> None:
     assert document["response"]["uid"] == "705ab4f5"
 
 
-def test_patch_makes_the_pod_that_the_engine_makes() -> None:
-    operations = json.loads(base64.b64decode(response()["patch"]))
-    expected = inject(pod(), Situation(namespace="shop", settings=SETTINGS)).operations
-    assert operations == json.loads(orjson.dumps(expected))
-    assert apply(pod(), operations) == apply(pod(), expected)
-
-
-def test_patch_and_patch_type_come_together() -> None:
-    result = response()
-    assert result["patchType"] == "JSONPatch"
-    assert result["allowed"] is True
-    assert "status" not in result
+def test_answer_has_the_patch_of_the_engine() -> None:
+    result, outcome = response(), inject(pod(), Situation(namespace="shop", settings=SETTINGS))
+    assert json.loads(base64.b64decode(result["patch"])) == outcome.operations
+    assert (result["patchType"], result["allowed"], "status" in result) == ("JSONPatch", True, False)
 
 
 @pytest.mark.parametrize(
@@ -85,13 +77,6 @@ def test_what_is_no_pod_is_allowed_with_a_warning_since_it_is_not_the_users_mist
     assert len(result["warnings"][0]) <= 120
 
 
-def test_pod_injected_already_gets_no_patch() -> None:
-    injected = apply(pod(), inject(pod(), Situation(namespace="shop", settings=SETTINGS)).operations)
-    result = response(injected)
-    assert result["auditAnnotations"]["reason"] == "AlreadyCurrent"
-    assert not {"patch", "patchType"} & result.keys()
-
-
 def test_audit_annotations_say_what_was_decided_and_what_nobody_may_have_read() -> None:
     quiet = response(pod(SERVICE | {"habitat.sh/license": "accept"}))
     assert quiet["auditAnnotations"] == {"reason": "Injected", "container": "redis"}
@@ -118,20 +103,6 @@ def test_all_mistakes_are_said_at_once_in_a_422() -> None:
         assert value in causes[f"metadata.annotations[{name}]"]
         assert "allowed" in causes[f"metadata.annotations[{name}]"]
     assert SETTINGS.docs_url in status["message"]
-
-
-def test_two_hundred_problems_fit_one_answer() -> None:
-    peers = ",".join(f"-bad{n}" for n in range(200))
-    binds = ",".join(f"bind{n}" for n in range(200))
-    result = response(pod(SERVICE | {"habitat.sh/peer": peers, "habitat.sh/bind": binds, "habitat.sh/topology": "x"}))
-    assert len(result["status"]["details"]["causes"]) >= 3
-    assert len(answer_bytes := orjson.dumps(result)) < 20_000, answer_bytes[:200]
-
-
-def test_unknown_annotation_is_a_short_warning() -> None:
-    warnings = response(pod(SERVICE | {"habitat.sh/topolgy": "leader"}))["warnings"]
-    assert any("habitat.sh/topolgy" in warning and "topology" in warning for warning in warnings)
-    assert all(len(warning) <= 120 for warning in warnings)
 
 
 def test_there_are_at_most_a_handful_of_warnings() -> None:
@@ -204,10 +175,6 @@ def test_names_are_cut_that_kubernetes_would_refuse() -> None:
     for metadata in ({"name": endless}, {"name": "a", "ownerReferences": [reference]}):
         found = read(encoded(review({"metadata": metadata, "spec": {}})))
         assert len(found.owner) + len(found.name) < 1000
-
-
-def test_namespace_is_the_requests_when_the_pod_has_none() -> None:
-    assert answer(pod(), namespace="shop").decision.namespace == "shop"
 
 
 def test_decision_tells_how_the_pod_was_decided_without_its_values() -> None:

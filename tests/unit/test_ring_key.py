@@ -9,7 +9,7 @@ import pytest
 from tests.policy.making import decided, policy
 from tests.unit.making import a_pod, env, injected, problems, with_redis
 from webhook.annotations.situation import Layer
-from webhook.inject import EngineSettings, Rules, Situation, apply, inject
+from webhook.inject import EngineSettings, Pod, Rules, Situation, apply, inject
 
 MANAGED = {"secretKeyRef": {"name": "habitat-ring-default-key", "key": "ring-key"}}
 RISK = "habitat.sh/ring-key: none: anyone can join through the gossip port, and rings can merge when IPs are reused"
@@ -22,32 +22,22 @@ def key(*said: Any, **more: Any) -> tuple[Any, tuple[str, ...]]:
     return env(container).get("HAB_RING_KEY"), outcome.warnings
 
 
-@pytest.mark.parametrize("discovery", ["managed", "dns"])
-def test_pod_that_says_nothing_of_a_key_gets_the_ring_s(discovery: str) -> None:
-    assert key(a_pod(with_redis(discovery=discovery))) == (MANAGED, ())
-
-
-@pytest.mark.parametrize("annotations", [{"discovery": "none"}, {"peer": "bastion.example.com"}])
-def test_pod_outside_our_rings_gets_none(annotations: dict[str, str]) -> None:
-    assert key(a_pod(with_redis(**annotations))) == (None, ())
-
-
-@pytest.mark.parametrize("own", [{"args": ["--ring=mine"]}, {"env": [{"name": "HAB_RING", "value": "mine"}]}])
-def test_pod_that_names_its_own_ring_key_keeps_it(own: dict[str, Any]) -> None:
-    assert key(a_pod(**own)) == (None, ())
-
-
-def test_pod_that_brings_its_own_ring_key_keeps_it() -> None:
-    assert key(a_pod(env=[{"name": "HAB_RING_KEY", "value": "mine"}])) == ("mine", ())
-
-
-def test_pod_without_a_key_is_warned_of_the_risk() -> None:
-    assert key(a_pod(with_redis() | {"ring-key": "none"})) == (None, (RISK,))
-
-
-@pytest.mark.parametrize("own", [{"args": ["--ring=mine"]}, {"env": [{"name": "HAB_RING", "value": "mine"}]}])
-def test_pod_with_a_key_of_its_own_is_not_warned_of_the_risk(own: dict[str, Any]) -> None:
-    assert key(a_pod(with_redis() | {"ring-key": "none"}, **own)) == (None, ())
+@pytest.mark.parametrize(
+    ("pod", "found", "warnings"),
+    [
+        (a_pod(), MANAGED, ()),
+        (a_pod(with_redis(discovery="dns")), MANAGED, ()),
+        (a_pod(with_redis(discovery="none")), None, ()),
+        (a_pod(with_redis(peer="bastion.example.com")), None, ()),
+        (a_pod(args=["--ring=mine"]), None, ()),
+        (a_pod(env=[{"name": "HAB_RING", "value": "mine"}]), None, ()),
+        (a_pod(env=[{"name": "HAB_RING_KEY", "value": "mine"}]), "mine", ()),
+        (a_pod(with_redis(ring_key="none")), None, (RISK,)),
+        (a_pod(with_redis(ring_key="none"), args=["--ring=mine"]), None, ()),
+    ],
+)
+def test_ring_key_is_managed_unless_the_pod_says_otherwise(pod: Pod, found: Any, warnings: tuple[str, ...]) -> None:
+    assert key(pod) == (found, warnings)
 
 
 def test_namespace_s_default_opts_out_and_its_pods_can_opt_in() -> None:
@@ -63,11 +53,6 @@ def test_default_key_gives_way_where_it_could_not_be_written_and_one_that_is_ask
     assert said.startswith("no ring key: /hab/cache/keys is read-only")
     [problem] = problems(a_pod(with_redis() | {"ring-key": "managed"}, volumeMounts=[KEYS]))
     assert "where the Supervisor writes the ring's key; remove that mount, or set ring-key: none" in str(problem)
-
-
-def test_no_key_does_not_satisfy_a_policy_that_requires_one() -> None:
-    outcome = decided("- {name: a, require: [ring-key]}", a_pod(with_redis() | {"ring-key": "none"}))
-    assert "ring-key: policy rule a: it is missing" in outcome.message()
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,6 @@ from webhook.annotations.rings import Ring, shared_rings
 from webhook.annotations.situation import Layer, Rules
 from webhook.inject import EngineSettings, Situation, apply, inject
 
-SHARED = Ring("infra", "shared")
 LABEL_VALUE = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
 """apimachinery's IsValidLabelValue."""
 OBJECT_NAME = re.compile(r"(?=.{1,253}$)[a-z0-9](?:[-a-z0-9]*[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]*[a-z0-9])?)*")
@@ -36,22 +35,6 @@ def joining(*rings: str, namespace: str = "shop") -> Situation:
 # names ----------------------------------------------------------------------------------------------------------------
 
 
-def test_a_ring_is_named_short_at_home_and_in_full_elsewhere() -> None:
-    assert (SHARED.label_in("infra"), SHARED.label_in("shop")) == ("shared", "shared.infra")
-    assert (SHARED.service, SHARED.service_dns("k8s.example")) == (
-        "habitat-ring-shared",
-        "habitat-ring-shared.infra.svc.k8s.example",
-    )
-    assert SHARED.key_secret_in("infra") == "habitat-ring-shared-key"
-    assert SHARED.key_secret_in("shop") == "habitat-ring-shared.infra-key"
-    assert str(SHARED) == "shared.infra"
-
-
-def test_both_names_mean_one_ring() -> None:
-    assert Ring.of("shared", "infra") == Ring.of("shared.infra", "infra") == Ring.of("shared.infra", "shop") == SHARED
-    assert Ring.of("shared", "shop") == Ring("shop", "shared")
-
-
 @given(NAMES, NAMESPACES, NAMESPACES)
 def test_what_is_written_on_a_pod_reads_as_the_same_ring(name: str, home: str, elsewhere: str) -> None:
     assume(len(f"{name}.{home}") <= 63)
@@ -65,6 +48,14 @@ def test_what_is_written_on_a_pod_reads_as_the_same_ring(name: str, home: str, e
     assert len(ring.service) <= 63
 
 
+@pytest.mark.parametrize(
+    "label", ["", ".", "shared.", ".infra", "a.b.c", "Shared", "a_b", "a.B", "-a", "a" * 51, "a" * 50 + "." + "b" * 13]
+)
+def test_what_a_user_labels_by_hand_may_be_no_ring(label: str) -> None:
+    with pytest.raises(ValueError, match="is not the name of a ring"):
+        Ring.of(label, "shop")
+
+
 @given(NAMES, NAMES, NAMESPACES, NAMESPACES, NAMESPACES)
 def test_two_rings_have_no_name_in_common(one: str, other: str, home: str, away: str, namespace: str) -> None:
     first, second = Ring(home, one), Ring(away, other)
@@ -72,14 +63,6 @@ def test_two_rings_have_no_name_in_common(one: str, other: str, home: str, away:
     assert first.label_in(namespace) != second.label_in(namespace)
     assert first.key_secret_in(namespace) != second.key_secret_in(namespace)
     assert first.service_dns("cluster.local") != second.service_dns("cluster.local")
-
-
-@pytest.mark.parametrize(
-    "label", ["", ".", "shared.", ".infra", "a.b.c", "Shared", "a_b", "a.B", "-a", "a" * 51, "a" * 50 + "." + "b" * 13]
-)
-def test_what_a_user_labels_by_hand_may_be_no_ring(label: str) -> None:
-    with pytest.raises(ValueError, match="is not the name of a ring"):
-        Ring.of(label, "shop")
 
 
 # the setting ----------------------------------------------------------------------------------------------------------
@@ -109,19 +92,6 @@ def test_a_shared_ring_without_its_namespace_is_refused_by_name(word: str) -> No
 # pods -----------------------------------------------------------------------------------------------------------------
 
 
-def test_pod_joins_a_shared_ring_of_another_namespace() -> None:
-    pod = a_pod(with_redis(ring="shared.infra", ring_key="managed", discovery="dns"))
-    container, outcome = injected(pod, joining("shared.infra"))
-    service = "habitat-ring-shared.infra.svc.cluster.local"
-    said = env(container)
-    assert said["HABITAT_RING"] == "shared.infra"
-    assert said["HABITAT_RING_SERVICE"] == service
-    assert said["HAB_RING_KEY"] == {"secretKeyRef": {"name": "habitat-ring-shared.infra-key", "key": "ring-key"}}
-    assert f"--peer={service}" in container["args"]
-    assert apply(pod, outcome.operations)["metadata"]["labels"]["habitat.sh/joins"] == "shared.infra"
-    assert outcome.warnings == ()
-
-
 def test_a_rings_own_namespace_needs_no_list_and_may_use_either_name() -> None:
     here = Situation(namespace="infra")
     results = []
@@ -132,16 +102,6 @@ def test_a_rings_own_namespace_needs_no_list_and_may_use_either_name() -> None:
         del after["metadata"]["annotations"]["habitat.sh/ring"]
         results.append(after)
     assert results[0] == results[1]  # the record's digest, too: changing the name restarts nothing twice
-
-
-def test_ring_that_is_not_shared_is_refused_with_what_to_do() -> None:
-    outcome = inject(a_pod(with_redis(ring="shared.infra")), joining("logs.platform", "shared.other"))
-    [problem] = outcome.problems
-    assert str(problem) == (
-        'habitat.sh/ring: "shared.infra" is a ring in namespace infra that is not shared; '
-        "allowed: a ring in this namespace, such as shared, or a shared one: logs.platform, shared.other; "
-        "to share it, ask the platform team to list shared.infra in the webhook's --shared-rings"
-    )
 
 
 def test_without_shared_rings_the_refusal_names_none() -> None:

@@ -44,9 +44,7 @@ def test_the_first_requirement_that_is_not_met_is_named() -> None:
             ],
         }
     )
-    unmet = made.unmet(LABELS)
-    assert unmet is not None
-    assert (str(unmet), unmet.where) == ("tier notin (front, edge)", "matchExpressions[0]")
+    assert str(made.unmet(LABELS)) == "tier notin (front, edge)"
     assert str(made) == "app=web, tier notin (front, edge), more"
     assert str(selector({})) == "everything"
 

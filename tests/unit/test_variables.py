@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.unit.making import a_pod, injected, problems, with_redis
-from webhook.annotations.variables import ALL, LONGEST, TooLongError, expand, read
+from webhook.annotations.variables import ALL, LONGEST, TooLongError, read
 from webhook.inject import inject
 
 
@@ -18,10 +18,6 @@ def variable(name: str, value: str) -> dict[str, str]:
 
 def values(*env: tuple[str, str]) -> dict[str, str | None]:
     return read([variable(*pair) for pair in env], "shop")
-
-
-def test_a_variable_may_refer_to_those_above_it() -> None:
-    assert values(("A", "1"), ("B", "$(A)2"), ("C", "$(B)3"))["C"] == "123"
 
 
 def test_a_reference_to_a_variable_below_stays_as_it_is() -> None:
@@ -56,17 +52,6 @@ def test_variables_that_multiply_end_at_what_linux_takes() -> None:
         values(*doubling)
     with pytest.raises(TooLongError, match=f"longer than the {ALL} bytes that Linux allows"):
         values(("A", "x" * 100_000), *((f"B{i}", "$(A)") for i in range(40)))
-
-
-def test_references_without_an_end_stay_as_they_are() -> None:
-    assert expand("$(A)$(B$$", {"A": "1"}) == "1$(B$"
-
-
-def test_a_flag_made_of_variables_is_what_a_pod_runs_with() -> None:
-    env = [variable("TEAM", "blue"), variable("GROUP", "$(TEAM)-prod")]
-    _, outcome = injected(a_pod(env=env, args=["--group=$(GROUP)"]))
-    assert outcome.spec is not None
-    assert outcome.spec.options.group == "blue-prod"
 
 
 def test_probes_go_by_a_listen_address_made_of_variables() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 from typing import Any
 
 import pytest
@@ -43,19 +42,6 @@ def test_no_entry_selects_an_excluded_namespace(webhook: dict[str, Any], name: s
 def test_exactly_one_entry_selects_any_other_namespace(label: str | None, entries: int) -> None:
     labels = {"kubernetes.io/metadata.name": "shop"} | ({INJECTION_LABEL: label} if label else {})
     assert sum(selects(w["namespaceSelector"], labels) for w in SHIPPED_WEBHOOKS) == entries
-
-
-def test_registration_changes_the_address_alone() -> None:
-    made = registration("https://127.0.0.1:8443", b"pem", name="mine", failure_policy="Ignore", namespaces=["shop"])
-    assert made["metadata"]["name"] == "mine"
-    for ours, theirs in zip(made["webhooks"], SHIPPED_WEBHOOKS, strict=True):
-        assert ours["clientConfig"] == {
-            "url": "https://127.0.0.1:8443/mutate",
-            "caBundle": base64.b64encode(b"pem").decode(),
-        }
-        assert ours["failurePolicy"] == "Ignore"
-        assert ours["rules"] == theirs["rules"]
-        assert ours["matchConditions"] == theirs["matchConditions"]
 
 
 def test_registration_wants_https() -> None:

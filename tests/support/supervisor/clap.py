@@ -1,19 +1,15 @@
 """How clap 4 reads the words after `hab sup run` (observed on clap_builder 4.6.6).
 
-`parse` gives every flag's value and where it came from, or raises `UsageError`: exit 2.
+`parse` gives every flag's value, or raises `UsageError`: exit 2.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Literal
 
 from tests.support.supervisor.flags import BY_LONG, BY_SHORT, FLAGS, IDENT, Flag
 from tests.support.supervisor.values import BadValueError
-from tests.support.supervisor.world import HEAD, World
-
-Source = Literal["line", "env", "default"]
+from tests.support.supervisor.verdict import Running
 
 
 class UsageError(Exception):
@@ -24,24 +20,10 @@ class HelpAsked(Exception):  # noqa: N818  # it is what the user wants, not an e
     """`--help` prints a page and exits with 0."""
 
 
-@dataclass(slots=True)
-class Parsed:
-    """values: by flag name, every flag present. source: where each came from. ident: the positional or None."""
-
-    ident: str | None = None
-    values: dict[str, object] = field(default_factory=dict)
-    source: dict[str, Source] = field(default_factory=dict)
-
-    def given(self, name: str) -> bool:
-        """Whether somebody asked for it, on the line or by its variable; a default does not count."""
-        return self.source[name] != "default"
-
-
 class _Line:
     """One pass over the words; `open` is a flag that still takes words as values."""
 
-    def __init__(self, words: Sequence[str], world: World, version: tuple[int, ...]) -> None:
-        self.world = world
+    def __init__(self, words: Sequence[str], version: tuple[int, ...]) -> None:
         self.version = version
         self.found: dict[str, list[object]] = {}
         self.positional: list[str] = []
@@ -74,7 +56,7 @@ class _Line:
         self._close()
         if self.positional:
             raise UsageError(f"unexpected argument {word!r} found")
-        self.positional.append(self._value(IDENT, word))
+        self.positional.append(str(_read_values(IDENT, [word])[0]))
 
     def _known(self, flag: Flag | None, shown: str) -> Flag:
         if flag is None or flag.since > self.version:
@@ -117,16 +99,13 @@ class _Line:
     def _take(self, flag: Flag, words: list[str]) -> None:
         if flag.name in self.found and not flag.repeats:
             raise UsageError(f"the argument '--{flag.name}' cannot be used multiple times")
-        self.found.setdefault(flag.name, []).extend(_read_values(flag, words, self.world))
-
-    def _value(self, flag: Flag, word: str) -> str:
-        return str(_read_values(flag, [word], self.world)[0])
+        self.found.setdefault(flag.name, []).extend(_read_values(flag, words))
 
 
-def _read_values(flag: Flag, words: list[str], world: World) -> list[object]:
+def _read_values(flag: Flag, words: list[str]) -> list[object]:
     pieces = [piece for word in words for piece in (word.split(" ") if flag.splits else [word])]
     try:
-        return [flag.parse(piece, world) for piece in pieces]
+        return [flag.parse(piece) for piece in pieces]
     except BadValueError as why:
         raise UsageError(f"invalid value for '--{flag.name}': {why}") from why
 
@@ -137,35 +116,17 @@ def _shape(flag: Flag, found: list[object]) -> object:
     return tuple(found) if flag.repeats or flag.arity == "any" else found[0]
 
 
-def parse(
-    words: Sequence[str], env: Mapping[str, str], world: World | None = None, version: tuple[int, ...] = HEAD
-) -> Parsed:
+def parse(words: Sequence[str], env: Mapping[str, str], version: tuple[int, ...]) -> Running:
     """Read the words after `run`. Raises UsageError (exit 2) and HelpAsked (exit 0)."""
-    world = world or World()
-    line = _Line(words, world, version)
-    parsed = Parsed(ident=line.positional[0] if line.positional else None)
+    line = _Line(words, version)
+    given = line.found
     for flag in FLAGS:
-        if flag.name in line.found:
-            parsed.values[flag.name] = _shape(flag, line.found[flag.name])
-            parsed.source[flag.name] = "line"
-        elif flag.env and flag.env in env and flag.since <= version:
-            parsed.values[flag.name] = _shape(flag, _read_values(flag, [env[flag.env]], world))
-            parsed.source[flag.name] = "env"
-        else:
-            parsed.values[flag.name] = flag.default
-            parsed.source[flag.name] = "default"
-    _check_company(parsed)
-    return parsed
-
-
-def _check_company(parsed: Parsed) -> None:
-    """Conflicts and requirements; a value from a variable counts like one from the line."""
-    for flag in FLAGS:
-        if not parsed.given(flag.name):
-            continue
-        for other in flag.conflicts:
-            if parsed.given(other):
-                raise UsageError(f"the argument '--{flag.name}' cannot be used with '--{other}'")
-        for other in flag.requires:
-            if not parsed.given(other):
-                raise UsageError(f"the following required arguments were not provided: --{other}")
+        if flag.name not in given and flag.env in env and flag.since <= version:
+            given[flag.name] = _read_values(flag, [env[flag.env]])
+    for flag in (flag for flag in FLAGS if flag.name in given):
+        if others := given.keys() & flag.conflicts:
+            raise UsageError(f"the argument '--{flag.name}' cannot be used with {others}")
+        if others := set(flag.requires) - given.keys():
+            raise UsageError(f"the following required arguments were not provided: {others}")
+    values = {flag.name: _shape(flag, given[flag.name]) if flag.name in given else flag.default for flag in FLAGS}
+    return Running(next(iter(line.positional), None), values, env)

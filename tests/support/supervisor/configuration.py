@@ -53,13 +53,6 @@ def _volume_file(volume: Mapping[str, Any], inside: str, pod: Mapping[str, Any],
         for item in source.get("items") or ():
             if item.get("path") == inside:
                 return world.field((item.get("fieldRef") or {}).get("fieldPath", ""), pod)
-    if source := volume.get("projected"):
-        for part in source.get("sources") or ():
-            renamed = {kind: dict(what) for kind, what in part.items() if isinstance(what, Mapping)}
-            if "secret" in renamed:
-                renamed["secret"]["secretName"] = renamed["secret"].get("name", "")
-            if (found := _volume_file(renamed, inside, pod, world)) is not None:
-                return found
     return None
 
 

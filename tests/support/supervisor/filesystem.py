@@ -13,7 +13,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from tests.support.supervisor.verdict import Exit, NeverReady, Running
-from tests.support.supervisor.world import Image
 
 FIVE = ("/hab/sup", "/hab/svc", "/hab/launcher", "/hab/cache", "/tmp")
 """What the Supervisor writes, even without a ring key."""
@@ -59,8 +58,8 @@ def within(path: str, folder: str) -> bool:
     return path == folder or path.startswith(folder.rstrip("/") + "/")
 
 
-def place_of(container: Mapping[str, Any], pod: Mapping[str, Any], image: Image) -> Place:
-    """Who the process is: the container's securityContext before the pod's, the image's passwd for a known uid."""
+def place_of(container: Mapping[str, Any], pod: Mapping[str, Any]) -> Place:
+    """Who the process is: the container's securityContext before the pod's."""
     spec = pod.get("spec") or {}
     shared = spec.get("securityContext") or {}
     own = container.get("securityContext") or {}
@@ -69,9 +68,7 @@ def place_of(container: Mapping[str, Any], pod: Mapping[str, Any], image: Image)
         return shared.get(name) if own.get(name) is None else own.get(name)
 
     uid = setting("runAsUser") or 0
-    gid = setting("runAsGroup")
-    if gid is None:
-        gid = image.passwd.get(uid, 0)
+    gid = setting("runAsGroup") or 0
     fs_group = shared.get("fsGroup")
     groups = {gid, *(shared.get("supplementalGroups") or ())} | ({fs_group} if fs_group is not None else set())
     volumes = {volume.get("name"): volume for volume in spec.get("volumes") or ()}
@@ -128,7 +125,7 @@ def check(supervisor: Running, place: Place) -> Exit | NeverReady | None:
     """What the file system does to a Supervisor, None where it may live."""
     for folder in ("/", "/hab", "/hab/pkgs"):
         if any(mount.path == folder for mount in place.mounts):
-            return Exit(1, f"a mount on {folder} hides the packages", by="kubelet")
+            return Exit(1, f"a mount on {folder} hides the packages")
     if problem := _check_five(place) or _check_home(supervisor, place) or _check_licence(supervisor, place):
         return problem
     return _check_service_folder(supervisor, place)
@@ -141,9 +138,7 @@ def _check_five(place: Place) -> Exit | NeverReady | None:
         under_svc = [mount for mount in place.mounts if within(mount.path, folder) and mount.path != folder]
         if place.root and folder == "/hab/svc" and place.read_only_root and under_svc:
             return NeverReady("a mount below /hab/svc is not enough for root: it also changes the mode of /hab/svc")
-        return Exit(
-            1, f"{folder} cannot be written by uid {place.uid} with groups {sorted(place.groups)}", by="hab-sup"
-        )
+        return Exit(1, f"{folder} cannot be written by uid {place.uid} with groups {sorted(place.groups)}")
     return None
 
 
@@ -152,13 +147,13 @@ def _check_home(supervisor: Running, place: Place) -> Exit | None:
     cache = key_cache(supervisor, place)
     needs_write = bool(supervisor.flags["ring-key"])
     if needs_write and not (writable(cache, place) or _can_make(cache, place)):
-        return Exit(86, f"the ring key cannot be written to {cache}", by="hab-sup")
+        return Exit(86, f"the ring key cannot be written to {cache}")
     if place.root or needs_write:
         return None
     image_has_it = cache == "/.hab/cache/keys" and 0 in place.groups
     if not (image_has_it or writable(cache, place) or _can_make(cache, place)):
         code = 86 if 0 in place.groups else 1
-        return Exit(code, f"the key cache {cache} can be neither opened nor made", by="hab-sup")
+        return Exit(code, f"the key cache {cache} can be neither opened nor made")
     return None
 
 

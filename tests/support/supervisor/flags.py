@@ -22,7 +22,7 @@ class Flag:
 
     name: str
     arity: Arity = "one"
-    parse: Parser = values.text
+    parse: Parser = str
     short: str = ""
     env: str = ""
     default: object = None
@@ -115,4 +115,3 @@ IDENT = Flag("ident", parse=values.identifier)
 
 BY_LONG = {flag.name: flag for flag in FLAGS if flag.long}
 BY_SHORT = {flag.short: flag for flag in FLAGS if flag.short}
-BY_NAME = {flag.name: flag for flag in FLAGS}

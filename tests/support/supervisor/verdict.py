@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 
 @dataclass(frozen=True, slots=True)
 class Exit:
-    """The container ends with `code`, again and again. by: who noticed ("hab", "hab-sup", "kubelet")."""
+    """The container ends with `code`, again and again."""
 
     code: int
     why: str
-    by: str = "hab"
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,17 +34,12 @@ class Running:
     """A Supervisor that parsed its line.
 
     ident: the package, or None for a Supervisor without a service. flags: every flag by its long name without the
-    dashes, defaults included. given: the names that somebody asked for. env: the process's variables. words: what came
-    after `run`. image_ident: what the image was exported for.
+    dashes, defaults included. env: the process's variables.
     """
 
     ident: str | None
     flags: Mapping[str, Any]
-    given: frozenset[str]
     env: Mapping[str, str]
-    words: tuple[str, ...]
-    image_ident: str = ""
-    notes: tuple[str, ...] = field(default=())
 
     @property
     def package(self) -> str:

@@ -5,7 +5,6 @@ Every answer is fixed, so that the same pod always gets the same verdict.
 
 from __future__ import annotations
 
-import ipaddress
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -18,7 +17,6 @@ HEAD = (2, 1, 78)
 """The version of Habitat that was observed."""
 
 _SUBSCRIPT = re.compile(r"metadata\.(annotations|labels)\['(.*)'\]", re.DOTALL)
-_HOST_NAME = re.compile(r"[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?)*\.?")
 
 
 def _plausible(name: str, key: str) -> str:
@@ -28,30 +26,15 @@ def _plausible(name: str, key: str) -> str:
     return f"# {key} of {name}\n" if key.endswith(".toml") else f"{key}-of-{name}"
 
 
-def _is_ipv4(text: str) -> bool:
-    try:
-        ipaddress.IPv4Address(text)
-    except ValueError:
-        return False
-    return True
-
-
 @dataclass(frozen=True, slots=True)
 class Image:
     """Facts about an exported image that nobody can read in a pod.
 
-    ident: what was exported, and the CMD's ident. version: of the Habitat inside. passwd: uid -> gid of the image's
-    /etc/passwd beside root; the kubelet's runtime gives any other uid the group 0. svc_user: SVC_USER is in
-    /etc/passwd. binds: names the package declares, None for "whatever is asked". entrypoint_passes_args: the
-    container's own `command` ends in `exec /init.sh "$@"`.
+    ident: what was exported, and the CMD's ident. version: of the Habitat inside.
     """
 
     ident: str = "core/web"
     version: tuple[int, ...] = HEAD
-    passwd: Mapping[int, int] = field(default_factory=dict)
-    svc_user: bool = True
-    binds: frozenset[str] | None = None
-    entrypoint_passes_args: bool = False
 
     @property
     def subcommands(self) -> tuple[str, ...]:
@@ -68,19 +51,12 @@ class World:
     """The cluster as the kubelet and the Supervisor see it.
 
     secrets, config_maps: name -> key -> text; a name that is absent exists and holds a plausible text for any key, as
-    a user's does. dead_names: DNS names that do not resolve. peers_annotation: None reads the pod's own.
+    a user's does.
     """
 
     secrets: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     config_maps: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    dead_names: frozenset[str] = frozenset()
     pod_ip: str = "10.1.2.3"
-
-    def resolves(self, host: str) -> bool:
-        """Whether getaddrinfo finds an IPv4 address for a name or a literal."""
-        if host.rpartition(".")[2].isdigit():
-            return _is_ipv4(host)
-        return bool(_HOST_NAME.fullmatch(host)) and len(host) <= 253 and host not in self.dead_names
 
     def secret(self, name: str, key: str) -> str:
         return self.secrets.get(name, {}).get(key, _plausible(name, key))

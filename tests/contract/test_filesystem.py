@@ -1,18 +1,20 @@
-"""Users, groups and writable paths: each row of the observed table by what is injected for it.
-
-See docs/notes/supervisor.md#users.
-"""
+"""Users, groups and writable paths: what is injected, and whether it is enough (docs/notes/supervisor.md#users)."""
 
 from __future__ import annotations
 
+import itertools
 from typing import Any
 
 import pytest
 
+from tests.contract.making import outcome_of, ready
+from tests.support.pod_parts import HARDENED
+from tests.support.pod_security import violations
+from tests.support.supervisor import filesystem
 from tests.unit.making import a_pod, env, injected, mounts, problems, with_redis
 from webhook.inject import apply
 
-FIVE = {"/hab/sup", "/hab/svc", "/hab/launcher", "/hab/cache", "/tmp"}
+FIVE = set(filesystem.FIVE)
 SERVICE = "/hab/svc/redis"
 
 
@@ -41,7 +43,7 @@ SERVICE = "/hab/svc/redis"
         ({"runAsNonRoot": True}, {}, set(), None, None),
     ],
 )
-def test_row(
+def test_user_gets_the_volumes_home_and_group_of_its_row(
     security: dict[str, Any], annotations: dict[str, str], paths: set[str], home: str | None, fs_group: int | None
 ) -> None:
     pod = a_pod(with_redis() | annotations, securityContext=security)
@@ -51,16 +53,65 @@ def test_row(
     assert apply(pod, outcome.operations)["spec"].get("securityContext", {}).get("fsGroup") == fs_group
 
 
-def test_identity_may_come_from_the_pod() -> None:
-    container, _ = injected(a_pod(spec={"securityContext": {"runAsUser": 1000, "runAsGroup": 1000}}))
-    assert set(mounts(container)) >= FIVE
+USERS = ("", "0:0", "1000", "42", "1000:0", "42:0", "42:42", "1000:1000")
+STORAGE = (
+    {},
+    {"files-secret": "f"},
+    {"data-claim": "d"},
+    {"data-volume": "mine"},
+    {"files-secret": "f", "data-claim": "d"},
+    {"config-secret": "c"},
+)
+MINE = [{"name": "mine", "emptyDir": {}}]
 
 
-def test_users_own_volume_at_a_written_path_stays() -> None:
-    mine = [{"name": "scratch", "mountPath": "/tmp"}]
-    container, _ = injected(a_pod(securityContext={"readOnlyRootFilesystem": True}, volumeMounts=mine))
-    assert mounts(container)["/tmp"] == "scratch"
-    assert set(mounts(container)) >= FIVE
+def run_as(user: str) -> dict[str, Any]:
+    """Return the securityContext for "uid", "uid:gid", or "" for the image's root."""
+    ids = {name: int(text) for name, text in zip(("runAsUser", "runAsGroup"), user.split(":"), strict=False) if text}
+    return ids | ({"runAsNonRoot": True} if ids.get("runAsUser") else {})
+
+
+@pytest.mark.parametrize("user", USERS)
+@pytest.mark.parametrize("read_only", [False, True])
+def test_user_with_any_storage_is_ready_and_as_secure_as_before(user: str, read_only: bool) -> None:
+    for storage, (own, shared) in itertools.product(STORAGE, [(run_as(user), {}), ({}, run_as(user))]):
+        context = HARDENED | own | {"readOnlyRootFilesystem": read_only}
+        made = ready({"securityContext": context}, storage, securityContext=shared, volumes=MINE)
+        assert violations(made.pod) <= violations(made.before)
+        assert made.container["securityContext"] == context
+        assert shared.items() <= made.pod["spec"]["securityContext"].items()
+
+
+@pytest.mark.parametrize("user", ["", "1000:0", "1000:1000"])
+@pytest.mark.parametrize(
+    ("option", "value", "keys"),
+    [
+        ("license", "accept", {"emptyDir": {}}),
+        ("ring-key", "web-key", {"secret": {"secretName": "keys"}}),
+        ("ring-key", "web-key", {"image": {"reference": "example/keys:1"}}),
+    ],
+)
+def test_option_that_writes_to_a_read_only_folder_is_refused(
+    user: str, option: str, value: str, keys: dict[str, Any]
+) -> None:
+    """Root writes an accepted license and the ring's key below /hab. Other users write them below HOME."""
+    mine, volumes = [{"name": "keys", "mountPath": "/hab/cache/keys"}], [{"name": "keys", **keys}]
+    for read_only in (False, True):
+        container = {"securityContext": run_as(user) | {"readOnlyRootFilesystem": read_only}, "volumeMounts": mine}
+        if user or (option == "license" and not read_only):
+            ready(container, {option: value}, volumes=volumes)
+        else:
+            [problem] = outcome_of(container, {option: value}, volumes=volumes).problems
+            assert problem.where == f"habitat.sh/{option}"
+
+
+@pytest.mark.parametrize("group", [0, 42, 2000])
+def test_own_mounts_and_groups_stay(group: int) -> None:
+    mine = [{"name": "mine", "mountPath": path} for path in ("/hab/sup", "/tmp/")]
+    shared = run_as("1000:1000") | {"fsGroup": group, "supplementalGroups": [3000]}
+    made = ready({"volumeMounts": mine}, {"data-claim": "d"}, securityContext=shared, volumes=MINE)
+    assert [m for m in made.container["volumeMounts"] if m["mountPath"].rstrip("/") in ("/hab/sup", "/tmp")] == mine
+    assert made.pod["spec"]["securityContext"] == shared
 
 
 def test_users_mount_below_the_service_folder_counts() -> None:
@@ -87,12 +138,6 @@ def test_service_that_cannot_write_its_data_is_warned_of(
     spec = {"securityContext": pod_security, "volumes": [{"name": "data", **volume}]}
     _, outcome = injected(a_pod(with_redis(data_volume="data"), spec=spec, securityContext=own_security))
     assert any(w.startswith("fsGroup 2000") for w in outcome.warnings) is warned
-
-
-def test_users_fs_group_stays() -> None:
-    pod = a_pod(with_redis(data_claim="d"), spec={"securityContext": {"fsGroup": 7}})
-    _, outcome = injected(pod)
-    assert apply(pod, outcome.operations)["spec"]["securityContext"] == {"fsGroup": 7}
 
 
 def test_home_below_root_cannot_work_for_another_user() -> None:
