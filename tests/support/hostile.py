@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from webhook.annotations.options import INJECTED, REGISTRY, Option
+from webhook.annotations.options import INJECTED, REGISTRY
 from webhook.inject import Pod
 from webhook.inject.record import Record
 
@@ -97,18 +97,10 @@ def record_of_a_lost_container(pod: Pod, size: int) -> None:
 PIECES = ("a", "a,", "a%:b.c ", "a.", "[", "{a=", "$(A)", "$(", "$$", "k=v,", "x = 1\n", "-", "/", "é", "\n", "x" * 30)
 
 
-def allowed(option: Option, text: str) -> bool:
-    try:
-        option.kind.parse(text)
-    except ValueError:
-        return False
-    return True
-
-
 PARTS: Mapping[str, Part] = {
-    **{f"{o.name}: {p!r}": texts_of([o.key], p) for o in REGISTRY for p in PIECES if allowed(o, p * 40)},
+    **{f"{o.name}: {p!r}": texts_of([o.key], p) for o in REGISTRY for p in PIECES if not o.kind.mistake(p * 40)},
     # What is refused is only read, so all of it is in one pod.
-    **{f"refused: {p!r}": texts_of([o.key for o in REGISTRY if not allowed(o, p * 40)], p) for p in PIECES},
+    **{f"refused: {p!r}": texts_of([o.key for o in REGISTRY if o.kind.mistake(p * 40)], p) for p in PIECES},
     **{f"names like {n}": names_of("annotations", n) for n in ("habitat.sh/x{}", "habitat.sh/servic{}", "y{}")},
     "labels": names_of("labels", "habitat.sh/l{}"),
     **{

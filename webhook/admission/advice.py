@@ -12,11 +12,10 @@ from typing import Any
 
 from webhook.admission.cautions import CAUTIONS, ReviewedWorkload, warnings_about
 from webhook.admission.review import (
-    RULES_LOGGED,
     Answer,
-    Decision,
     WorkloadRequest,
     at_most_six,
+    decision_about,
     denial,
     envelope,
     policy_audit,
@@ -26,7 +25,7 @@ from webhook.annotations.problems import Problem, caution
 from webhook.annotations.situation import Rules, Situation
 from webhook.annotations.workload import workload_settings
 from webhook.inject import Outcome, inject
-from webhook.objects.raw import mapping
+from webhook.objects.raw import annotations_of, mapping
 
 NOT_INJECTABLE = "NotInjectable"
 """The code of problems that existed before."""
@@ -72,10 +71,7 @@ def _new(request: WorkloadRequest, situation: Situation, outcome: Outcome) -> tu
 def _own(request: WorkloadRequest) -> tuple[Problem, ...]:
     """Return the problems of the workload's own annotations that its previous version did not have."""
     versions = (request.workload, request.before)
-    new, old = (
-        workload_settings(mapping(mapping(version.value, "metadata"), "annotations"))[1] if version else ()
-        for version in versions
-    )
+    new, old = (workload_settings(annotations_of(version.value))[1] if version else () for version in versions)
     return tuple(problem for problem in new if problem not in old)
 
 
@@ -103,21 +99,13 @@ def _answer(
     if warnings:
         response["warnings"] = warnings
     response["auditAnnotations"] = {"reason": outcome.reason.code} | policy_audit(rules, outcome)
-    decision = Decision(
-        uid=request.uid,
-        namespace=request.namespace,
+    decision = replace(
+        decision_about(request, outcome, warnings, rules),
         owner=f"{request.workload.kind}/{request.name}",
         operation=request.verb,
         decision="deny" if problems else "allow",
-        reason=outcome.reason.code,
-        container=outcome.container,
         ops=0,
-        warnings=warnings,
         problems=tuple(p.where for p in problems),
-        dry_run=request.dry_run,
         cautions=tuple(dict.fromkeys(code for code, _ in cautions)),
-        policy=rules.generation,
-        rules=rules.matched[:RULES_LOGGED],
-        unmet=outcome.unmet,
     )
     return Answer(200, envelope(response), decision)

@@ -10,6 +10,7 @@ import ctypes
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import ParamSpec, TypeVar
 
 CPU_SECONDS = 1.0
@@ -28,17 +29,12 @@ class OverBudgetError(Exception):
         return f"the review took more than {CPU_SECONDS:g} s of CPU time"
 
 
+@dataclass(slots=True)
 class _Task:
-    """One review.
+    """One review. since: the CPU time of its thread when it was first checked, or -1."""
 
-    since: the CPU time of its thread when it was first checked, or -1.
-    """
-
-    __slots__ = ("interrupted", "since")
-
-    def __init__(self) -> None:
-        self.since = -1.0
-        self.interrupted = False
+    since: float = -1.0
+    interrupted: bool = False
 
 
 class Budget:

@@ -15,7 +15,7 @@ from typing import Any
 from webhook.annotations.consistency import STOP_SECONDS
 from webhook.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.annotations.options import BY_NAME, PREFIX, WRITTEN, Options
-from webhook.annotations.problems import WARNING_LIMIT, nearest, one_line
+from webhook.annotations.problems import caution, nearest, one_line
 from webhook.annotations.situation import Situation
 from webhook.annotations.spec import SupervisorSpec
 from webhook.builder.image import Image
@@ -24,7 +24,7 @@ from webhook.inject import Outcome
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.inject.probes import TOKEN
 from webhook.inject.reasons import Reason
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
 
 _FEWEST_TO_LOSE_ONE = 3
@@ -58,14 +58,13 @@ class ReviewedWorkload:
     @property
     def annotations(self) -> list[str]:
         """The names of the template's habitat.sh/ annotations, without the prefix and those that the webhook writes."""
-        annotations = mapping(mapping(self.template, "metadata"), "annotations")
+        annotations = annotations_of(self.template)
         return [name[len(PREFIX) :] for name in annotations if name.startswith(PREFIX) and name not in WRITTEN]
 
     @property
     def container(self) -> Mapping[str, Any]:
         """The container that runs the Supervisor, or {}."""
-        spec = mapping(self.template, "spec")
-        every = (*sequence(spec, "containers"), *sequence(spec, "initContainers"))
+        every = containers_of(self.template)
         return next((c for c in every if isinstance(c, dict) and c.get("name") == self.outcome.container), {})
 
     @property
@@ -101,11 +100,6 @@ class Caution:
     def outline(self) -> str:
         """The sentence without values."""
         return re.sub(r"\{\w+\}", "…", self.sentence)
-
-    def sentences(self, subject: ReviewedWorkload) -> Iterator[str]:
-        for values in self.find(subject):
-            text = one_line(self.sentence.format(**values))
-            yield text if len(text) <= WARNING_LIMIT else text[: WARNING_LIMIT - 1] + "…"
 
 
 def _namespace(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -280,4 +274,4 @@ CAUTIONS: tuple[Caution, ...] = (
 
 def warnings_about(subject: ReviewedWorkload) -> list[tuple[str, str]]:
     """Return the code and the sentence of each warning, in the order of CAUTIONS."""
-    return [(caution.code, text) for caution in CAUTIONS for text in caution.sentences(subject)]
+    return [(c.code, caution(one_line(c.sentence.format(**values)))) for c in CAUTIONS for values in c.find(subject)]

@@ -15,7 +15,7 @@ from webhook.admission.review import Decision, ReviewRequest
 from webhook.annotations.consistency import STRICT_ENV
 from webhook.annotations.options import DEFAULT_PREFIX, ON_WORKLOADS, PREFIX, REGISTRY, SECRETS, WRITTEN
 from webhook.inject.reasons import Reason
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import controller_of
 
 WARNED = "InjectionWarning"
 """The reason of Events about warnings."""
@@ -91,10 +91,8 @@ def _own_words(warning: str) -> str:
 
 def _owner(request: ReviewRequest) -> dict[str, str]:
     """Return a reference to the controller that owns the pod, or {}."""
-    for reference in sequence(mapping(request.pod, "metadata"), "ownerReferences"):
-        if isinstance(reference, dict) and reference.get("controller"):
-            fields = {name: str(reference.get(name) or "") for name in ("apiVersion", "kind", "name", "uid")}
-            group, _, version = fields["apiVersion"].rpartition("/")
-            names = (request.namespace, group or "core", version, fields["kind"], fields["name"], fields["uid"])
-            return {"namespace": request.namespace, **fields} if all(map(_NAME.fullmatch, names)) else {}
-    return {}
+    reference = controller_of(request.pod)
+    fields = {name: str(reference.get(name) or "") for name in ("apiVersion", "kind", "name", "uid")}
+    group, _, version = fields["apiVersion"].rpartition("/")
+    names = (request.namespace, group or "core", version, fields["kind"], fields["name"], fields["uid"])
+    return {"namespace": request.namespace, **fields} if all(map(_NAME.fullmatch, names)) else {}

@@ -18,7 +18,7 @@ from webhook.annotations.problems import Unmet, caution, one_line, shown
 from webhook.annotations.situation import Rules, Situation
 from webhook.inject import Outcome, inject
 from webhook.inject.reasons import Reason
-from webhook.objects.raw import mapping
+from webhook.objects.raw import controller_of, mapping, string
 from webhook.objects.workloads import KubeObject
 from webhook.runtime.settings import SettingError, check_namespace
 
@@ -174,7 +174,7 @@ def read_workload(body: bytes) -> WorkloadRequest:
 
 
 def _found(value: Mapping[str, Any]) -> KubeObject:
-    return KubeObject(value, (), _text(value, "apiVersion"), _text(value, "kind"))
+    return KubeObject(value, (), string(value, "apiVersion"), string(value, "kind"))
 
 
 def _count_values(body: bytes) -> int:
@@ -237,7 +237,7 @@ def _request(request: dict[str, Any]) -> ReviewRequest:
     uid = request.get("uid")
     if not isinstance(uid, str) or not _UID.fullmatch(uid):
         raise ReviewError(f"request.uid is {shown(uid)}; allowed: a UUID, or up to 64 other letters, digits, - and _")
-    operation = _text(request, "operation") or "CREATE"
+    operation = string(request, "operation") or "CREATE"
     pod = request.get("object")
     if pod is None and operation != "CREATE":
         pod = {}
@@ -245,27 +245,23 @@ def _request(request: dict[str, Any]) -> ReviewRequest:
         raise ReviewError("request.object is empty or not an object; a pod has metadata and spec")
     metadata = mapping(pod, "metadata")
     name = _name(metadata, "name") or _name(metadata, "generateName") or _name(request, "name")
+    owner = controller_of(pod)
     return ReviewRequest(
         uid=uid,
-        namespace=_namespace(_text(request, "namespace") or _text(metadata, "namespace") or "default"),
+        namespace=_namespace(string(request, "namespace") or string(metadata, "namespace") or "default"),
         operation=operation,
-        subresource=_text(request, "subResource"),
+        subresource=string(request, "subResource"),
         pod=pod,
-        owner=_owner(metadata) or f"{_name(pod, 'kind') or 'Pod'}/{name}",
+        owner=f"{_name(owner, 'kind')}/{_name(owner, 'name')}" if owner else f"{_name(pod, 'kind') or 'Pod'}/{name}",
         name=name,
         dry_run=request.get("dryRun") is True,
         claim_templates=frozenset(),
     )
 
 
-def _text(parent: Mapping[str, Any], key: str) -> str:
-    value = parent.get(key)
-    return value if isinstance(value, str) else ""
-
-
 def _name(parent: Mapping[str, Any], key: str) -> str:
     """Return a name for messages, which may be invalid."""
-    return one_line(_text(parent, key)[:_NAME_LIMIT])
+    return one_line(string(parent, key)[:_NAME_LIMIT])
 
 
 def _namespace(name: str) -> str:
@@ -275,14 +271,6 @@ def _namespace(name: str) -> str:
     except SettingError as error:
         raise ReviewError(str(error)) from None
     return name
-
-
-def _owner(metadata: Mapping[str, Any]) -> str:
-    references = metadata.get("ownerReferences")
-    for reference in references if isinstance(references, list) else ():
-        if isinstance(reference, dict) and reference.get("controller"):
-            return "/".join(_name(reference, key) for key in ("kind", "name"))
-    return ""
 
 
 def answer(request: ReviewRequest, situation: Situation) -> Answer:
@@ -311,7 +299,7 @@ def answer(request: ReviewRequest, situation: Situation) -> Answer:
     if warnings:
         response["warnings"] = warnings
     response["auditAnnotations"] = audit
-    return Answer(200, envelope(response), _decision(request, outcome, warnings, situation.rules))
+    return Answer(200, envelope(response), decision_about(request, outcome, warnings, situation.rules))
 
 
 def policy_audit(rules: Rules, outcome: Outcome) -> dict[str, str]:
@@ -356,7 +344,7 @@ def at_most_six(warnings: tuple[str, ...]) -> tuple[str, ...]:
     )
 
 
-def _decision(request: ReviewRequest, outcome: Outcome, warnings: tuple[str, ...], rules: Rules) -> Decision:
+def decision_about(request: ReviewRequest, outcome: Outcome, warnings: tuple[str, ...], rules: Rules) -> Decision:
     return Decision(
         uid=request.uid,
         namespace=request.namespace,

@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from webhook.admission.keyless import KeylessRings
     from webhook.admission.namespaces import Namespaces
     from webhook.policy.loaded import LoadedPolicy
-    from webhook.policy.policy import Policy
 
 _DOUBTFUL = (Reason.NAMESPACE_NOT_ENABLED, Reason.NAMESPACE_DISABLED)
 """The API server does not send pods in such namespaces, so the known labels must be outdated."""
@@ -66,7 +65,9 @@ class SituationBuilder:
     def _situation(self, request: ReviewRequest, namespace: Namespace | None) -> Situation:
         labels = namespace.labels if namespace else None
         # Read it only once, because it may be replaced at any time.
-        policy = self._current_policy()
+        policy = self.policy.current if self.policy else None
+        if self.policy and policy is None:
+            raise NoPolicyError(self.policy.fault)
 
         def rules(pod: Mapping[str, Any]) -> Rules:
             # The engine refuses pods with too many containers.
@@ -89,11 +90,3 @@ class SituationBuilder:
             rules_before=rules(before) if isinstance(before, dict) else None,
             keyless_rings=self.keyless.current if self.keyless else frozenset(),
         )
-
-    def _current_policy(self) -> Policy | None:
-        if self.policy is None:
-            return None
-        policy = self.policy.current
-        if policy is None:
-            raise NoPolicyError(self.policy.fault)
-        return policy

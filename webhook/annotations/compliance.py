@@ -11,10 +11,10 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from webhook.annotations.consistency import STRICT_ENV, config_variable
-from webhook.annotations.container import ContainerSettings
-from webhook.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action, Complaint, Demand
+from webhook.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES, ContainerSettings
+from webhook.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action, Complaint, Demand, quoted
 from webhook.annotations.options import BY_NAME, FLAGGED, PREFIX, SECRETS, Options
-from webhook.annotations.problems import Findings, shown
+from webhook.annotations.problems import Findings
 from webhook.annotations.rings import Ring
 from webhook.annotations.situation import ARGS, ENV
 from webhook.annotations.variables import is_unresolved, maybe_missing
@@ -22,12 +22,12 @@ from webhook.annotations.variables import is_unresolved, maybe_missing
 _VARIABLES: Mapping[str, tuple[str, ...]] = {
     "license": ("HAB_LICENSE",),
     "builder-url": ("HAB_BLDR_URL", "HAB_DEPOT_URL"),
-    "ring-key": ("HAB_RING_KEY", "HAB_RING"),
+    "ring-key": OWN_KEY_VARIABLES,
     **{option.name: (env.name,) for option, env in SECRETS},
 }
 """The variables that the Supervisor reads for each option, strongest first (docs/notes/supervisor.md#environment)."""
 
-_FLAGS = {"ring-key": ("--ring-key", "--ring"), "event-stream-token-secret": ("--event-stream-token",)}
+_FLAGS = {"ring-key": OWN_KEY_FLAGS, "event-stream-token-secret": ("--event-stream-token",)}
 """Flags with which a container can replace the Secret that an option names."""
 
 _IN_FILE = frozenset(
@@ -142,7 +142,7 @@ class Compliance:
             elif now == value or (name == "ring" and Ring.of(value, namespace).label_in(namespace) == now):
                 continue
             else:
-                where, what = self._where(name), f"{name} has another value here, but {rule} forces {_listed(value)}"
+                where, what = self._where(name), f"{name} has another value here, but {rule} forces {quoted(value)}"
             self.findings.problem(where, what, "remove it: pods cannot override this rule", rule=rule)
             self.findings.unmet.append((rule, Action.ENFORCE.value))
         hidden: dict[str, None] = {}
@@ -213,7 +213,3 @@ class Compliance:
 def _named(field: str) -> str:
     """Return the option's name: `Options` has underscores instead of dashes."""
     return field.replace("_", "-")
-
-
-def _listed(value: Any) -> str:
-    return shown(",".join(value) if isinstance(value, tuple) else str(value))

@@ -124,11 +124,11 @@ class Demand:
         for name, values in self.allow.items():
             for value in _effective(name, said):
                 if value in _UNSEEN or not values.has(value):
-                    yield Complaint(name, _NOT_ALLOWED, f"allowed: {values}", _text(value))
+                    yield Complaint(name, _NOT_ALLOWED, f"allowed: {values}", quoted(value))
         for name, values in self.deny.items():
             for value in _effective(name, said):
                 if value in _UNSEEN or values.has(value):
-                    yield Complaint(name, _NOT_ALLOWED, f"not allowed: {values}", _text(value))
+                    yield Complaint(name, _NOT_ALLOWED, f"not allowed: {values}", quoted(value))
         if self.forced or self.defaults:
             yield from self._would_change(said)
 
@@ -139,10 +139,10 @@ class Demand:
     def _would_change(self, said: Mapping[str, Any]) -> Iterator[Complaint]:
         for name, value in self.forced.items():
             if said.get(name) != value:
-                yield Complaint(name, f"it would be forced to {_text(value)}", "")
+                yield Complaint(name, f"it would be forced to {quoted(value)}", "")
         for name, value in self.defaults.items():
             if name not in said:
-                yield Complaint(name, f"it is not set, and would be {_text(value)}", "")
+                yield Complaint(name, f"it is not set, and would be {quoted(value)}", "")
 
 
 def source(rule: str) -> str:
@@ -164,7 +164,7 @@ def _effective(name: str, said: Mapping[str, Any]) -> tuple[Any, ...]:
     return each(BY_NAME[name], said.get(name, BY_NAME[name].default))
 
 
-def _text(value: Any) -> str:
+def quoted(value: Any) -> str:
     if value in _UNSEEN:
         return "a value that is not in the pod"
     return shown(",".join(value) if isinstance(value, tuple) else str(value))

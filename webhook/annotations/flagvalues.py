@@ -79,7 +79,7 @@ def check_flags(container: ContainerSettings, findings: Findings) -> None:
                 continue
             if pattern is not None and not pattern.fullmatch(value):
                 refuse(f"{flag} has an invalid value", allowed, f"{flag}: {command.quote(value)} is not valid")
-            elif flag in _KINDS and not _parses(flag, value):
+            elif flag in _KINDS and _KINDS[flag].mistake(value):
                 findings.warn(f"{field}: the value of {flag} is unusual; {_KINDS[flag].allowed}")
     for flag, needed in _NEEDS:
         if flag in command.flags and needed not in command.flags and not container.config_field:
@@ -96,17 +96,5 @@ def check_variables(container: ContainerSettings, config: str, findings: Finding
         if value and not is_unresolved(value) and not _NUMBER[0].fullmatch(value):
             findings.warn(f"env {name} is not a whole number, and the Supervisor may exit")
     text = container.env.get(config)
-    if not text or is_unresolved(text):
-        return
-    try:
-        CONFIG.parse(text)
-    except ValueError:
+    if text and not is_unresolved(text) and CONFIG.mistake(text):
         findings.warn(f"env {config} is neither TOML nor a JSON object, so the service will not start")
-
-
-def _parses(flag: str, value: str) -> bool:
-    try:
-        _KINDS[flag].parse(value)
-    except ValueError:
-        return False
-    return True

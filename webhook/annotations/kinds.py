@@ -36,6 +36,14 @@ class ValueKind(Generic[T]):
     allowed: str
     schema: Schema
 
+    def mistake(self, text: str) -> str:
+        """Return what is wrong with a text, or "" if it is valid."""
+        try:
+            self.parse(text)
+        except ValueError as error:
+            return str(error)
+        return ""
+
 
 def _text(pattern: str, name: str, allowed: str, *, limit: int, never: frozenset[str] = frozenset()) -> ValueKind[str]:
     """Return a kind for text that matches a pattern.

@@ -7,7 +7,7 @@ schema are all derived from `REGISTRY`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 from typing import Any, Literal
 
@@ -77,19 +77,27 @@ def option(
     kind: ValueKind[Any],
     doc: str,
     *,
-    becomes: str,
     example: str,
+    becomes: str = "",
     default: Any = None,
     scope: tuple[Scope, ...] = EVERYWHERE,
     since: str = "0.1",
     flag: Flag | None = None,
     secret: SecretEnv | None = None,
     nothing: str | None = None,
-    group: str,
+    heading: str = "",
 ) -> Any:
-    """Declare an annotation as a dataclass field. Returns Any, because the annotation of the field is its type."""
+    """Declare an annotation as a dataclass field. Returns Any, because the annotation of the field is its type.
+
+    becomes: needed unless the option only sets its flag or its variable.
+    heading: starts a group in the documentation, which lasts until the next heading.
+    """
+    if flag and not becomes:
+        becomes = f"{flag.name}, one for each" if flag.repeat else flag.name
+    elif secret and not becomes:
+        becomes = f"env {secret.name}"
     facts = {"kind": kind, "doc": doc, "becomes": becomes, "example": example, "default": default, "scope": scope}
-    facts |= {"since": since, "flag": flag, "secret": secret, "nothing": nothing, "group": group}
+    facts |= {"since": since, "flag": flag, "secret": secret, "nothing": nothing, "group": heading}
     return field(default=default, metadata=facts)
 
 
@@ -103,7 +111,7 @@ class Options:
         becomes="the decision to inject",
         example="false",
         scope=("pod",),
-        group="Which pods are injected",
+        heading="Which pods are injected",
     )
     container: str | None = option(
         kinds.CONTAINER,
@@ -111,7 +119,6 @@ class Options:
         becomes="the target container",
         example="redis",
         scope=POD,
-        group="Which pods are injected",
     )
     entrypoint: str = option(
         kinds.choice("habitat", "custom"),
@@ -120,7 +127,6 @@ class Options:
         example="custom",
         default="habitat",
         scope=POD,
-        group="Which pods are injected",
     )
     service: str | None = option(
         kinds.SERVICE,
@@ -128,7 +134,7 @@ class Options:
         becomes="probe paths, label habitat.sh/service, directories below /hab",
         example="redis",
         scope=POD,
-        group="The service",
+        heading="The service",
     )
     package: str | None = option(
         kinds.IDENT,
@@ -136,7 +142,6 @@ class Options:
         becomes="args: run <identifier>",
         example="core/redis",
         scope=POD,
-        group="The service",
     )
     group: str = option(
         kinds.GROUP,
@@ -148,7 +153,6 @@ class Options:
         example="production",
         default="default",
         flag=Flag("--group"),
-        group="The service",
     )
     org: str | None = option(
         kinds.GROUP,
@@ -156,7 +160,6 @@ class Options:
         becomes="--org, probe paths",
         example="acme",
         flag=Flag("--org"),
-        group="The service",
     )
     topology: str = option(
         kinds.choice("standalone", "leader"),
@@ -165,7 +168,6 @@ class Options:
         example="leader",
         default="standalone",
         flag=Flag("--topology"),
-        group="The service",
     )
     leader_appointment: str = option(
         kinds.choice("managed", "none"),
@@ -174,7 +176,6 @@ class Options:
         becomes="label habitat.sh/leader-appointment",
         example="none",
         default="managed",
-        group="The service",
         since="0.2",
     )
     leader_unhealthy_after: int | None = option(
@@ -182,7 +183,6 @@ class Options:
         "Seconds after which a leader that is not Ready is replaced by a member that is. Unset: never.",
         becomes="label habitat.sh/leader-unhealthy-after",
         example="60",
-        group="The service",
         since="0.2",
     )
     license: str | None = option(
@@ -190,74 +190,58 @@ class Options:
         "Accepts Chef's license. Without it, the Supervisor exits.",
         becomes="env HAB_LICENSE",
         example="accept-no-persist",
-        group="The service",
     )
     bind: tuple[str, ...] = option(
         kinds.list_of(kinds.BIND),
         "Other services in the ring that this one uses.",
-        becomes="--bind, one for each",
         example="database:postgresql.production",
         default=(),
         scope=POD,
         flag=Flag("--bind", repeat=True),
-        group="The service",
     )
     binding_mode: str | None = option(
         kinds.choice("strict", "relaxed"),
         "strict: the service starts when every bind is available. relaxed: it starts at once.",
-        becomes="--binding-mode",
         example="relaxed",
         flag=Flag("--binding-mode"),
-        group="The service",
     )
     update_strategy: str | None = option(
         kinds.choice("none", "at-once", "rolling"),
         "How the Supervisor installs new releases from Builder. at-once and rolling change packages in running pods.",
-        becomes="--strategy",
         example="none",
         flag=Flag("--strategy"),
-        group="Updates",
+        heading="Updates",
     )
     update_condition: str | None = option(
         kinds.choice("latest", "track-channel"),
         "latest: the newest release in the channel. track-channel: whatever the channel has, even an older release. "
         "Needs Supervisor 1.5.56 or newer; older ones exit.",
-        becomes="--update-condition",
         example="track-channel",
         flag=Flag("--update-condition"),
-        group="Updates",
     )
     channel: str | None = option(
         kinds.CHANNEL,
         "The Builder channel to get packages from.",
-        becomes="--channel",
         example="stable",
         flag=Flag("--channel"),
-        group="Updates",
     )
     builder_url: str | None = option(
         kinds.URL,
         "The address of Builder.",
-        becomes="--url",
         example="https://bldr.example.com",
         flag=Flag("--url"),
-        group="Updates",
     )
     builder_auth_secret: str | None = option(
         kinds.OBJECT,
         "A Secret whose key `token` holds the token for Builder.",
-        becomes="env HAB_AUTH_TOKEN",
         example="builder-token",
         secret=SecretEnv("HAB_AUTH_TOKEN", "token"),
-        group="Updates",
     )
     service_update_period: int | None = option(
         kinds.SECONDS,
         "Seconds between two checks for a new release. Needs Supervisor 1.6.48 or newer; older ones exit.",
-        becomes="--service-update-period",
         example="300",
         flag=Flag("--service-update-period"),
-        group="Updates",
     )
     config: str | None = option(
         kinds.CONFIG,
@@ -265,7 +249,7 @@ class Options:
         becomes="env HAB_<PACKAGE>",
         example="maxclients = 100",
         scope=POD,
-        group="Configuration and data",
+        heading="Configuration and data",
     )
     config_secret: str | None = option(
         kinds.OBJECT,
@@ -273,7 +257,6 @@ class Options:
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
         scope=POD,
-        group="Configuration and data",
     )
     config_map: str | None = option(
         kinds.OBJECT,
@@ -281,7 +264,6 @@ class Options:
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
         scope=POD,
-        group="Configuration and data",
     )
     files_secret: str | None = option(
         kinds.OBJECT,
@@ -289,7 +271,6 @@ class Options:
         becomes="init container that copies them to /hab/svc/<service>/files",
         example="redis-files",
         scope=POD,
-        group="Configuration and data",
     )
     data_claim: str | None = option(
         kinds.OBJECT,
@@ -297,7 +278,6 @@ class Options:
         becomes="mount at /hab/svc/<service>/data",
         example="redis-data",
         scope=POD,
-        group="Configuration and data",
     )
     data_volume: str | None = option(
         kinds.VOLUME,
@@ -305,7 +285,6 @@ class Options:
         becomes="mount at /hab/svc/<service>/data",
         example="data",
         scope=POD,
-        group="Configuration and data",
     )
     ring: str = option(
         kinds.RING,
@@ -313,7 +292,7 @@ class Options:
         becomes="label habitat.sh/ring, env HABITAT_RING",
         example="payments",
         default="default",
-        group="Ring",
+        heading="Ring",
     )
     ring_key: str = option(
         kinds.RING_KEY,
@@ -323,7 +302,6 @@ class Options:
         example="ring-key-of-payments",
         default="managed",
         nothing="none",
-        group="Ring",
     )
     discovery: str = option(
         kinds.choice("managed", "dns", "external", "none"),
@@ -331,16 +309,13 @@ class Options:
         becomes="--peer-watch-file, --peer or --local-gossip-mode",
         example="managed",
         default="managed",
-        group="Ring",
     )
     peer: tuple[str, ...] = option(
         kinds.list_of(kinds.PEER),
         "Peers of a ring outside the cluster, as host[:port]. Implies `discovery: external`.",
-        becomes="--peer, one for each",
         example="hab-bastion.example.com:9638",
         default=(),
         flag=Flag("--peer", repeat=True),
-        group="Ring",
     )
     gossip_port: int = option(
         kinds.PORT,
@@ -348,7 +323,7 @@ class Options:
         becomes="env HAB_LISTEN_GOSSIP, two container ports",
         example="9638",
         default=9638,
-        group="Ports and probes",
+        heading="Ports and probes",
     )
     http_port: int = option(
         kinds.PORT,
@@ -356,7 +331,6 @@ class Options:
         becomes="env HAB_LISTEN_HTTP, a container port, probes",
         example="9631",
         default=9631,
-        group="Ports and probes",
     )
     ctl_port: int = option(
         kinds.PORT,
@@ -364,7 +338,6 @@ class Options:
         becomes="env HAB_LISTEN_CTL",
         example="9632",
         default=9632,
-        group="Ports and probes",
     )
     probes: tuple[str, ...] = option(
         kinds.PROBES,
@@ -373,89 +346,69 @@ class Options:
         example="readiness,startup",
         default=kinds.PROBE_NAMES,
         nothing="none",
-        group="Ports and probes",
     )
     gateway_auth_secret: str | None = option(
         kinds.OBJECT,
         "A Secret whose key `token` protects the HTTP gateway. The probes send it.",
-        becomes="env HAB_SUP_GATEWAY_AUTH_TOKEN",
         example="gateway-token",
         secret=SecretEnv("HAB_SUP_GATEWAY_AUTH_TOKEN", "token"),
-        group="Ports and probes",
     )
     health_check_interval: int | None = option(
         kinds.SECONDS,
         "How often the service's health-check hook runs, in seconds.",
-        becomes="--health-check-interval",
         example="30",
         flag=Flag("--health-check-interval"),
-        group="Ports and probes",
     )
     shutdown_timeout: int | None = option(
         kinds.SECONDS,
         "Seconds that the service gets to stop when the Supervisor restarts it. When the pod stops, it gets 8.",
-        becomes="--shutdown-timeout",
         example="8",
         flag=Flag("--shutdown-timeout"),
-        group="Ports and probes",
     )
     log_format: str = option(
         kinds.choice("text", "json"),
         "json: the Supervisor writes one JSON object per line.",
-        becomes="--json-logging",
         example="json",
         default="text",
         flag=Flag("--json-logging", switch="json"),
-        group="Logs and events",
+        heading="Logs and events",
     )
     event_stream_application: str | None = option(
         kinds.WORD,
         "The application's name in Chef Automate.",
-        becomes="--event-stream-application",
         example="shop",
         flag=Flag("--event-stream-application"),
-        group="Logs and events",
     )
     event_stream_environment: str | None = option(
         kinds.WORD,
         "The environment's name in Chef Automate.",
-        becomes="--event-stream-environment",
         example="production",
         flag=Flag("--event-stream-environment"),
-        group="Logs and events",
     )
     event_stream_site: str | None = option(
         kinds.WORD,
         "The site's name in Chef Automate.",
-        becomes="--event-stream-site",
         example="frankfurt",
         flag=Flag("--event-stream-site"),
-        group="Logs and events",
     )
     event_stream_url: str | None = option(
         kinds.EVENT_URL,
         "The address of the event stream. Also set the application, the environment and the token.",
-        becomes="--event-stream-url",
         example="automate.example.com:4222",
         flag=Flag("--event-stream-url"),
-        group="Logs and events",
     )
     event_stream_token_secret: str | None = option(
         kinds.OBJECT,
         "A Secret whose key `token` holds the token for Chef Automate.",
-        becomes="env HAB_AUTOMATE_AUTH_TOKEN",
         example="automate-token",
         secret=SecretEnv("HAB_AUTOMATE_AUTH_TOKEN", "token"),
-        group="Logs and events",
     )
     event_meta: tuple[str, ...] = option(
         kinds.list_of(kinds.META),
         "Key=value pairs that are added to every event.",
-        becomes="--event-meta, one for each",
         example="team=payments,tier=1",
         default=(),
         flag=Flag("--event-meta", repeat=True),
-        group="Logs and events",
     )
 
     @classmethod
@@ -470,9 +423,14 @@ class Options:
         return made
 
 
-REGISTRY: tuple[Option, ...] = tuple(
-    Option(name=f.name.replace("_", "-"), field=f.name, **f.metadata) for f in fields(Options)
-)
+def _declared() -> Iterator[Option]:
+    group = ""
+    for one in fields(Options):
+        group = one.metadata["group"] or group
+        yield Option(name=one.name.replace("_", "-"), field=one.name, **{**one.metadata, "group": group})
+
+
+REGISTRY = tuple(_declared())
 BY_NAME: Mapping[str, Option] = {o.name: o for o in REGISTRY}
 FLAGGED: tuple[tuple[Option, Flag], ...] = tuple((o, o.flag) for o in REGISTRY if o.flag)
 SECRETS: tuple[tuple[Option, SecretEnv], ...] = tuple((o, o.secret) for o in REGISTRY if o.secret)

@@ -57,18 +57,11 @@ def shared_rings(text: str) -> frozenset[str]:
 
     Raises ValueError, whose text says which entry is wrong and what is allowed.
     """
-    found = set()
-    for word in text.replace(",", " ").split():
-        try:
-            RING.parse(word)
-        except ValueError:
-            namespace = ""
-        else:
-            namespace = word.partition(".")[2]
-        if not namespace:
+    words = text.replace(",", " ").split()
+    for word in words:
+        if RING.mistake(word) or "." not in word:
             raise ValueError(
                 f"{shown(word)} is not the name of a ring with its namespace; allowed: name.namespace, such as"
                 " shared.infra, at most 63 characters long; separate several with commas"
             )
-        found.add(word)
-    return frozenset(found)
+    return frozenset(words)

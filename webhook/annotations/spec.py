@@ -10,7 +10,7 @@ fails if a flag is set twice. Probes and labels must therefore follow the user's
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import Any
@@ -118,13 +118,14 @@ class _Resolution:
     def run(self, annotations: Mapping[str, Any]) -> SupervisorSpec | None:
         rules = self.situation.rules
         for layer in rules.forced:
-            self._layer(layer.source, layer.values.items())
+            apply_layer(layer.source, layer.values.items(), self.values, self.sources, self.findings)
         forced = {field: (self.sources[field], value) for field, value in self.values.items()}
         own = {k[len(PREFIX) :]: v for k, v in annotations.items() if k.startswith(PREFIX) and k not in WRITTEN}
         off: set[str] = set()
         for source, said in ((POD, own), *((layer.source, layer.values) for layer in rules.defaults)):
             off |= {name for name, text in said.items() if text == "" and name in BY_NAME}
-            self._layer(source, [(name, text) for name, text in said.items() if name not in off])
+            entries = [(name, text) for name, text in said.items() if name not in off]
+            apply_layer(source, entries, self.values, self.sources, self.findings)
         self._own_flags()
         self._own_addresses()
         service = self._service()
@@ -150,9 +151,6 @@ class _Resolution:
             return None
         command, ipv6 = self.container.command, self.situation.settings.ipv6
         return SupervisorSpec(options, self.sources, service, self.http_host, command, hidden, ipv6)
-
-    def _layer(self, source: str, entries: Iterable[tuple[str, Any]]) -> None:
-        apply_layer(source, entries, self.values, self.sources, self.findings)
 
     def _own_flags(self) -> None:
         """Let the user's flags override the annotations."""
@@ -273,9 +271,9 @@ class _Resolution:
         if ident is not None and _name(ident) is None and not ident.endswith(".hart") and "$(" not in ident:
             what = f"{self.container.command.ident_place} is not a package identifier"
             self.findings.problem(self.container.args_field, what, "allowed: origin/name[/version[/release]]")
-        if ident is not None and package and package != ident:
-            self.findings.warn(f"the package in args overrides the annotation {PREFIX}package")
         if ident is not None:
+            if package and package != ident:
+                self.findings.warn(f"the package in args overrides the annotation {PREFIX}package")
             self.values["package"], self.sources["package"] = ident, ARGS
             known = _known(ident)
             if known != ident or _name(ident) is None:
@@ -284,9 +282,7 @@ class _Resolution:
                 self.elsewhere["service"] = ARGS
         if ident is None or _name(ident) is None:
             service = said or _name(package)
-            if service is None and not any(
-                p.where in (PREFIX + "service", PREFIX + "package") for p in self.findings.problems
-            ):
+            if service is None and not any(self.findings.has_problem(PREFIX + name) for name in ("service", "package")):
                 self.findings.problem(
                     PREFIX + "service",
                     "the name of the Habitat package is not known",

@@ -64,18 +64,13 @@ class Expansion:
             raise TooLongError(f"together with those before it, it is longer than the {ALL} bytes that Linux allows")
 
 
-def expand(text: str, known: Mapping[str, str | None]) -> str:
-    """Replace the references in a single text."""
-    return Expansion(known).text(text)
-
-
 def is_unresolved(text: str | None) -> bool:
     """Return whether a text is, or refers to, a value that is not in the pod."""
     return text is None or "$(" in text
 
 
 def escape(text: str) -> str:
-    """Return text that `expand` turns back into the original."""
+    """Return text that the kubelet turns back into the original."""
     return text.replace("$", "$$")
 
 

@@ -11,7 +11,6 @@ import posixpath
 import re
 import shlex
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -241,10 +240,9 @@ class _Converter:
             what = f"{PREFIX}ring-key: {secret} has a special meaning and cannot be the name of a Secret"
             self.source.problem(_RING_SECRET, what, "copy the Secret to another name, and use that")
             return
-        with suppress(ValueError):
-            if "." not in secret:  # a dot would mean a ring of another namespace
-                said["ring"] = RING.parse(secret)
-                return
+        if "." not in secret and not RING.mistake(secret):  # a dot would mean a ring of another namespace
+            said["ring"] = secret
+            return
         what = f"{PREFIX}ring-key: {secret}; pods with another key cannot be in the same ring"
         text = f"{what}, and this one cannot have the same name as its key: set {PREFIX}ring"
         self.source.say(_RING_SECRET, text, Fate.BY_HAND)
@@ -298,9 +296,7 @@ class _Converter:
 
     def _rehearse(self, template: Object, namespace: str, *, stateful: bool) -> None:
         """Inject the result, so that the webhook will not refuse it."""
-        if problems := problems_of(
-            template, _TEMPLATE
-        ):  # only in env, because the other fields were checked one by one
+        if problems := problems_of(template, _TEMPLATE):  # only in env: the other fields were checked one by one
             env = self.source.place("spec.env")
             self.source.problems += (replace(p, where=p.where.replace(_ENV, env, 1)) for p in problems)
             return

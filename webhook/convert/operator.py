@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from webhook.objects.raw import mapping, sequence
+
 GROUP, KIND = "habitat.sh", "Habitat"
 
 _LOST = ("habitat", "topology", "operator.habitat.sh/topology")
@@ -33,9 +35,7 @@ def lost_selectors(value: Any) -> list[str]:
 
 def owner(value: Mapping[str, Any]) -> str:
     """Return the name of the Habitat object that owns an object, or ""."""
-    metadata = value.get("metadata")
-    owners = metadata.get("ownerReferences") if isinstance(metadata, dict) else None
-    for reference in owners if isinstance(owners, list) else ():
+    for reference in sequence(mapping(value, "metadata"), "ownerReferences"):
         if isinstance(reference, dict) and reference.get("kind") == KIND:
             return str(reference.get("name"))
     return ""

@@ -80,12 +80,12 @@ def _walk(source: Source, path: str, flat: str, value: Any) -> None:
     path: its place in the object.
     flat: its place in FIELDS.
     """
-    if flat in BY_PATH:
-        _field(source, BY_PATH[flat], path, value)
-    elif flat not in BRANCHES:
+    if flat not in BY_PATH and flat not in BRANCHES:
         source.rows[path] = ReportRow(path, Fate.BY_HAND, _unknown(flat))
     elif value in _EMPTY:
         source.rows[path] = ReportRow(path, Fate.DROPPED, "empty")
+    elif flat in BY_PATH:
+        _field(source, BY_PATH[flat], path, value)
     elif (problem := type_problem(value, dict, path)) is not None:
         source.problems.append(problem)
     else:
@@ -100,12 +100,10 @@ def _key(name: object) -> str:
 
 
 def _field(source: Source, known: Field, path: str, value: Any) -> None:
-    if value in _EMPTY:
-        source.rows[path] = ReportRow(path, Fate.DROPPED, "empty")
-        return
-    problem = type_problem(value, known.type, path) if known.type is not object else None
+    problem = type_problem(value, known.type, path)
     if problem is None and known.annotation:
-        problem = _not_allowed(known, path, value)
+        kind = BY_NAME[known.annotation].kind
+        problem = Problem(path, mistake, kind.allowed) if (mistake := kind.mistake(value)) else None
     if problem is not None:
         source.problems.append(problem)
         return
@@ -115,15 +113,6 @@ def _field(source: Source, known: Field, path: str, value: Any) -> None:
         option = f"habitat.sh/{known.annotation}"
         text = text.replace(option, f"{option}: {value}", 1)
     source.rows[path] = ReportRow(path, known.fate, text)
-
-
-def _not_allowed(known: Field, path: str, value: str) -> Problem | None:
-    kind = BY_NAME[known.annotation].kind
-    try:
-        kind.parse(value)
-    except ValueError as error:
-        return Problem(path, str(error), kind.allowed)
-    return None
 
 
 def _unknown(flat: str) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from webhook.annotations.problems import Problem, shown
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
 
 ITEMS = 10_000
 """The maximum number of containers, args, variables, ports, mounts, volumes, labels and annotations in total."""
@@ -26,9 +26,8 @@ _OF_CONTAINERS = ("command", "args", "env", "ports", "volumeMounts")
 
 def size(pod: Mapping[str, Any]) -> int:
     """Return approximately how many characters an injection reads."""
-    annotations = mapping(mapping(pod, "metadata"), "annotations")
-    spec = mapping(pod, "spec")
-    containers = [*sequence(spec, "containers"), *sequence(spec, "initContainers")]
+    annotations = annotations_of(pod)
+    containers = containers_of(pod)
     args = (len(arg) for c in containers for name in ("command", "args") for arg in sequence(c, name))
     env = (len(variable.get("value") or "") for c in containers for variable in sequence(c, "env"))
     entries = sum(len(container.get(name) or ()) for container in containers for name in _OF_CONTAINERS)
@@ -37,8 +36,7 @@ def size(pod: Mapping[str, Any]) -> int:
 
 def too_many_containers(pod: Mapping[str, Any]) -> bool:
     """Return whether the pod has more containers than policy rules may check."""
-    spec = mapping(pod, "spec")
-    return len(sequence(spec, "containers")) + len(sequence(spec, "initContainers")) > CONTAINERS
+    return len(containers_of(pod)) > CONTAINERS
 
 
 def over_budget(pod: Mapping[str, Any]) -> Problem | None:
@@ -51,8 +49,8 @@ def over_budget(pod: Mapping[str, Any]) -> Problem | None:
         return Problem(
             "metadata.annotations", what, f"Kubernetes allows {ANNOTATIONS} bytes: move long text into a ConfigMap"
         )
-    containers = [*sequence(spec, "containers"), *sequence(spec, "initContainers")]
-    if too_many_containers(pod):
+    containers = containers_of(pod)
+    if len(containers) > CONTAINERS:
         return Problem(
             "spec.containers", f"the pod has {len(containers)} containers", f"at most {CONTAINERS} are allowed"
         )

@@ -32,7 +32,7 @@ from typing import Any
 from webhook.annotations.options import PREFIX, WRITTEN
 from webhook.annotations.situation import Situation
 from webhook.inject.reasons import Reason
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, mapping, sequence
 
 INJECTION_LABEL = "habitat.sh/injection"
 EXCLUDED_NAMESPACES = frozenset({"kube-system", "kube-node-lease"})
@@ -51,7 +51,7 @@ def decide(pod: Any, situation: Situation) -> Reason | None:
         return Reason.NOT_CREATED
     if situation.namespace in EXCLUDED_NAMESPACES or situation.namespace == situation.settings.own_namespace:
         return Reason.NAMESPACE_EXCLUDED
-    annotations = mapping(mapping(pod, "metadata"), "annotations")
+    annotations = annotations_of(pod)
     if _MIRROR in annotations:
         return Reason.MIRROR_POD
     if _windows(mapping(pod, "spec")):
@@ -78,7 +78,7 @@ def _unwanted(annotations: Mapping[str, Any], wish: Any, situation: Situation) -
 
 def configured(pod: Mapping[str, Any]) -> bool:
     """Return whether the pod has any habitat.sh/ annotation, so that its author expects to hear about mistakes."""
-    annotations = mapping(mapping(pod, "metadata"), "annotations")
+    annotations = annotations_of(pod)
     return any(name.startswith(PREFIX) and name not in WRITTEN for name in annotations)
 
 

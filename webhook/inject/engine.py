@@ -28,7 +28,7 @@ from webhook.inject.reinject import Merge, operations_between
 from webhook.inject.target import Target, find, keeps_entrypoint, runs_supervisor
 from webhook.inject.uninject import with_current_container, without_injection
 from webhook.inject.warn import check_pod
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, mapping, sequence
 
 
 def inject(pod: Pod, situation: Situation | None = None) -> Outcome:
@@ -64,7 +64,7 @@ def _left_alone(pod: Pod, reason: Reason, rules: Rules) -> Outcome:
     if reason is not Reason.NOT_ANNOTATED:
         return Outcome(reason, [])
     findings = Findings([], [])
-    warn_of_unknown(mapping(mapping(pod, "metadata"), "annotations"), findings)
+    warn_of_unknown(annotations_of(pod), findings)
     for demand in rules.demands:
         if demand.opt_in:
             findings.unmet.append((demand.source, demand.action.value))
@@ -92,7 +92,7 @@ def _inject(pod: Pod, situation: Situation) -> Outcome:
     too_much = over_budget(pod)
     if too_much is not None:
         return Outcome(Reason.INVALID, [], problems=(too_much,), docs_url=situation.settings.docs_url)
-    annotations = mapping(mapping(pod, "metadata"), "annotations")
+    annotations = annotations_of(pod)
     said = record.read(annotations)
     stray = {PEERS: ""} if annotations.get(PEERS) else {}
     if said is None and not stray:
@@ -233,11 +233,11 @@ class _Injection:
         else:
             args.write(patch, target.path, container, wanted)
         env.write(patch, target.path, container, env.variables(spec, ring_service, key_secret, home), findings)
-        ports.write(patch, target.path, target.field, container, spec, findings)
+        ports.write(patch, target, spec, findings)
         ports.check_neighbors(self.spec, target, spec, findings)
-        probes.write(patch, target.path, container, spec, findings)
-        volumes.write(patch, target.path, target.field, self.spec, container, storage, findings)
-        self._fs_group(spec, who)
+        probes.write(patch, target, spec, findings)
+        volumes.write(patch, target, self.spec, storage, findings)
+        filesystem.write_fs_group(patch, who, spec, self.spec)
         membership.write_labels(patch, self.metadata, membership.labels(spec), findings)
         files.write_copier(patch, self.pod, target, who, spec, findings)
         check_pod(self.spec, spec.options.discovery, findings)
@@ -250,12 +250,6 @@ class _Injection:
         made = Record(settings.version, target.name, spec.digest(), *written, settings.commit)
         patch.update(self.metadata, "/metadata", "annotations", {INJECTED: made.text()})
         return made
-
-    def _fs_group(self, spec: SupervisorSpec, who: filesystem.Identity) -> None:
-        data = bool(spec.options.data_claim or spec.options.data_volume)
-        group = filesystem.fs_group(who, self.spec, data=data)
-        if group is not None:
-            self.patch.update(self.spec, "/spec", "securityContext", {"fsGroup": group})
 
     def _invalid(self, container: str) -> Outcome:
         problems = tuple(dict.fromkeys(self.findings.problems))

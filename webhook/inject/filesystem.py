@@ -21,6 +21,7 @@ from typing import Any
 from webhook.annotations.options import PREFIX
 from webhook.annotations.problems import Findings, shown
 from webhook.annotations.spec import KEYS, SupervisorSpec
+from webhook.inject.patch import Patch
 from webhook.inject.target import Target
 from webhook.inject.volumes import Storage, normal
 from webhook.objects.raw import mapping, sequence
@@ -92,13 +93,12 @@ def prepare(who: Identity, service: str, storage: Storage) -> str | None:
     return _HOME if needs_all and not who.root else None
 
 
-def fs_group(who: Identity, spec: Mapping[str, Any], *, data: bool) -> int | None:
-    """Return the fsGroup to set, or None if the pod sets it or does not need it."""
-    if mapping(spec, "securityContext").get("fsGroup") is not None:
-        return None
-    if who.foreign_group:
-        return who.group
-    return SERVICE_USER if data else None
+def write_fs_group(patch: Patch, who: Identity, spec: SupervisorSpec, pod_spec: Mapping[str, Any]) -> None:
+    """Set fsGroup if the pod needs one and has none."""
+    needed = who.foreign_group or spec.options.data_claim or spec.options.data_volume
+    if needed and mapping(pod_spec, "securityContext").get("fsGroup") is None:
+        group = who.group if who.foreign_group else SERVICE_USER
+        patch.update(pod_spec, "/spec", "securityContext", {"fsGroup": group})
 
 
 def check(

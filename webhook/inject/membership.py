@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from webhook.annotations.commandline import PEERS_DIRECTORY
-from webhook.annotations.options import PEERS, PREFIX
+from webhook.annotations.options import PEERS, PREFIX, Options
 from webhook.annotations.problems import Findings, shown
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Patch
@@ -31,13 +31,11 @@ LEADER_LABEL = PREFIX + "leader"
 APPOINTMENT_LABEL = PREFIX + "leader-appointment"
 UNHEALTHY_AFTER_LABEL = PREFIX + "leader-unhealthy-after"
 
-_DEFAULT_GOSSIP_PORT = 9638
-
 
 def dns_peer(spec: SupervisorSpec, service: str) -> str:
     """Return the ring's Service as a value for `--peer`."""
     port = spec.options.gossip_port
-    return service if port == _DEFAULT_GOSSIP_PORT else f"{service}:{port}"
+    return service if port == Options.gossip_port else f"{service}:{port}"
 
 
 def prepare(spec: SupervisorSpec, storage: Storage) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from webhook.annotations.options import PREFIX
@@ -11,8 +11,6 @@ from webhook.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Patch
 from webhook.inject.target import Target
 from webhook.objects.raw import sequence
-
-NAMES = ("hab-gossip-udp", "hab-gossip-tcp", "hab-http")
 
 
 def chosen(spec: SupervisorSpec) -> dict[str, int]:
@@ -23,31 +21,32 @@ def chosen(spec: SupervisorSpec) -> dict[str, int]:
     return {field: getattr(spec.options, field) for field in ("gossip_port", "http_port") if field in spec.sources}
 
 
-def write(
-    patch: Patch, path: str, field: str, container: Mapping[str, Any], spec: SupervisorSpec, findings: Findings
-) -> None:
-    """Add missing ports. Report a problem if one of their names is used for another port."""
-    options = spec.options
-    wanted = []
-    if options.discovery != "none":
-        wanted += [(NAMES[0], options.gossip_port, "UDP"), (NAMES[1], options.gossip_port, "TCP")]
+def _exposed(spec: SupervisorSpec) -> Iterator[tuple[str, int, str, str]]:
+    """Yield the name, number, protocol and option of each port that other pods can reach."""
+    if spec.options.discovery != "none":
+        yield "hab-gossip-udp", spec.options.gossip_port, "UDP", "gossip-port"
+        yield "hab-gossip-tcp", spec.options.gossip_port, "TCP", "gossip-port"
     if "--http-disable" not in spec.command.flags:
-        wanted.append((NAMES[2], options.http_port, "TCP"))
-    ports = [p for p in container.get("ports") or () if isinstance(p, dict)]
+        yield "hab-http", spec.options.http_port, "TCP", "http-port"
+
+
+def write(patch: Patch, target: Target, spec: SupervisorSpec, findings: Findings) -> None:
+    """Add missing ports. Report a problem if one of their names is used for another port."""
+    ports = [p for p in target.container.get("ports") or () if isinstance(p, dict)]
     there = {(p.get("containerPort"), p.get("protocol") or "TCP") for p in ports}
     names = {p.get("name") for p in ports}
     missing = []
-    for name, number, protocol in wanted:
+    for name, number, protocol, _ in _exposed(spec):
         if (number, protocol) in there:
             continue
         if name in names:
             what = f"the port named {name} is not {number}/{protocol}"
             findings.problem(
-                f"{field}.ports", what, "rename it: names that begin with hab- are reserved for the webhook"
+                f"{target.field}.ports", what, "rename it: names that begin with hab- are reserved for the webhook"
             )
         else:
             missing.append({"name": name, "containerPort": number, "protocol": protocol})
-    patch.append(container, path, "ports", missing)
+    patch.append(target.container, target.path, "ports", missing)
 
 
 def check_neighbors(pod_spec: Mapping[str, Any], target: Target, spec: SupervisorSpec, findings: Findings) -> None:
@@ -56,12 +55,8 @@ def check_neighbors(pod_spec: Mapping[str, Any], target: Target, spec: Superviso
     neighbors = [c for c in (*sequence(pod_spec, "containers"), *sidecars) if c is not target.container]
     if not neighbors:
         return
-    options = spec.options
-    ours = {(options.ctl_port, "TCP"): "ctl-port"}
-    if "--http-disable" not in spec.command.flags:
-        ours[options.http_port, "TCP"] = "http-port"
-    if options.discovery != "none":
-        ours |= {(options.gossip_port, "TCP"): "gossip-port", (options.gossip_port, "UDP"): "gossip-port"}
+    ours = {(number, protocol): option for _, number, protocol, option in _exposed(spec)}
+    ours[spec.options.ctl_port, "TCP"] = "ctl-port"
     for neighbor in neighbors:
         for port in sequence(neighbor, "ports"):
             number, protocol = port.get("containerPort"), port.get("protocol") or "TCP"

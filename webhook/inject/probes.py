@@ -15,6 +15,7 @@ from typing import Any
 from webhook.annotations.problems import Findings, shown
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Patch
+from webhook.inject.target import Target
 from webhook.objects.raw import mapping, sequence
 
 Fields = Mapping[str, Any]
@@ -37,17 +38,13 @@ _EXEC_READINESS = {"periodSeconds": 3, "timeoutSeconds": 5, "failureThreshold": 
 """An exec probe starts a process each time, which costs a hundred times as much as a request."""
 
 
-def write(
-    patch: Patch,
-    path: str,
-    container: Mapping[str, Any],
-    spec: SupervisorSpec,
-    findings: Findings,
-) -> None:
+def write(patch: Patch, target: Target, spec: SupervisorSpec, findings: Findings) -> None:
     """Add the probes that are wanted and that the container does not have."""
-    names = _possible(spec, findings)
-    if not names:
-        return
+    names, container = spec.options.probes, target.container
+    for flag, why in (("--http-disable", "turns off the gateway"), ("--ca-certs", "requires client certificates")):
+        if names and flag in spec.command.flags:
+            findings.warn(f"{flag} in args {why}: no probes are injected")
+            return
     env = (v.get("name") for v in container.get("env") or () if isinstance(v, dict))
     token = bool(spec.options.gateway_auth_secret) or TOKEN in env
     for name in names:
@@ -57,7 +54,7 @@ def write(
             route = _health(spec) if name == "readiness" else "/"
             action = _action(spec, route, token=token)
             timing = _EXEC_READINESS if name == "readiness" and "exec" in action else _TIMING[name]
-            patch.member(container, path, field, {**action, **timing})
+            patch.member(container, target.path, field, {**action, **timing})
             patch.parts[field] = [action, timing]
         elif trouble := _trouble(present, container, spec, token=token):
             findings.warn(f"the container's {field} {trouble}")
@@ -96,17 +93,6 @@ def _trouble(probe: Any, container: Fields, spec: SupervisorSpec, *, token: bool
 
 def _health(spec: SupervisorSpec) -> str:
     return f"/services/{spec.group_path}/health"
-
-
-def _possible(spec: SupervisorSpec, findings: Findings) -> tuple[str, ...]:
-    flags = spec.command.flags
-    if "--http-disable" in flags or "--ca-certs" in flags:
-        if spec.options.probes:
-            why = "turns off the gateway" if "--http-disable" in flags else "requires client certificates"
-            flag = "--http-disable" if "--http-disable" in flags else "--ca-certs"
-            findings.warn(f"{flag} in args {why}: no probes are injected")
-        return ()
-    return spec.options.probes
 
 
 def _action(spec: SupervisorSpec, route: str, *, token: bool) -> dict[str, Any]:

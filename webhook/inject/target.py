@@ -84,38 +84,23 @@ def find(
     """
     containers = [c if isinstance(c, dict) else {} for c in sequence(spec, "containers")]
     names = [str(c.get("name", "")) for c in containers]
-    if wanted is not None:
-        return _named(spec, containers, wanted, names)
-    if before in names:
-        return _target(names.index(before), containers[names.index(before)])
-    default = annotations.get(DEFAULT_CONTAINER)
-    if default in names:
-        index = names.index(default)
-        return _target(index, containers[index])
-    left = [i for i, name in enumerate(names) if name not in SIDECARS and name not in sidecars]
-    if len(left) == 1:
-        return _target(left[0], containers[left[0]])
-    if len(containers) == 1:
-        return _target(0, containers[0])
-    if not containers:
-        return Problem("spec.containers", "the pod has no container", "add at least one")
-    what = f"the pod has {len(names)} containers, and it is not clear which one runs the Supervisor"
-    return Problem(PREFIX + "container", what, f"set it to one of: {listed(names)}")
-
-
-def _named(
-    spec: Mapping[str, Any], containers: list[dict[str, Any]], wanted: Any, names: list[str]
-) -> Target | Problem:
-    if wanted in names:
-        index = names.index(wanted)
-        return _target(index, containers[index])
-    for index, container in enumerate(sequence(spec, "initContainers")):
-        if isinstance(container, dict) and container.get("name") == wanted:
-            if container.get("restartPolicy") == "Always":
-                return _target(index, container, native_sidecar=True)
-            what = f"{shown(wanted)} is an init container, which must end before the pod starts"
-            return Problem(PREFIX + "container", what, f"set it to one of: {listed(names)}")
-    what = f"there is no container {shown(wanted)}"
+    for name in (before, annotations.get(DEFAULT_CONTAINER)) if wanted is None else (wanted,):
+        if name in names:
+            return _target(names.index(name), containers[names.index(name)])
+    if wanted is None:
+        left = [i for i, name in enumerate(names) if len(names) == 1 or not (name in SIDECARS or name in sidecars)]
+        if len(left) == 1:
+            return _target(left[0], containers[left[0]])
+        if not containers:
+            return Problem("spec.containers", "the pod has no container", "add at least one")
+        what = f"the pod has {len(names)} containers, and it is not clear which one runs the Supervisor"
+    else:
+        what = f"there is no container {shown(wanted)}"
+        for index, container in enumerate(sequence(spec, "initContainers")):
+            if isinstance(container, dict) and container.get("name") == wanted:
+                if container.get("restartPolicy") == "Always":
+                    return _target(index, container, native_sidecar=True)
+                what = f"{shown(wanted)} is an init container, which must end before the pod starts"
     return Problem(PREFIX + "container", what, f"set it to one of: {listed(names)}")
 
 

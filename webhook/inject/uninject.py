@@ -16,7 +16,7 @@ from webhook.annotations.options import CONFIG_GENERATION, INJECTED, PEERS
 from webhook.inject.membership import LEADER_LABEL
 from webhook.inject.patch import Pod
 from webhook.inject.record import NULL, USERS_ARGS, Record, checksums, read
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, containers_of, sequence
 
 PROBES = tuple(f"{name}Probe" for name in PROBE_NAMES)
 KEYS = {"env": "name", "ports": "name", "volumeMounts": "mountPath", "volumes": "name", "initContainers": "name"}
@@ -28,14 +28,13 @@ _FILLED_IN = {"apiVersion": "v1", "successThreshold": 1}
 
 def uninject(pod: Pod) -> Pod:
     """Return a new pod without the injection, or the same pod if it has no record of one."""
-    record = read(mapping(mapping(pod, "metadata"), "annotations"))
+    record = read(annotations_of(pod))
     return pod if record is None else without_injection(pod, with_current_container(record, pod))
 
 
 def with_current_container(record: Record, pod: Pod) -> Record:
     """Return the record with the present name of its container. A renamed container is recognized by its variables."""
-    spec = mapping(pod, "spec")
-    containers = [*sequence(spec, "containers"), *sequence(spec, "initContainers")]
+    containers = containers_of(pod)
     if any(name_of(container) == record.container for container in containers):
         return record
     ours = record.members("env").keys()

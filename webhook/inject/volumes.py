@@ -13,6 +13,7 @@ from typing import Any
 
 from webhook.annotations.problems import Findings, shown
 from webhook.inject.patch import Patch, covers
+from webhook.inject.target import Target
 from webhook.objects.raw import sequence
 
 
@@ -59,33 +60,18 @@ def normal(path: str) -> str:
     return posixpath.normpath("/" + path.lstrip("/")) if untidy else path
 
 
-def write(
-    patch: Patch,
-    path: str,
-    where: str,
-    spec: Mapping[str, Any],
-    container: Mapping[str, Any],
-    storage: Storage,
-    findings: Findings,
-) -> None:
+def write(patch: Patch, target: Target, spec: Mapping[str, Any], storage: Storage, findings: Findings) -> None:
     """Add operations for missing volumes and mounts."""
-    _write(patch, "/spec", "spec.volumes", spec, "volumes", "name", storage.volumes, findings)
-    mounts = f"{where}.volumeMounts"
-    _write(patch, path, mounts, container, "volumeMounts", "mountPath", storage.mounts, findings)
+    volumes = _missing(sequence(spec, "volumes"), "name", storage.volumes, "spec.volumes", findings)
+    patch.append(spec, "/spec", "volumes", volumes)
+    own = sequence(target.container, "volumeMounts")
+    mounts = _missing(own, "mountPath", storage.mounts, f"{target.field}.volumeMounts", findings)
+    patch.append(target.container, target.path, "volumeMounts", mounts)
 
 
-def _write(
-    patch: Patch,
-    path: str,
-    where: str,
-    parent: Mapping[str, Any],
-    name: str,
-    key: str,
-    wanted: Mapping[str, dict[str, Any]],
-    findings: Findings,
-) -> None:
+def _missing(own: list[Any], key: str, wanted: Mapping[str, Any], where: str, findings: Findings) -> list[Any]:
     present = {}
-    for item in sequence(parent, name):
+    for item in own:
         at = item.get(key)
         at = normal(at) if key == "mountPath" and isinstance(at, str) else at
         present[at] = {**item, key: at}
@@ -102,4 +88,4 @@ def _write(
             findings.problem(where, taken, "use another name or path, or remove the annotation that needs this one")
         elif label not in present:
             missing.append(item)
-    patch.append(parent, path, name, missing)
+    return missing

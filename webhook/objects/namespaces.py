@@ -58,12 +58,7 @@ class Namespace:
         for name, text in self.defaults.items():
             if name not in BY_NAME:
                 yield f"{DEFAULT_PREFIX}{name} is unknown"
-                continue
-            if not text:  # turns off the policy's default
-                continue
-            try:
-                BY_NAME[name].kind.parse(text)
-            except ValueError:
+            elif text and BY_NAME[name].kind.mistake(text):  # an empty text turns off the policy's default
                 yield f"{DEFAULT_PREFIX}{name} has no effect: its value is invalid; {BY_NAME[name].kind.allowed}"
         for name in self.misplaced:
             yield f"{DEFAULT_PREFIX}{name} has no effect: set {PREFIX}{name} on the pod template instead"

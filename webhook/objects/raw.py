@@ -16,3 +16,27 @@ def sequence(parent: Mapping[str, Any], key: str) -> list[Any]:
     """Return parent[key] if it is a list, or else an empty one."""
     value = parent.get(key)
     return value if isinstance(value, list) else []
+
+
+def string(parent: Mapping[str, Any], key: str) -> str:
+    """Return parent[key] if it is a string, or else an empty one."""
+    value = parent.get(key)
+    return value if isinstance(value, str) else ""
+
+
+def annotations_of(value: Mapping[str, Any]) -> Mapping[str, Any]:
+    return mapping(mapping(value, "metadata"), "annotations")
+
+
+def controller_of(value: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the reference to the controller that owns an object, or {}."""
+    for reference in sequence(mapping(value, "metadata"), "ownerReferences"):
+        if isinstance(reference, dict) and reference.get("controller"):
+            return reference
+    return {}
+
+
+def containers_of(pod: Mapping[str, Any]) -> list[Any]:
+    """Return the containers, and then the init containers."""
+    spec = mapping(pod, "spec")
+    return sequence(spec, "containers") + sequence(spec, "initContainers")

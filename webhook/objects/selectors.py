@@ -19,16 +19,11 @@ class SelectorError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Requirement:
-    """One condition on a label.
-
-    values: empty for Exists and DoesNotExist.
-    where: its place in the selector, for messages.
-    """
+    """One condition on a label. values: empty for Exists and DoesNotExist."""
 
     key: str
     operator: str
     values: tuple[str, ...]
-    where: str = ""
 
     def holds(self, labels: Mapping[str, str]) -> bool:
         """Return whether these labels meet the condition."""
@@ -89,7 +84,7 @@ def _requirements(raw: Mapping[str, Any]) -> Iterator[Requirement]:
     if not isinstance(labels, Mapping) or not all(isinstance(v, str) for v in labels.values()):
         raise SelectorError("matchLabels must map names of labels to strings")
     for key, value in labels.items():
-        yield Requirement(key, "In", (value,), f"matchLabels.{key}")
+        yield Requirement(key, "In", (value,))
     expressions = raw.get("matchExpressions") or ()
     if not isinstance(expressions, Sequence) or isinstance(expressions, str):
         raise SelectorError("matchExpressions must be a list")
@@ -111,4 +106,4 @@ def _expression(raw: Any, where: str) -> Requirement:
     if bool(values) != (operator in ("In", "NotIn")):
         need = "needs at least one value" if operator in ("In", "NotIn") else "takes no values"
         raise SelectorError(f"{where}.values: {operator} {need}")
-    return Requirement(key, operator, tuple(values), where)
+    return Requirement(key, operator, tuple(values))

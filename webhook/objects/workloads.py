@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Any
 
 from webhook.annotations.options import FOLLOW_STATUS, ON_WORKLOADS, PREFIX
+from webhook.objects.raw import mapping, sequence, string
 
 Path = tuple[str | int, ...]
 
@@ -62,16 +63,13 @@ class KubeObject:
 
     @property
     def name(self) -> str:
-        metadata = _mapping(self.value, "metadata")
-        name, prefix = metadata.get("name"), metadata.get("generateName")
-        if isinstance(name, str) and name:
-            return name
-        return f"{prefix}*" if isinstance(prefix, str) and prefix else "(no name)"
+        metadata = mapping(self.value, "metadata")
+        prefix = string(metadata, "generateName")
+        return string(metadata, "name") or (f"{prefix}*" if prefix else "(no name)")
 
     @property
     def namespace(self) -> str:
-        namespace = _mapping(self.value, "metadata").get("namespace")
-        return namespace if isinstance(namespace, str) else ""
+        return string(mapping(self.value, "metadata"), "namespace")
 
     @property
     def label(self) -> str:
@@ -139,8 +137,8 @@ class KubeObject:
         template, added = self.template, _LABELS.get(self.kind)
         if not added or not isinstance(template, dict):
             return template
-        metadata = _mapping(template, "metadata")
-        labels = {**dict.fromkeys(added, ""), **_mapping(metadata, "labels")}
+        metadata = mapping(template, "metadata")
+        labels = {**dict.fromkeys(added, ""), **mapping(metadata, "labels")}
         return {**template, "metadata": {**metadata, "labels": labels}}
 
     @property
@@ -148,8 +146,8 @@ class KubeObject:
         """The names of the volumeClaimTemplates, which become volumes of the pods."""
         if self.kind != "StatefulSet" and (self.group, self.kind) in TEMPLATES:
             return frozenset()
-        claims = _mapping(self.value, "spec").get("volumeClaimTemplates")
-        names = (_mapping(claim, "metadata").get("name") for claim in claims) if isinstance(claims, list) else ()
+        claims = sequence(mapping(self.value, "spec"), "volumeClaimTemplates")
+        names = (descend(claim, ("metadata", "name")) for claim in claims)
         return frozenset(name for name in names if isinstance(name, str))
 
     def misplaced_annotations(self) -> dict[str, str]:
@@ -169,25 +167,21 @@ class KubeObject:
         }
 
 
-def objects(value: Any) -> Iterator[KubeObject]:
+def objects(value: Any, path: Path = (), api_version: str = "", kind: str = "") -> Iterator[KubeObject]:
     """Yield the objects in a document: the items of a List, or the document itself.
 
     A value that is not a Kubernetes object has the kind "".
     """
-    yield from _objects(value, (), "", "")
-
-
-def _objects(value: Any, path: Path, api_version: str, kind: str) -> Iterator[KubeObject]:
     if not isinstance(value, dict):
         yield KubeObject({}, path, "", "")
         return
-    api_version = _text(value, "apiVersion") or api_version
-    kind = _text(value, "kind") or kind
+    api_version = string(value, "apiVersion") or api_version
+    kind = string(value, "kind") or kind
     items = value.get("items")
     if kind.endswith("List") and isinstance(items, list):
         for number, item in enumerate(items):
             # Items of a PodList may omit their kind.
-            yield from _objects(item, (*path, "items", number), api_version, kind.removesuffix("List"))
+            yield from objects(item, (*path, "items", number), api_version, kind.removesuffix("List"))
         return
     yield KubeObject(value, path, api_version, kind)
 
@@ -250,13 +244,3 @@ def _named(template: Any) -> Any:
 def pointer(path: Path) -> str:
     """Return the path as an RFC 6901 pointer. None of these steps needs escaping."""
     return "".join(f"/{step}" for step in path)
-
-
-def _mapping(value: Any, key: str) -> Mapping[str, Any]:
-    child = value.get(key) if isinstance(value, Mapping) else None
-    return child if isinstance(child, dict) else {}
-
-
-def _text(value: Mapping[str, Any], key: str) -> str:
-    text = value.get(key)
-    return text if isinstance(text, str) else ""

@@ -193,23 +193,23 @@ RULE = Object(
             "true",
         ),
         "defaults": Key(
-            by_option("a map of options", OptionValue),
+            by_option(OptionValue),
             "Values for options that neither the pod nor its namespace sets.",
             "{channel: stable}",
         ),
         "force": Key(
-            by_option("a map of options", OptionValue),
+            by_option(OptionValue),
             "Values that replace those of the pod. A container whose flags or variables set another value is refused.",
             "{ring-key: managed}",
         ),
         "require": Key(Many(NAME), "Options that have to be set.", "[license, group]"),
         "allow": Key(
-            by_option("a map of options", OptionSet),
+            by_option(OptionSet),
             "The allowed values of options: a list, where * stands for any characters, or {min, max} for numbers.",
             "{channel: [stable, 'team-*'], shutdown-timeout: {max: 8}}",
         ),
         "deny": Key(
-            by_option("a map of options", OptionSet),
+            by_option(OptionSet),
             "Forbidden values of options, written as in allow.",
             "{update-strategy: [at-once, rolling]}",
         ),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from webhook.annotations.demands import each
 from webhook.annotations.globs import Globs
@@ -148,12 +148,8 @@ def _shadowed(rule: Rule, before: dict[tuple[str, str], list[Rule]]) -> Iterator
 
 def _covers(general: RuleMatch, special: RuleMatch) -> bool:
     """Return whether `general` certainly matches every pod that `special` matches."""
-    same: tuple[Callable[[RuleMatch], object], ...] = (
-        lambda m: m.namespace_selector,
-        lambda m: m.pod_selector,
-        lambda m: m.images,
-    )
-    if any(of(general) is not None and of(general) != of(special) for of in same):
+    criteria = ((match.namespace_selector, match.pod_selector, match.images) for match in (general, special))
+    if any(one not in (None, other) for one, other in zip(*criteria, strict=True)):
         return False
     wide, narrow = general.namespaces, special.namespaces
     if wide is None or wide == narrow:

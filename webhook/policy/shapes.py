@@ -109,8 +109,8 @@ class Text:
 
     said: str
     allowed: str
-    check: Callable[[str], object] = str
-    schema: Mapping[str, Any] = field(default_factory=lambda: {"type": "string", "minLength": 1})
+    check: Callable[[str], object]
+    schema: Mapping[str, Any]
 
     def read(self, node: Node, report: Mistakes) -> str | None:
         if not plain(node, report):
@@ -264,7 +264,9 @@ class Object:
         found = entries(node, report, self.said)
         if found is None:
             return None
-        unknown(found, self.keys, report, self.said)
+        for name, (written, _) in found.items():
+            if name not in self.keys:
+                report.wrong(written, f"{self.said} has no key {shown(name)}", near(name, tuple(self.keys)))
         values = {name: key.shape.read(found[name][1], report) for name, key in self.keys.items() if name in found}
         for name, key in self.keys.items():
             if key.required and name not in found:
@@ -325,12 +327,6 @@ def entries(node: Node, report: Mistakes, said: str) -> dict[str, tuple[Node, No
         else:
             found[key.value] = (key, value)
     return found
-
-
-def unknown(found: Mapping[str, tuple[Node, Node]], known: Mapping[str, Any], report: Mistakes, said: str) -> None:
-    for name, (key, _) in found.items():
-        if name not in known:
-            report.wrong(key, f"{said} has no key {shown(name)}", near(name, tuple(known)))
 
 
 def near(name: str, known: Sequence[str]) -> str:

@@ -12,28 +12,13 @@ from webhook.annotations.globs import NOT, Glob
 from webhook.annotations.options import BY_NAME, REGISTRY, Option
 from webhook.annotations.problems import shown
 from webhook.manifests.nodes import Node
-from webhook.policy.shapes import (
-    Key,
-    Many,
-    Map,
-    Mistakes,
-    Number,
-    Object,
-    Place,
-    Shape,
-    Text,
-    check_decimal,
-    near,
-    plain,
-)
+from webhook.policy.shapes import Key, Many, Map, Mistakes, Number, Object, Place, Text, check_decimal, near, plain
 
 NAMES = tuple(option.name for option in REGISTRY if "policy" in option.scope)
 """The options that a policy may set or limit."""
 
 _HOSTS = frozenset({"builder-url", "event-stream-url", "peer"})
 """Options with the name of a host, in which case does not matter."""
-
-_SCALAR = {"type": ["string", "integer"]}
 
 
 def _text_of(node: Node, report: Mistakes) -> str | None:
@@ -51,6 +36,13 @@ def _text_of(node: Node, report: Mistakes) -> str | None:
     else:
         report.wrong(node, "here has to be a single value", "write a text or a number")
     return None
+
+
+def _check(option: Option, text: str, node: Node, report: Mistakes) -> bool:
+    """Return whether an option allows a text. Report one that it does not."""
+    if mistake := option.kind.mistake(text):
+        report.wrong(node, f"{option.name}: {mistake}", option.kind.allowed)
+    return not mistake
 
 
 def _is_number(option: Option) -> bool:
@@ -92,14 +84,7 @@ class OptionValue:
             text = None if None in texts else ",".join(map(str, texts))
         else:
             text = _text_of(node, report)
-        if text is None:
-            return None
-        try:
-            self.option.kind.parse(text)
-        except ValueError as error:
-            report.wrong(node, f"{self.option.name}: {error}", self.option.kind.allowed)
-            return None
-        return text
+        return text if text is not None and _check(self.option, text, node, report) else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,10 +110,7 @@ class OptionGlob:
         elif _is_list(self.option) and len(text.replace(",", " ").split()) > 1:
             report.warn(node, f"{idle}, because it is several values", "write an entry for each")
         if glob.literal is not None:
-            try:
-                self.option.kind.parse(text)
-            except ValueError as error:
-                report.wrong(node, f"{self.option.name}: {error}", self.option.kind.allowed)
+            _check(self.option, text, node, report)
         elif _is_number(self.option):
             report.wrong(
                 node,
@@ -202,12 +184,9 @@ NAME = Text(
 )
 
 
-def by_option(said: str, shape: type[OptionValue | OptionSet]) -> Map:
+def by_option(shape: type[OptionValue | OptionSet]) -> Map:
     """Return the shape of a map from options to values."""
     properties = {name: shape(BY_NAME[name]).schema for name in NAMES}
     schema = {"type": "object", "additionalProperties": False, "minProperties": 1, "properties": properties}
 
-    def entry(name: str) -> Shape:
-        return shape(named(name))
-
-    return Map(said, entry, schema)
+    return Map("a map of options", lambda name: shape(named(name)), schema)
