@@ -165,6 +165,18 @@ def test_scaling_status_labels_and_the_children_of_a_workload_cost_no_call(place
     assert not asked(place, None, "patch", "deployment/web", "-p", '{"metadata": {"finalizers": []}}', "--type=merge")
 
 
+def test_jobs_of_a_cron_job_are_not_asked_about(place: Place) -> None:
+    assert asked(place, workload("CronJob"), "apply", "-f", "-")
+    job = workload("Job")
+    found = place.cluster.get("cronjob", "web", "-n", place.namespaces["enabled"])["metadata"]
+    owner = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "web", "uid": found["uid"], "controller": True}
+    job["metadata"] = {"name": "web-now", "ownerReferences": [owner]}
+    assert not asked(place, job, "apply", "-f", "-")
+    del job["metadata"]["ownerReferences"]
+    job["metadata"]["name"] = "web-by-hand"
+    assert asked(place, job, "apply", "-f", "-")
+
+
 # changes of what is bad already
 
 

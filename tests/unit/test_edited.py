@@ -8,6 +8,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.support.alike import alike
+from tests.support.work import counted, steps
 from tests.unit.making import a_pod, app_of, changed, env, live, mounts, with_redis
 from webhook.annotations.situation import Layer
 from webhook.inject import Pod, Rules, Situation, apply, inject, uninject
@@ -132,6 +133,17 @@ def test_args_that_equal_ours_stay_the_users(command: list[str], args: list[str]
     after = apply(pod, inject(pod).operations)
     assert inject(after).reason.code == "AlreadyCurrent"
     assert uninject(after) == pod
+
+
+def test_uninject_takes_out_args_in_linear_time() -> None:
+    """A tenant can write the record."""
+    pod, args = live(), [f"--x={n}" for n in range(500)]
+    record = json.loads(pod["metadata"]["annotations"]["habitat.sh/injected"])
+    record["added"]["args"] = args
+    pod["metadata"]["annotations"]["habitat.sh/injected"] = json.dumps(record)
+    app_of(pod)["args"] = counted(args)
+    assert "args" not in app_of(uninject(pod))
+    assert steps(lambda: uninject(pod)) <= 100 * len(args)
 
 
 def run_as_user(pod: Pod) -> None:
