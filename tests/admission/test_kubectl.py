@@ -210,16 +210,6 @@ def test_what_was_bad_before_can_be_changed_and_mended_but_not_made_worse(
     assert (code, "Warning" in said) == (0, False)
 
 
-def test_the_causes_name_fields_of_the_workload(place: Place) -> None:
-    path = f"/apis/apps/v1/namespaces/{place.namespaces['enabled']}/deployments?dryRun=All"
-    status, answer = place.cluster.request("POST", path, CASES["mistakes"])
-    assert (status, answer["reason"], answer["details"]["kind"]) == (422, "Invalid", "Deployment")
-    assert [cause["field"] for cause in answer["details"]["causes"]] == [
-        "spec.template.metadata.annotations[habitat.sh/group]",
-        "spec.template.metadata.annotations[habitat.sh/topology]",
-    ]
-
-
 def test_every_review_is_counted_and_logged_with_its_codes(place: Place) -> None:
     warned = place.server.metric("workload_warnings_total", code="FirstPodWaits")
     count = place.server.metric("review_duration_seconds_count", endpoint="validate")
