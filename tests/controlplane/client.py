@@ -20,8 +20,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import orjson
 import urllib3
 
+from tests.controlplane import paths
 from tests.controlplane.config import write_kubeconfig
 from tests.controlplane.pki import Pair
+from tests.support.manifests import Document, parse
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -29,6 +31,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 POLL_SECONDS = 0.1
 REQUEST_SECONDS = 60
+LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 class KubectlError(RuntimeError):
@@ -51,16 +54,16 @@ class Access:
     client: Pair | None = None
 
     def to_json(self) -> str:
-        paths = {name: str(getattr(self, name)) for name in ("kubeconfig", "url", "ca", "kubectl", "scratch")}
+        files = {name: str(getattr(self, name)) for name in ("kubeconfig", "url", "ca", "kubectl", "scratch")}
         client = None if self.client is None else [str(self.client.certificate), str(self.client.key)]
-        return json.dumps({**paths, "client": client})
+        return json.dumps({**files, "client": client})
 
     @classmethod
     def from_json(cls, text: str) -> Access:
         content = json.loads(text)
         client = None if content["client"] is None else Pair(*map(Path, content["client"]))
-        paths = {name: Path(content[name]) for name in ("kubeconfig", "ca", "kubectl", "scratch")}
-        return cls(url=content["url"], client=client, **paths)
+        files = {name: Path(content[name]) for name in ("kubeconfig", "ca", "kubectl", "scratch")}
+        return cls(url=content["url"], client=client, **files)
 
 
 class Cluster:
@@ -125,18 +128,66 @@ class Cluster:
         return completed.stdout
 
     def get(self, *arguments: str) -> Any:
-        """`kubectl get … -o json`, decoded."""
-        return json.loads(self.kubectl("get", *arguments, "-o", "json"))
+        """Return what `kubectl get … -o json` prints, decoded. Raises KubectlError."""
+        path = paths.of_get(arguments)
+        if path is None or self.access.client is None:
+            return json.loads(self.kubectl("get", *arguments, "-o", "json"))
+        found = self.administer("GET", path)
+        for item in found.get("items", [found]):
+            item.update(apiVersion=found["apiVersion"], kind=found["kind"].removesuffix("List"))
+            item["metadata"].pop("managedFields", None)
+        return found
 
-    def apply(self, manifests: str) -> str:
-        """Applies YAML or JSON text (several documents are fine). Raises KubectlError with the API server's message."""
-        return self.kubectl("apply", "-f", "-", input=manifests)
+    def apply(self, manifests: str) -> None:
+        """Apply YAML or JSON text as `kubectl apply` does. Raises KubectlError with the API server's message.
+
+        Only objects that exist already need kubectl, for its three-way merge.
+        """
+        if self.access.client is None:
+            self.kubectl("apply", "-f", "-", input=manifests)
+            return
+        documents = [item for document in parse(manifests) for item in document.get("items", [document])]
+        if existing := [document for document in documents if not self._create(document)]:
+            # Otherwise kubectl parses the API server's schema again for each object.
+            self.kubectl("apply", "--openapi-patch=false", "-f", "-", input="\n".join(map(json.dumps, existing)))
+
+    def _create(self, document: Document) -> bool:
+        """Create an object as `kubectl apply` does; return False if it exists."""
+        path, metadata = self.collection(document), document["metadata"]
+        if self.request("GET", f"{path}/{metadata['name']}")[0] != 404:
+            return False
+        annotations = metadata.get("annotations") or {}
+        applied = json.dumps(document | {"metadata": metadata | {"annotations": annotations}})
+        body = document | {"metadata": metadata | {"annotations": annotations | {LAST_APPLIED: applied}}}
+        self.administer("POST", f"{path}?fieldManager=kubectl-client-side-apply&fieldValidation=Strict", body)
+        return True
+
+    def collection(self, document: Document) -> str:
+        """Return the API path at which an object is created."""
+        return paths.collection(document, self.administer("GET", paths.api(document["apiVersion"]))["resources"])
+
+    def delete(self, *documents: Document) -> None:
+        """Begin to delete those of the objects that exist. Raises KubectlError."""
+        for document in documents:
+            try:
+                self.administer("DELETE", f"{self.collection(document)}/{document['metadata']['name']}")
+            except KubectlError as error:
+                if "not found" not in str(error):
+                    raise
+
+    @contextlib.contextmanager
+    def temporary(self, *documents: Document) -> Iterator[None]:
+        """Apply objects, and delete them at the end of the block."""
+        try:
+            self.apply("\n---\n".join(map(json.dumps, documents)))
+            yield
+        finally:
+            self.delete(*documents)
 
     def token(self, namespace: str, serviceaccount: str, *, seconds: int = 3600) -> str:
-        """A fresh bearer token of a service account, by the TokenRequest API."""
-        return self.kubectl(
-            "create", "token", serviceaccount, f"--namespace={namespace}", f"--duration={seconds}s"
-        ).strip()
+        """Return a fresh bearer token of a service account."""
+        path = f"/api/v1/namespaces/{namespace}/serviceaccounts/{serviceaccount}/token"
+        return str(self.administer("POST", path, {"spec": {"expirationSeconds": seconds}})["status"]["token"])
 
     def kubeconfig_for(self, namespace: str, serviceaccount: str) -> Path:
         """A kubeconfig that has no more than the rights of a service account."""
@@ -144,14 +195,20 @@ class Cluster:
         return write_kubeconfig(path, url=self.url, ca=self.ca, token=self.token(namespace, serviceaccount))
 
     def request(
-        self, method: str, path: str, body: Mapping[str, Any] | None = None, *, token: str | None = None
+        self,
+        method: str,
+        path: str,
+        body: Any = None,
+        *,
+        token: str | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> tuple[int, Any]:
         """One HTTPS request to the API server: status and decoded JSON (text where it is not JSON).
 
         With the token if there is one, else as the administrator, else (no certificate known) anonymously. A path is
         such as `/api/v1/namespaces/default/pods?dryRun=All`.
         """
-        headers = {"Accept": "application/json", "Content-Type": "application/json"}
+        headers = {"Accept": "application/json", "Content-Type": "application/json", **(headers or {})}
         if token is not None:
             headers["Authorization"] = f"Bearer {token}"
         pool = _pool(self.url, _tls(self.ca, self.access.client if token is None else None))
@@ -163,9 +220,9 @@ class Cluster:
             return answer.status, orjson.loads(answer.data)
         return answer.status, answer.data.decode(errors="replace")
 
-    def connect(self, *, administrator: bool = True) -> http.client.HTTPSConnection:
+    def connect(self) -> http.client.HTTPSConnection:
         """A connection to the API server, for requests that are to share one; opened by its first request."""
-        context = _tls(self.ca, self.access.client if administrator else None)
+        context = _tls(self.ca, self.access.client)
         host = urllib.parse.urlsplit(self.url).netloc
         return http.client.HTTPSConnection(host, context=context, timeout=REQUEST_SECONDS)
 
@@ -184,7 +241,8 @@ class Cluster:
             "kind": "Namespace",
             "metadata": {"generateName": "test-", "labels": dict(labels or {})},
         }
-        name = self.administer("POST", "/api/v1/namespaces", manifest)["metadata"]["name"]
+        made = self.administer("POST", "/api/v1/namespaces", manifest)
+        name = made["metadata"]["name"]
         path = f"/api/v1/namespaces/{name}"
 
         def takes_pods() -> bool:
@@ -196,11 +254,7 @@ class Cluster:
             self.wait(f"the service account of {name}", takes_pods)
             yield name
         finally:
-            try:
-                self.administer("DELETE", path)
-            except KubectlError as error:
-                if "not found" not in str(error):  # the test may have deleted it
-                    raise
+            self.delete(made)
 
     def administer(self, method: str, path: str, body: Mapping[str, Any] | None = None) -> Any:
         """The decoded answer to GET, POST or DELETE, asked by the administrator. Raises KubectlError.

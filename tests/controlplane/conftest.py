@@ -1,14 +1,20 @@
-"""An empty cache, for tests that install or compile something."""
+"""An empty cache, for tests that install or compile something, and a registered webhook."""
 
 from __future__ import annotations
 
 import os
+import uuid
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.controlplane.admission import Installed, wait_until_called
 from tests.controlplane.cache import GUARD_VARIABLE, cache_root
+from tests.controlplane.client import Cluster
 from tests.controlplane.programs import ASSETS_VARIABLE, RELEASE_VARIABLE
+from tests.support.server import webhook_server
+from tests.support.webhook_config import registration
 
 
 @pytest.fixture
@@ -19,3 +25,16 @@ def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     for variable in (ASSETS_VARIABLE, RELEASE_VARIABLE, GUARD_VARIABLE):
         monkeypatch.delenv(variable, raising=False)
     return tmp_path / "cache" / "habitat-webhook" / "programs"
+
+
+@pytest.fixture(scope="module")
+def installed(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
+    run = f"r{uuid.uuid4().hex[:8]}"
+    with webhook_server(tmp_path_factory.mktemp("webhook")) as server:
+        configuration = registration(server.url, server.files.ca.read_bytes(), name=f"habitat-{run}")
+        for entry in configuration["webhooks"]:
+            entry["namespaceSelector"]["matchExpressions"].append({"key": "run", "operator": "In", "values": [run]})
+        webhook = Installed(cluster, server, run)
+        with cluster.temporary(configuration), webhook.namespace() as namespace:
+            wait_until_called(cluster, namespace)
+            yield webhook

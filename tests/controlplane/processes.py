@@ -144,8 +144,3 @@ class Process:
             raise ProcessError(
                 f"{self.name} ended with exit code {self._process.returncode}. The end of {self.log}:\n{tail(self.log)}"
             )
-
-    def resident_bytes(self) -> int:
-        """Resident set size from /proc/PID/statm (proc(5)); Linux only."""
-        pages = Path(f"/proc/{self.pid}/statm").read_text().split()[1]
-        return int(pages) * os.sysconf("SC_PAGE_SIZE")

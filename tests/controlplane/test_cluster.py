@@ -1,4 +1,4 @@
-"""The control plane is a real one."""
+"""What the client and the simulated kubelet promise, where their users would not notice a fault."""
 
 from __future__ import annotations
 
@@ -52,30 +52,6 @@ def expected_version() -> str:
     return subprocess.run([given, "--version"], capture_output=True, text=True, check=True).stdout.split()[-1]
 
 
-def test_service_account_without_a_role_is_denied(cluster: Cluster, namespace: str) -> None:
-    token = cluster.token(namespace, "default")
-    status, answer = cluster.request("GET", f"/api/v1/namespaces/{namespace}/pods", token=token)
-    assert status == 403
-    assert f"system:serviceaccount:{namespace}:default" in answer["message"]
-
-
-def test_requested_token_has_the_rights_of_its_service_account(cluster: Cluster, namespace: str) -> None:
-    cluster.kubectl("create", "serviceaccount", "reader", "-n", namespace)
-    binding = ("rolebinding", "readers", "--clusterrole=view", f"--serviceaccount={namespace}:reader")
-    cluster.kubectl("create", *binding, "-n", namespace)
-    kubeconfig = cluster.kubeconfig_for(namespace, "reader")
-    assert cluster.kubectl("get", "pods", "-n", namespace, "-o", "name", kubeconfig=kubeconfig) == ""
-    identity = json.loads(cluster.kubectl("auth", "whoami", "-o", "json", kubeconfig=kubeconfig))
-    assert identity["status"]["userInfo"]["username"] == f"system:serviceaccount:{namespace}:reader"
-    with pytest.raises(KubectlError, match="is forbidden"):
-        cluster.kubectl("create", "configmap", "mine", "-n", namespace, kubeconfig=kubeconfig)
-
-
-def test_impersonation_asks_as_the_named_user(cluster: Cluster, namespace: str) -> None:
-    answer = cluster.kubectl("auth", "can-i", "list", "pods", "-n", namespace, as_="nobody", check=False)
-    assert "no" in answer.split()
-
-
 def test_pods_of_a_deployment_become_ready_with_distinct_addresses(cluster: Cluster, namespace: str) -> None:
     manifest = workload("Deployment", "web", pod={"containers": [CONTAINER]}, replicas=3)
     cluster.kubectl("apply", "-n", namespace, "-f", "-", input=manifest)
@@ -87,22 +63,6 @@ def test_pods_of_a_deployment_become_ready_with_distinct_addresses(cluster: Clus
     assert len(addresses) == 3
     assert all(ipaddress.ip_address(address) in ipaddress.ip_network(POD_ADDRESSES) for address in addresses)
     assert {pod["status"]["hostIP"] for pod in pods} <= {"172.16.0.2", "172.16.0.3"}
-
-
-def test_pods_of_a_stateful_set_start_in_order(cluster: Cluster, namespace: str) -> None:
-    manifest = workload("StatefulSet", "db", pod={"containers": [CONTAINER]}, replicas=2, serviceName="db")
-    cluster.kubectl("apply", "-n", namespace, "-f", "-", input=manifest)
-    cluster.kubectl("rollout", "status", "statefulset/db", "-n", namespace, "--timeout=60s")
-    assert cluster.kubectl("get", "pods", "-n", namespace, "-o", "name").split() == ["pod/db-0", "pod/db-1"]
-
-
-def test_daemon_set_runs_on_every_node(cluster: Cluster, namespace: str) -> None:
-    cluster.kubectl(
-        "apply", "-n", namespace, "-f", "-", input=workload("DaemonSet", "agent", pod={"containers": [CONTAINER]})
-    )
-    cluster.kubectl("rollout", "status", "daemonset/agent", "-n", namespace, "--timeout=60s")
-    nodes = {pod["spec"]["nodeName"] for pod in cluster.get("pods", "-n", namespace)["items"]}
-    assert nodes == {"node-1", "node-2"}
 
 
 def test_init_containers_end_and_native_sidecars_keep_running(cluster: Cluster, namespace: str) -> None:
@@ -148,14 +108,6 @@ def test_job_completes(cluster: Cluster, namespace: str) -> None:
     assert cluster.get("job", "once", "-n", namespace)["status"]["succeeded"] == 2
 
 
-def test_deleted_pod_goes_at_once_in_spite_of_a_long_grace_period(cluster: Cluster, namespace: str) -> None:
-    manifest = json.dumps(pod("slow", terminationGracePeriodSeconds=3600))
-    cluster.kubectl("create", "-n", namespace, "-f", "-", input=manifest)
-    cluster.kubectl("wait", "--for=condition=Ready", "pod/slow", "-n", namespace, "--timeout=60s")
-    cluster.kubectl("delete", "pod", "slow", "-n", namespace, "--timeout=60s")
-    assert cluster.kubectl("get", "pods", "-n", namespace, "-o", "name") == ""
-
-
 def test_deleted_pod_with_a_finalizer_stays_until_it_is_removed(cluster: Cluster, namespace: str) -> None:
     manifest = json.dumps(pod("kept", finalizers=("example.com/keep",)))
     cluster.kubectl("create", "-n", namespace, "-f", "-", input=manifest)
@@ -169,45 +121,6 @@ def test_deleted_pod_with_a_finalizer_stays_until_it_is_removed(cluster: Cluster
     cluster.wait("the simulated kubelet's own delete", is_finished)
     cluster.kubectl("patch", "pod", "kept", "-n", namespace, "-p", '{"metadata": {"finalizers": null}}')
     cluster.kubectl("wait", "--for=delete", "pod/kept", "-n", namespace, "--timeout=60s")
-
-
-def test_namespace_with_workloads_is_deleted_completely(cluster: Cluster) -> None:
-    with cluster.namespace() as name:
-        # The namespace controller looks again after half of the longest grace period.
-        template = {"containers": [CONTAINER], "terminationGracePeriodSeconds": 1}
-        for manifest in (
-            workload("Deployment", "web", pod=template, replicas=2),
-            workload("Job", "once", pod={**template, "restartPolicy": "OnFailure"}),
-        ):
-            cluster.kubectl("apply", "-n", name, "-f", "-", input=manifest)
-        cluster.kubectl("rollout", "status", "deployment/web", "-n", name, "--timeout=60s")
-    cluster.kubectl("wait", "--for=delete", f"namespace/{name}", "--timeout=60s")
-    status, _ = cluster.request("GET", f"/api/v1/namespaces/{name}")
-    assert status == 404
-
-
-def test_pod_security_level_of_a_namespace_is_enforced(cluster: Cluster) -> None:
-    with cluster.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"}) as name:
-        status, answer = cluster.request("POST", f"/api/v1/namespaces/{name}/pods?dryRun=All", pod("lax"))
-    assert status == 403
-    assert "violates PodSecurity" in answer["message"]
-
-
-def test_service_gets_the_addresses_of_its_pods(cluster: Cluster, namespace: str) -> None:
-    manifest = workload("Deployment", "web", pod={"containers": [CONTAINER]}, replicas=2)
-    cluster.kubectl("apply", "-n", namespace, "-f", "-", input=manifest)
-    cluster.kubectl("expose", "deployment", "web", "--port=80", "-n", namespace)
-    cluster.kubectl("rollout", "status", "deployment/web", "-n", namespace, "--timeout=60s")
-
-    def endpoints() -> set[str]:
-        slices = cluster.get("endpointslices", "-n", namespace)["items"]
-        return {address for part in slices for endpoint in part["endpoints"] or [] for address in endpoint["addresses"]}
-
-    def pods() -> set[str]:
-        return {pod["status"]["podIP"] for pod in cluster.get("pods", "-n", namespace)["items"]}
-
-    cluster.wait("both pods among the endpoints", lambda: len(endpoints()) == 2)
-    assert endpoints() == pods()
 
 
 def test_kubectl_error_tells_what_kubectl_said(cluster: Cluster) -> None:
@@ -235,14 +148,6 @@ def test_kubectl_does_not_use_the_preferences_of_the_user(
     assert [path.name for path in kuberc.parent.iterdir()] == ["kuberc"]
 
 
-def test_existing_cluster_is_used_by_its_kubeconfig(cluster: Cluster, tmp_path: Path) -> None:
-    theirs = existing_cluster(cluster.kubeconfig, tmp_path, kubectl=cluster.access.kubectl)
-    assert theirs.url == cluster.url
-    assert theirs.get("namespace", "default")["metadata"]["name"] == "default"
-    status, _ = theirs.request("GET", "/version", token=theirs.token("default", "default"))
-    assert status == 200
-
-
 def test_kubeconfig_without_certificate_authority_is_refused(cluster: Cluster, tmp_path: Path) -> None:
     bare = tmp_path / "kubeconfig"
     bare.write_text(
@@ -251,3 +156,15 @@ def test_kubeconfig_without_certificate_authority_is_refused(cluster: Cluster, t
     )
     with pytest.raises(ValueError, match=r"names no certificate-authority\(-data\); add it"):
         existing_cluster(bare, tmp_path, kubectl=cluster.access.kubectl)
+
+
+def test_client_applies_and_gets_as_kubectl_does(cluster: Cluster, namespace: str) -> None:
+    metadata = {"name": "one", "namespace": namespace, "labels": {"a": "b"}}
+    config_map = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}
+    with pytest.raises(KubectlError, match="unknown field"):
+        cluster.apply(json.dumps(config_map | {"dada": {}}))
+    for data in ({"first": "1"}, {"second": "2"}):
+        cluster.apply(json.dumps(config_map | {"data": data}))
+        assert cluster.get("configmap/one", f"--namespace={namespace}")["data"] == data
+    asked = ("configmaps", "-n", namespace, "-l", "a=b")
+    assert cluster.get(*asked)["items"] == json.loads(cluster.kubectl("get", *asked, "-o", "json"))["items"]

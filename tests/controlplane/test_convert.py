@@ -13,33 +13,16 @@ import pytest
 import yaml
 
 from tests.cli.running import run, values
+from tests.controlplane.admission import Installed, injected, pods
 from tests.controlplane.client import Cluster
-from tests.controlplane.manifests import annotated_pod
-from tests.controlplane.test_webhook import Installed, dry_run, pods, registered
 from tests.convert.cases import Case, found
 from tests.docs.page import commands
 from tests.docs.shop import shell
-from tests.support.server import ROOT, webhook_server
+from tests.support.server import ROOT
 from webhook.objects.workloads import objects
 
 CASES = [case for case in found() if case.written() and case.name not in ("relatives", "kube-system")]
 """Those whose objects an API server of today knows, outside the system's own namespace."""
-
-
-@pytest.fixture(scope="module")
-def installed(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
-    with (
-        webhook_server(tmp_path_factory.mktemp("webhook")) as server,
-        registered(cluster, server.url, server.files.ca.read_bytes()) as name,
-    ):
-        webhook = Installed(cluster, server, name)
-        with webhook.namespace() as namespace:
-            cluster.wait("the webhook to be called", lambda: injected(dry_run(cluster, namespace, annotated_pod())))
-        yield webhook
-
-
-def injected(pod: dict[str, Any]) -> bool:
-    return "habitat.sh/injected" in pod["metadata"].get("annotations", {})
 
 
 def applied(cluster: Cluster, text: str, namespace: str) -> list[dict[str, Any]]:

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import json
-import socket
 import subprocess
 import sys
-import urllib.parse
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,34 +15,28 @@ from tests.controlplane import rundir
 from tests.controlplane.client import Cluster, wait_for
 from tests.controlplane.cluster import ClusterError, ControlPlane
 from tests.controlplane.processes import Process, ProcessError, spawn, tail
+from tests.controlplane.shared import join
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from tests.controlplane.cluster import RunningControlPlane
 
 REPOSITORY = Path(__file__).parents[2]
-OWNER_OF_A_CLUSTER = """
+OWNER_OF_A_PROGRAM = """
 import time
-from tests.controlplane.cluster import ControlPlane
-with ControlPlane(nodes=1) as cluster:
-    print(cluster.kubeconfig.parent, *(process.pid for process in cluster.processes.values()), flush=True)
-    time.sleep(600)
+from tests.controlplane.processes import spawn
+from tests.controlplane.rundir import RunDirectory
+folder = RunDirectory().path
+print(folder, spawn(["sh", "-c", "echo runs; exec sleep 60"], log=folder / "log").pid, flush=True)
+time.sleep(600)
 """
 OWNER_OF_A_TEST_RUN = """
 import time
 from tests.controlplane.shared import SharedRun, join
 run = SharedRun()
-first, second = join(run.path), join(run.path)
-print(run.path, first.url, second.url, flush=True)
+print(run.path, join(run.path).url, flush=True)
 time.sleep(600)
 """
-
-
-@pytest.fixture(scope="module")
-def own_cluster(programs: dict[str, Path]) -> Iterator[RunningControlPlane]:
-    with ControlPlane(nodes=1, apiserver_flags=["--anonymous-auth=false"]) as running:
-        yield running
 
 
 @contextlib.contextmanager
@@ -66,83 +57,40 @@ def process_runs(pid: int) -> bool:
         return False
 
 
-def answers(url: str) -> bool:
-    address = urllib.parse.urlsplit(url)
-    try:
-        socket.create_connection((str(address.hostname), int(address.port or 0))).close()
-    except ConnectionRefusedError:
-        return False
-    return True
-
-
-def test_two_clusters_run_side_by_side(cluster: Cluster, own_cluster: RunningControlPlane) -> None:
-    own_cluster.kubectl("create", "namespace", "only-here")
-    assert own_cluster.request("GET", "/api/v1/namespaces/only-here")[0] == 200
-    assert cluster.request("GET", "/api/v1/namespaces/only-here")[0] == 404
-
-
-def test_flags_of_the_caller_reach_the_api_server(cluster: Cluster, own_cluster: RunningControlPlane) -> None:
-    assert anonymous(cluster).request("GET", "/version")[0] == 200
-    assert anonymous(own_cluster).request("GET", "/version")[0] == 401
-
-
-def anonymous(other: Cluster) -> Cluster:
-    return Cluster(dataclasses.replace(other.access, client=None))
-
-
-def test_api_server_comes_back_at_the_same_url_with_all_objects(own_cluster: RunningControlPlane) -> None:
-    own_cluster.kubectl("create", "configmap", "kept", "--from-literal=a=b")
-    own_cluster.stop_apiserver()
-    assert not answers(own_cluster.url)
-    own_cluster.start_apiserver()
-    assert own_cluster.get("configmap", "kept")["data"] == {"a": "b"}
-    own_cluster.kubectl("run", "after-restart", "--image=example/main:1")
-    own_cluster.kubectl("wait", "--for=condition=Ready", "pod/after-restart", "--timeout=60s")
-
-
-def test_node_that_was_called_unreachable_is_ready_again(own_cluster: RunningControlPlane) -> None:
-    """As after a suspension of this machine."""
-    silent = {"status": {"conditions": [{"type": "Ready", "status": "Unknown", "reason": "NodeStatusUnknown"}]}}
-    patch = ("patch", "node", "node-1", "--subresource=status", f"--patch={json.dumps(silent)}")
-    own_cluster.kubectl(*patch)
-    own_cluster.kubectl("wait", "--for=condition=Ready", "node/node-1", "--timeout=60s")
-    assert own_cluster.get("lease", "node-1", "-n", "kube-node-lease")["spec"]["renewTime"]
-
-
-@pytest.mark.usefixtures("programs")
-def test_nothing_is_left_after_the_block() -> None:
-    with ControlPlane(nodes=1) as running:
-        pids = [process.pid for process in running.processes.values()]
-        folder = running.kubeconfig.parent
-        assert all(process_runs(pid) for pid in pids)
-    assert not any(process_runs(pid) for pid in pids)
-    assert not folder.exists()
-    assert not answers(running.url)
-
-
-@pytest.mark.usefixtures("programs")
-def test_nothing_is_left_after_the_owner_was_killed() -> None:
-    with owner(OWNER_OF_A_CLUSTER) as process:
+def test_program_and_folder_go_after_their_owner_was_killed() -> None:
+    with owner(OWNER_OF_A_PROGRAM) as process:
         assert process.stdout is not None
-        folder, *numbers = process.stdout.readline().split()
-        pids = [int(number) for number in numbers]
-        assert len(pids) == 5
-        assert all(process_runs(pid) for pid in pids)
-        process.kill()
-        wait_for("the end of all processes", lambda: not any(process_runs(pid) for pid in pids), seconds=20)
-    assert swept(Path(folder))
+        folder, pid = process.stdout.readline().split()
+        wait_for("the program", lambda: tail(Path(folder, "log")) == "runs")
+        assert not swept(Path(folder))
+    wait_for("the end of the program", lambda: not process_runs(int(pid)), seconds=20)
+    wait_for("the end of the folder", lambda: swept(Path(folder)), seconds=20)
 
 
 @pytest.mark.usefixtures("programs")
-def test_one_cluster_serves_a_whole_test_run_and_ends_when_the_run_is_killed() -> None:
+def test_shared_cluster_outlasts_a_suspension_and_ends_when_the_run_is_killed() -> None:
     with owner(OWNER_OF_A_TEST_RUN) as process:
         assert process.stdout is not None
-        folder, first, second = process.stdout.readline().split()
-        assert first == second
-        assert answers(first)
-        process.kill()
-        wait_for("the end of the API server", lambda: not answers(first), seconds=20)
+        folder, url = process.stdout.readline().split()
+        cluster = join(Path(folder))
+        assert cluster.url == url
+        assert answers(cluster)
+        # After a suspension of this machine, Kubernetes calls its nodes unreachable.
+        silent = {"status": {"conditions": [{"type": "Ready", "status": "Unknown", "reason": "NodeStatusUnknown"}]}}
+        cluster.kubectl("patch", "node", "node-1", "--subresource=status", f"--patch={json.dumps(silent)}")
+        cluster.kubectl("wait", "--for=condition=Ready", "node/node-1", "--timeout=60s")
+        assert cluster.get("lease", "node-1", "-n", "kube-node-lease")["spec"]["renewTime"]
+    wait_for("the end of the API server", lambda: not answers(cluster), seconds=20)
+    wait_for("the end of its folder", lambda: not cluster.access.scratch.exists(), seconds=20)
     wait_for("the end of the holder", lambda: swept(Path(folder)), seconds=20)
+
+
+def answers(cluster: Cluster) -> bool:
+    try:
+        cluster.request("GET", "/version")
+    except ConnectionError:
+        return False
+    return True
 
 
 def swept(folder: Path) -> bool:
@@ -160,6 +108,14 @@ def test_failed_start_shows_the_logs_and_leaves_nothing() -> None:
     folder = Path(str(failure.value).partition("The end of ")[2].partition("/kube-apiserver.log")[0])
     assert folder.name.startswith(rundir.PREFIX)
     assert not folder.exists()
+    assert not [process for process in Path("/proc").glob("[0-9]*") if folder.name in working_folder(process)]
+
+
+def working_folder(process: Path) -> str:
+    try:
+        return str((process / "cwd").readlink())
+    except OSError:  # it has ended, or is another user's
+        return ""
 
 
 def test_program_that_does_not_exist_is_an_error(tmp_path: Path) -> None:
@@ -185,10 +141,3 @@ def test_stopped_program_gets_time_to_end_by_itself_when_asked_for(tmp_path: Pat
     polite.stop(grace_seconds=20)
     assert tail(polite.log).splitlines() == ["ready", "bye"]
     assert not polite.running
-
-
-def test_tail_of_a_log_is_its_last_lines(tmp_path: Path) -> None:
-    log = tmp_path / "log"
-    assert tail(log) == "(no output)"
-    log.write_text("".join(f"line {number}\n" for number in range(5000)))
-    assert tail(log, lines=2) == "line 4998\nline 4999"

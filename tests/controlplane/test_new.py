@@ -9,27 +9,7 @@ from click.testing import Result
 
 from tests.builder.standin import StandIn, standin
 from tests.cli.running import run
-from tests.controlplane.client import Cluster
-from tests.controlplane.manifests import annotated_pod
-from tests.controlplane.test_webhook import Installed, dry_run, pods, registered
-from tests.support.server import webhook_server
-
-
-@pytest.fixture(scope="module")
-def installed(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
-    with (
-        webhook_server(tmp_path_factory.mktemp("webhook")) as server,
-        registered(cluster, server.url, server.files.ca.read_bytes()) as name,
-    ):
-        webhook = Installed(cluster, server, name)
-        with webhook.namespace() as namespace:
-            cluster.wait(
-                "the webhook to be called",
-                lambda: (
-                    "habitat.sh/injected" in dry_run(cluster, namespace, annotated_pod())["metadata"]["annotations"]
-                ),
-            )
-        yield webhook
+from tests.controlplane.admission import Installed, pods
 
 
 @pytest.fixture

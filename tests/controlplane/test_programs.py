@@ -130,7 +130,7 @@ def test_tools_are_installed_only_for_those_who_ask_for_them(downloaded: list[st
     assert (downloaded, len(compiled)) == (["kubernetes-helm"], 1)
 
 
-def test_package_with_another_content_is_refused(programs: object, cache: Path) -> None:
+def test_package_with_another_content_is_refused(programs: object) -> None:
     helm = next(package for package in locked_packages() if package.name == "kubernetes-helm")
     with pytest.raises(ProgramError, match=f"helm.* has the SHA-256 {helm.sha256}, not 00"):
         install_programs({"helm": replace(helm, sha256="00")})

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import json
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
 
 import pytest
 
+from tests.controlplane.admission import injected, served_namespace
 from tests.controlplane.client import Cluster
 from tests.controlplane.manifests import ANNOTATIONS, annotated_pod
 from tests.support.manifests import install, named
 from tests.support.relay import relay
 from tests.support.server import webhook_server
-from tests.support.webhook_config import registration
 
 LARGE = ANNOTATIONS | {"example.com/large": "x" * 100_000}
 HALF = 40_000
@@ -35,40 +33,24 @@ def test_pod_whose_review_is_half_sent_at_sigterm_is_created_and_injected(
 ) -> None:
     flags = [*shipped_flags(), *(["--shutdown-delay=0"] if draining else [])]
     with (
-        cluster.namespace(labels={"habitat.sh/injection": "enabled"}) as namespace,
         webhook_server(tmp_path, *flags) as server,
         relay(server.port) as between,
+        served_namespace(cluster, f"https://127.0.0.1:{between.port}", server.files.ca) as namespace,
         ThreadPoolExecutor(1) as client,
     ):
-        url, ca = f"https://127.0.0.1:{between.port}", server.files.ca.read_bytes()
-        configuration = registration(url, ca, name=f"stop-{namespace}", namespaces=(namespace,))
-        cluster.apply(json.dumps(configuration))
+        between.hold(after=HALF)
+        created = client.submit(
+            cluster.administer, "POST", f"/api/v1/namespaces/{namespace}/pods", annotated_pod(LARGE)
+        )
         try:
-            path = f"/api/v1/namespaces/{namespace}/pods"
-
-            def create(query: str = "", annotations: dict[str, str] = LARGE) -> tuple[int, Any]:
-                return cluster.request("POST", path + query, annotated_pod(annotations))
-
-            cluster.wait("the webhook to be called", lambda: _injected(create("?dryRun=All", ANNOTATIONS)))
-            between.hold(after=HALF)
-            created = client.submit(create)
-            try:
-                cluster.wait("the review to begin", lambda: server.metric("in_flight_requests") == 1)
-                server.terminate()
-                if draining:
-                    server.wait_for_line("draining")
-                else:
-                    cluster.wait("not being ready", lambda: server.get("/readyz")[0] == 503)
-                assert not created.done()
-            finally:
-                between.release()
-            assert _injected(created.result())
-            assert server.wait() == 0
+            cluster.wait("the review to begin", lambda: server.metric("in_flight_requests") == 1)
+            server.terminate()
+            if draining:
+                server.wait_for_line("draining")
+            else:
+                cluster.wait("not being ready", lambda: server.get("/readyz")[0] == 503)
+            assert not created.done()
         finally:
-            cluster.kubectl("delete", "mutatingwebhookconfiguration", configuration["metadata"]["name"])
-
-
-def _injected(answer: tuple[int, Any]) -> bool:
-    status, pod = answer
-    assert status == 201, pod
-    return "habitat.sh/injected" in pod["metadata"]["annotations"]
+            between.release()
+        assert injected(created.result())
+        assert server.wait() == 0

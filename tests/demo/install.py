@@ -40,7 +40,7 @@ from tests.support.controller_rights import (
     with_loopback,
 )
 from tests.support.controller_rights import SERVE as SERVE_RIGHTS
-from tests.support.manifests import DEPLOY, Document, install, named
+from tests.support.manifests import DEPLOY, Document, as_text, install, named
 from tests.support.mount import mounted
 from tests.support.webhook_config import MUTATING, VALIDATING, by_url, registration
 from webhook.kube.errors import ConfigError
@@ -183,8 +183,7 @@ def _wait_called(cluster: Cluster, progress: Progress) -> None:
 def _remove(made: Installed) -> None:
     """Everything of it that does not go with a namespace. Raises KubectlError."""
     found = [d for d in made.documents if d["kind"] in CLUSTER_SCOPED]
-    text = json.dumps({"apiVersion": "v1", "kind": "List", "items": found})
-    made.cluster.kubectl("delete", "--ignore-not-found", "-f", "-", input=text)
+    made.cluster.kubectl("delete", "--ignore-not-found", "-f", "-", input=as_text(found))
 
 
 def confined(documents: Sequence[Document], namespaces: Sequence[str]) -> list[Document]:

@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
-import signal
 import subprocess
-import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
@@ -79,21 +76,12 @@ class Webhook:
 
     def stop(self) -> None:
         """SIGTERM, so that gunicorn ends its worker too; SIGKILL only when that does not help."""
-        if self.process.running:
-            os.kill(self.process.pid, signal.SIGTERM)
-            deadline = time.monotonic() + STOP_SECONDS
-            while self.process.running and time.monotonic() < deadline:
-                time.sleep(0.05)
-        self.process.stop()
+        self.process.stop(grace_seconds=STOP_SECONDS)
 
     @property
     def ca(self) -> bytes:
         """The CA that verifies its certificate, in PEM."""
         return (self.certificates / "ca.crt").read_bytes()
-
-    def reviews(self) -> list[dict[str, Any]]:
-        """The log's lines about reviews, oldest first."""
-        return [line for line in self._log() if line["message"] == "review"]
 
     def _find_ports(self) -> bool:
         for line in self._log():

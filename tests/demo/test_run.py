@@ -2,28 +2,44 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import json
 import os
 import re
 import signal
+import ssl
 import subprocess
 import sys
 import urllib.request
+from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
+import yaml
 
-from tests.controlplane.client import Cluster, wait_for
+from tests.controlplane.client import Cluster, existing_cluster, wait_for
 from tests.controlplane.cluster import ControlPlane
+from tests.demo import story
+from tests.demo.place import DEMO
+from tests.support.controller_rights import ACCOUNT, NAMESPACE, SERVE_ACCOUNT, user_name
+from tests.support.manifests import DEPLOY, as_text, parse
 from webhook.controller.rings.pods import SELECTOR
 
 PROJECT = Path(__file__).resolve().parents[2]
 COMMAND = [sys.executable, "-m", "tests.demo"]
 SCREEN_LINES, SCREEN_COLUMNS = 45, 100
+VOLUME = {
+    "apiVersion": "v1",
+    "kind": "PersistentVolume",
+    "metadata": {"name": "demo"},
+    "spec": {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/nonexistent"}},
+}
+"""For the claim of deploy/examples/persistent.yaml: this control plane has no storage provisioner."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,8 +70,20 @@ def running(last: str, *command: str) -> Iterator[Run]:
 
 @pytest.fixture(scope="module")
 def run(programs: dict[str, Path]) -> Iterator[Run]:
-    with running("Ctrl-C stops", *COMMAND) as made:
+    # Settings of the shell must reach neither role.
+    with running("Ctrl-C stops", "env", "HABITAT_WEBHOOK_LOG_LEVEL=nonsense", *COMMAND) as made:
         yield made
+
+
+@pytest.fixture(scope="module")
+def cluster(run: Run, programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -> Cluster:
+    [kubeconfig] = re.findall(r"^export KUBECONFIG=(\S+)", run.page, re.MULTILINE)
+    return existing_cluster(Path(kubeconfig), tmp_path_factory.mktemp("client"), kubectl=programs["kubectl"])
+
+
+@pytest.fixture
+def logs(run: Run) -> Path:
+    return Path(*re.findall(r"^Logs +(\S+)$", run.page, re.MULTILINE))
 
 
 def test_what_it_says_fits_on_two_screens_and_all_is_well(run: Run) -> None:
@@ -72,16 +100,6 @@ def test_two_rings_form(run: Run) -> None:
     assert "habitat-webhook works" in run.section("Installed")
     formed = re.findall(r"^  (redis|shop) +\S+ +127\.\S+ +127\..+$", run.section("Two rings form"), re.MULTILINE)
     assert formed == ["redis"] * 3 + ["shop"] * 3
-
-
-def test_the_commands_to_try_work(run: Run) -> None:
-    shown = run.section("Try it").splitlines()
-    export = next(line for line in shown if line.startswith("export "))
-    commands = [line.partition("  #")[0].strip() for line in shown if line.startswith("kubectl ")]
-    assert len(commands) == 4
-    for command in commands:
-        # The one that follows the rings runs until Ctrl-C.
-        assert_works(export, command.removesuffix(" --watch"))
 
 
 def assert_works(export: str, command: str) -> None:
@@ -114,6 +132,72 @@ def leader(parts: Parts, ring: str) -> str | None:
     """Return who leads the first group of a ring."""
     found: str | None = parts[ring]["groups"][0]["leader"] if ring in parts else None
     return found
+
+
+@pytest.mark.parametrize(("role", "account"), [("webhook", SERVE_ACCOUNT), ("controller", ACCOUNT)])
+def test_role_has_only_its_own_token(run: Run, cluster: Cluster, logs: Path, role: str, account: str) -> None:
+    kubeconfig = logs / f"{role}.kubeconfig"
+    [user] = yaml.safe_load(kubeconfig.read_text())["users"]
+    assert set(user["user"]) == {"token"}
+    said = cluster.kubectl("auth", "whoami", "-o", "json", kubeconfig=kubeconfig)
+    assert json.loads(said)["status"]["userInfo"]["username"] == user_name(NAMESPACE, account)
+    commands = [Path(f"/proc/{pid}/cmdline").read_text().split("\0") for pid in descendants(run.process.pid)]
+    assert [f"--kubeconfig={kubeconfig}"] in [[word for word in words if "kubeconfig" in word] for words in commands]
+
+
+def test_renewed_certificate_reaches_the_webhook(cluster: Cluster) -> None:
+    client = cluster.get("mutatingwebhookconfiguration/habitat-webhook")["webhooks"][0]["clientConfig"]
+    address = ("127.0.0.1", urlsplit(client["url"]).port or 0)
+    ca = cluster.access.scratch / "bundle.crt"
+    ca.write_bytes(base64.b64decode(client["caBundle"]))
+    before = ssl.get_server_certificate(address, ca_certs=str(ca))
+    assert story.habitat(cluster, "certs", "renew") == []
+    cluster.wait("the new certificate", lambda: ssl.get_server_certificate(address, ca_certs=str(ca)) != before)
+
+
+def test_story_reports_a_command_that_fails(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(story, "PATIENCE_SECONDS", 0)
+    [sentence] = story.habitat(cluster, "certs", "status", "-n", "default")
+    assert sentence == "kubectl habitat certs status -n default ended with exit code 1"
+
+
+def test_examples_are_injected_and_their_rings_are_well(cluster: Cluster, logs: Path) -> None:
+    documents = [d for path in sorted((DEPLOY / "examples").glob("*.yaml")) for d in parse(path.read_text())]
+    expected = Counter[tuple[str, str]]()
+    for d in documents:
+        namespace = d["metadata"].setdefault("namespace", DEMO)
+        if d["kind"] in ("Deployment", "StatefulSet"):
+            expected[namespace, d["spec"]["template"]["metadata"]["labels"]["app"]] += d["spec"].get("replicas", 1)
+    assert len(expected) > 10
+    cluster.apply(as_text([VOLUME, *documents]))
+
+    def ready() -> bool:
+        pods = [pod for pod in cluster.get("pods", "-A")["items"] if pod["metadata"]["namespace"] != NAMESPACE]
+        done = [
+            (pod["metadata"]["namespace"], pod["metadata"]["labels"]["app"])
+            for pod in pods
+            if "habitat.sh/injected" in pod["metadata"].get("annotations", {})
+            and any(c["type"] == "Ready" and c["status"] == "True" for c in pod["status"].get("conditions", ()))
+        ]
+        return Counter(done) == expected
+
+    cluster.wait("every pod to be injected and Ready", ready, seconds=120)
+    assert story.habitat(cluster, "status", "-A") == []
+    lines = [json.loads(line) for line in (logs / "controller" / "controller.log").read_text().splitlines()]
+    assert [line for line in lines if line["level"] == "error"] == []
+    [address] = (line["metrics_listen"] for line in lines if "metrics_listen" in line)
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=60) as metrics:
+        assert not re.findall(r'api_calls_total{.*status="403".*} [1-9]', metrics.read().decode())
+
+
+def test_the_commands_to_try_work(run: Run) -> None:
+    shown = run.section("Try it").splitlines()
+    export = next(line for line in shown if line.startswith("export "))
+    commands = [line.partition("  #")[0].strip() for line in shown if line.startswith("kubectl ")]
+    assert len(commands) == 4
+    for command in commands:
+        # The one that follows the rings runs until Ctrl-C.
+        assert_works(export, command.removesuffix(" --watch"))
 
 
 def test_a_run_that_is_interrupted_ends_its_processes(run: Run) -> None:

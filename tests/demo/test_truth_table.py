@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-import json
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
@@ -14,8 +13,8 @@ from typing import Any
 import pytest
 
 from tests.controlplane.client import Cluster, wait_for
-from tests.demo.server import Webhook, development_certificates
 from tests.policy.making import policy, text_of
+from tests.support.server import WebhookServer, webhook_server
 from tests.support.webhook_config import registration, unannotated_too
 from webhook.inject import Reason, Situation, inject
 
@@ -123,12 +122,12 @@ def test_no_label_and_no_policy_brings_an_excluded_namespace_in(row: Row, label:
     assert decided(row, label=label, said=said) is Reason.NAMESPACE_EXCLUDED
 
 
-def test_the_api_server_decides_as_the_table_says(
-    cluster: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delenv("HABITAT_WEBHOOK_OWN_NAMESPACE", raising=False)
+def test_the_api_server_decides_as_the_table_says(cluster: Cluster, tmp_path: Path) -> None:
+    (tmp_path / "policy.yaml").write_text(text_of(POLICY))
+    flags = (f"--policy={tmp_path}/policy.yaml", f"--kubeconfig={cluster.kubeconfig}")
     with contextlib.ExitStack() as stack:
-        webhook = stack.enter_context(running(cluster, tmp_path))
+        webhook = stack.enter_context(webhook_server(tmp_path, *flags))
+        cluster.wait("serve to be ready", lambda: webhook.get("/readyz")[0] == 200)
         places = {
             (label, ruled): stack.enter_context(cluster.namespace(labels=LABELS[label]))
             for label in LABELS
@@ -148,40 +147,22 @@ def opting_in(url: str, ca: bytes, **about: Any) -> dict[str, Any]:
 
 
 @contextlib.contextmanager
-def running(cluster: Cluster, directory: Path) -> Iterator[Webhook]:
-    rules = directory / "policy.yaml"
-    rules.write_text(text_of(POLICY))
-    certificates = development_certificates(directory, "127.0.0.1")
-    way = {"certificates": certificates, "kubeconfig": cluster.kubeconfig}
-    webhook = Webhook(directory, "127.0.0.1", f"--policy={rules}", **way)
-    try:
-        webhook.start(lambda: None)
-        webhook.wait_ready(lambda: None)
-        yield webhook
-    finally:
-        webhook.stop()
-
-
-@contextlib.contextmanager
 def registered(
-    cluster: Cluster, webhook: Webhook, configured: Callable[..., dict[str, Any]], namespaces: list[str]
+    cluster: Cluster, webhook: WebhookServer, configured: Callable[..., dict[str, Any]], namespaces: list[str]
 ) -> Iterator[None]:
     """Until the API server calls it for the first of the namespaces, which is an enabled one."""
     name = f"truth-table-{namespaces[0]}"
-    cluster.apply(json.dumps(configured(webhook.url, webhook.ca, name=name, namespaces=namespaces)))
-    try:
+    with cluster.temporary(configured(webhook.url, webhook.files.ca.read_bytes(), name=name, namespaces=namespaces)):
         pod = next(row for row in ROWS if row.result == "injected").pod(namespaces[0])
         wait_for("the API server to call the webhook", lambda: "habitat.sh/injected" in str(create(cluster, pod)[1]))
         yield
-    finally:
-        cluster.kubectl("delete", "mutatingwebhookconfiguration", name, "--ignore-not-found")
 
 
-def observed(cluster: Cluster, webhook: Webhook, row: Row, namespace: str) -> tuple[str, str, bool]:
+def observed(cluster: Cluster, webhook: WebhookServer, row: Row, namespace: str) -> tuple[str, str, bool]:
     """What became of the row's pod, the reason that the webhook logged, and whether it was asked."""
-    before = len(webhook.reviews())
+    before = len(webhook.lines())
     status, answer = create(cluster, row.pod(namespace))
-    reviews = webhook.reviews()[before:]
+    reviews = [line for line in webhook.lines()[before:] if line["message"] == "review"]
     if status == 201:
         result = "injected" if "habitat.sh/injected" in answer["metadata"].get("annotations", {}) else "left alone"
     else:

@@ -10,6 +10,7 @@ tests/deploy --update` writes all three.
 
 from __future__ import annotations
 
+import functools
 import json
 import os
 import re
@@ -24,7 +25,7 @@ import yaml
 
 from deploy import release
 from tests.controlplane.programs import ensure_program
-from tests.support.manifests import DEPLOY, INSTALL, RENDERS, Document
+from tests.support.manifests import DEPLOY, INSTALL, RENDERS, Document, install, rendered
 from webhook.diagnosis.explain.entries import KINDS
 
 CHART = DEPLOY / "chart"
@@ -62,11 +63,12 @@ def helm(*arguments: str, kubeconfig: Path | None = None) -> str:
     return done.stdout
 
 
+@functools.cache
 def template(*arguments: str, namespace: str = NAMESPACE) -> str:
     """Return the output of `helm template` for the chart. Raises HelmError."""
-    rendered = helm("template", RELEASE, str(CHART), f"--namespace={namespace}", *arguments)
+    text = helm("template", RELEASE, str(CHART), f"--namespace={namespace}", *arguments)
     # Helm 4.3 puts an empty line there, and older versions do not.
-    return re.sub(r"\n+---\n", "\n\n---\n", rendered)
+    return re.sub(r"\n+---\n", "\n\n---\n", text)
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +112,14 @@ def cases() -> list[Render]:
 def renders() -> list[Render]:
     """Return all committed renders."""
     return [Render("install"), *cases()]
+
+
+RENDERED = [render.name for render in renders()]
+
+
+def documents(name: str) -> list[Document]:
+    """Return the objects of a committed render."""
+    return install() if name == "install" else rendered(name)
 
 
 if __name__ == "__main__":

@@ -8,8 +8,12 @@ from pathlib import Path
 import pytest
 
 from tests.controlplane.client import Cluster
+from tests.controlplane.cluster import ControlPlane
+from tests.deploy.chart import NAMESPACE
 from tests.deploy.fenced import Fenced, behind_the_fence
 from tests.docs.page import files
+from tests.support import audit
+from tests.support.controller_rights import user_name
 from tests.support.manifests import DEPLOY
 
 
@@ -59,3 +63,16 @@ def common_place(cluster: Cluster) -> Iterator[str]:
 def common_pod(fenced: Fenced, common_place: str) -> str:
     """The API path of an injected pod for such tests."""
     return fenced.make_pod(common_place)
+
+
+@pytest.fixture(scope="package")
+def audit_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return tmp_path_factory.mktemp("audit")
+
+
+@pytest.fixture(scope="package")
+def vacant(programs: object, audit_folder: Path) -> Iterator[Cluster]:
+    """A cluster for one installation after the other, with the namespace `shop`. It logs the controller's calls."""
+    with ControlPlane(apiserver_flags=audit.flags(audit_folder, user_name(NAMESPACE))) as cluster:
+        cluster.kubectl("create", "namespace", "shop")
+        yield cluster

@@ -7,7 +7,6 @@ given a broad ClusterRole beside its shipped one: here it is the fence, and noth
 from __future__ import annotations
 
 import contextlib
-import json
 import uuid
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -32,6 +31,7 @@ _BROAD = [
         ],
         "verbs": ["*"],
     },
+    {"apiGroups": ["apps"], "resources": ["*"], "verbs": ["*"]},
     {"apiGroups": ["", "events.k8s.io"], "resources": ["events"], "verbs": ["*"]},
     {
         "apiGroups": ["admissionregistration.k8s.io"],
@@ -58,12 +58,10 @@ class Fenced:
         self, method: str, path: str, body: Any = None, kind: str = "application/json", *, token: str | None = None
     ) -> tuple[int, str]:
         """One request as the controller (or by another token): status, and the message when it is refused."""
-        headers = {"Authorization": f"Bearer {token or self.token}", "Content-Type": kind}
-        with contextlib.closing(self.cluster.connect(administrator=False)) as connection:
-            connection.request(method, path, None if body is None else json.dumps(body), headers)
-            answer = connection.getresponse()
-            status, text = answer.status, answer.read().decode()
-        return status, str(json.loads(text)["message"]) if status >= 400 else ""
+        status, answer = self.cluster.request(
+            method, path, body, token=token or self.token, headers={"Content-Type": kind}
+        )
+        return status, str(answer["message"]) if status >= 400 else ""
 
     def refused(self, *request: Any) -> str:
         """What the fence says to a request of the controller; anything else than its refusal fails the test."""
@@ -73,15 +71,20 @@ class Fenced:
 
     def read(self, path: str) -> Any:
         """The object as the administrator sees it."""
-        status, found = self.cluster.request("GET", path)
-        assert status == 200, found
-        return found
+        return self.cluster.administer("GET", path)
 
     def make(self, path: str, body: dict[str, Any]) -> Any:
         """The object as the administrator makes it."""
-        status, made = self.cluster.request("POST", path, body)
-        assert status == 201, made
-        return made
+        return self.cluster.administer("POST", path, body)
+
+    def type_warnings(self) -> list[Any]:
+        """Return for each policy what kube-controller-manager found when it compiled its expressions with schemas."""
+        policies = [d for d in self.rights.documents if d["kind"] == "ValidatingAdmissionPolicy"]
+        paths = [f"{self.cluster.collection(policy)}/{policy['metadata']['name']}" for policy in policies]
+        self.cluster.wait(
+            "the types", lambda: all("typeChecking" in self.read(path).get("status", {}) for path in paths)
+        )
+        return [self.read(path)["status"]["typeChecking"] for path in paths]
 
     def make_pod(self, place: str, name: str = "web", **metadata: Any) -> str:
         """A running pod, injected unless its annotations say otherwise; returns its path."""
@@ -100,9 +103,9 @@ def _ready(pod: dict[str, Any]) -> bool:
 
 
 @contextlib.contextmanager
-def behind_the_fence(cluster: Cluster) -> Iterator[Fenced]:
+def behind_the_fence(cluster: Cluster, *parts: str) -> Iterator[Fenced]:
     role = f"broad-{uuid.uuid4().hex[:8]}"
-    with installed(cluster) as rights, cluster.namespace() as elsewhere:
+    with installed(cluster, *parts) as rights, cluster.namespace() as elsewhere:
         cluster.kubectl("create", "serviceaccount", "other", "-n", rights.namespace)
         cluster.kubectl("create", "serviceaccount", ACCOUNT, "-n", elsewhere)
         accounts = [(rights.namespace, ACCOUNT), (rights.namespace, "other"), (elsewhere, ACCOUNT)]
@@ -112,16 +115,11 @@ def behind_the_fence(cluster: Cluster) -> Iterator[Fenced]:
             {"kind": "ClusterRole", "rules": _BROAD},
             {"kind": "ClusterRoleBinding", "roleRef": reference, "subjects": subjects},
         ]
-        try:
-            for document in made:
-                cluster.apply(json.dumps(document | {"apiVersion": f"{_RBAC}/v1", "metadata": {"name": role}}))
+        with cluster.temporary(*(one | {"apiVersion": f"{_RBAC}/v1", "metadata": {"name": role}} for one in made)):
             fenced = Fenced(rights, *(cluster.token(*account) for account in accounts))
             everywhere = "/api/v1/namespaces/default/secrets"
             cluster.wait("the broad role", lambda: fenced.ask("GET", everywhere)[0] == 200)
             yield fenced
-        finally:
-            for document in made:
-                cluster.kubectl("delete", document["kind"], role, "--ignore-not-found")
 
 
 def add(path: str, value: Any) -> list[dict[str, Any]]:

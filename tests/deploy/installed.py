@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import base64
-import contextlib
-import json
 from typing import Any
 
 from tests.controlplane.client import Cluster
@@ -28,28 +26,21 @@ class Installed:
             self.cluster.kubectl("rollout", "status", f"deployment/{name}", "-n", NAMESPACE, "--timeout=60s")
 
     def configuration(self) -> Any:
-        status, found = self.cluster.request("GET", CONFIGURATION)
-        assert status == 200, found
-        return found
+        return self.cluster.administer("GET", CONFIGURATION)
 
     def image(self) -> str:
         """The image of the webhook's pods."""
-        path = "-o=jsonpath={.spec.template.spec.containers[0].image}"
-        return self.cluster.kubectl("get", "deployment/habitat-webhook", "-n", NAMESPACE, path)
+        deployment = self.cluster.get("deployment/habitat-webhook", "-n", NAMESPACE)
+        return str(deployment["spec"]["template"]["spec"]["containers"][0]["image"])
 
     def publish(self) -> None:
         """Writes caBundle of all entries as the controller does it: by its account, which the fence lets do that."""
         places = range(len(self.configuration()["webhooks"]))
         patch = [add(f"/webhooks/{n}/clientConfig/caBundle", self.bundle)[0] for n in places]
-        headers = {
-            "Authorization": f"Bearer {self.cluster.token(NAMESPACE, 'habitat-webhook-controller')}",
-            "Content-Type": JSON_PATCH,
-        }
+        token, headers = self.cluster.token(NAMESPACE, "habitat-webhook-controller"), {"Content-Type": JSON_PATCH}
 
         def written() -> bool:  # the rights are a moment old
-            with contextlib.closing(self.cluster.connect(administrator=False)) as connection:
-                connection.request("PATCH", CONFIGURATION, json.dumps(patch), headers)
-                return connection.getresponse().status == 200
+            return self.cluster.request("PATCH", CONFIGURATION, patch, token=token, headers=headers)[0] == 200
 
         self.cluster.wait("the CA to be written", written)
 

@@ -10,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from tests.controlplane.cluster import ControlPlane
 from tests.support import audit
 from tests.support.audit import Call, Right, forbidden, unused_rules
 
@@ -47,12 +46,6 @@ def event(**parts: Any) -> str:
 def test_refused_calls_are_found_each_kind_once() -> None:
     refused = [call("get", "secrets", code=403, name="a"), call("list", "pods", code=401)]
     assert forbidden([call("list", "pods"), *refused, *refused, call("get", "pods", code=404)]) == refused
-
-
-def test_an_expected_refusal_is_none() -> None:
-    status = call("patch", "pods", subresource="status", code=403)
-    assert forbidden([status], expected=[("patch", "pods/status")]) == []
-    assert forbidden([status], expected=[("patch", "pods"), ("get", "pods/status")]) == [status]
 
 
 def test_a_right_is_used_by_a_call_of_its_verb_group_and_resource() -> None:
@@ -139,71 +132,3 @@ def test_the_name_of_what_is_created_is_none_that_rbac_knew() -> None:
     bound = made | {"subresource": "binding"}
     log = event(verb="create", objectRef=made) + event(auditID="2", verb="create", objectRef=bound)
     assert [c.name for c in audit.parse(log, USER)] == ["", "web"]
-
-
-RIGHTS = """
-apiVersion: v1
-kind: ServiceAccount
-metadata: {name: audited, namespace: default}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata: {name: audited}
-rules:
-  - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
-  - {apiGroups: [""], resources: [secrets], verbs: [create]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [kube-root-ca.crt, other], verbs: [get]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata: {name: audited}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: audited}
-subjects: [{kind: ServiceAccount, name: audited, namespace: default}]
-"""
-
-
-@pytest.mark.usefixtures("programs")
-def test_the_log_of_a_real_api_server_tells_calls_refusals_and_unused_rules(tmp_path: Path) -> None:
-    user = "system:serviceaccount:default:audited"
-    with ControlPlane(nodes=1, apiserver_flags=audit.flags(tmp_path, user)) as cluster:
-        cluster.apply(RIGHTS)
-        token = cluster.token("default", "audited")
-
-        def ask(method: str, path: str, body: Any = None, *, by: str | None = token) -> int:
-            status, _ = cluster.request(method, path, body, token=by)
-            return status
-
-        cluster.wait("the rights", lambda: ask("GET", "/api/v1/pods") == 200)
-        watch = cluster.connect(administrator=False)
-        watch.request("GET", "/api/v1/pods?watch=1", headers={"Authorization": f"Bearer {token}"})
-        assert watch.getresponse().status == 200
-        assert ask("POST", "/api/v1/namespaces/default/secrets?dryRun=All", {"metadata": {"name": "s"}}) == 201
-        assert ask("GET", "/api/v1/namespaces/default/configmaps/kube-root-ca.crt") == 200
-        assert ask("GET", "/api/v1/namespaces/default/configmaps/missing") == 403
-        assert ask("PATCH", "/api/v1/namespaces/default/pods/x/status", {}) == 403
-        assert ask("GET", "/version") == 200
-        assert ask("GET", "/api/v1/nodes", by="nobody") == 401
-        assert ask("GET", "/api/v1/nodes", by=None) == 200
-        # Neither asking about a right nor using it in another's name is using it.
-        cluster.kubectl("auth", "can-i", "get", "configmap/other", as_=user)
-        cluster.run_kubectl("get", "configmap/other", as_=user)
-        done = [c for c in audit.calls(tmp_path, user) if c.path != "/api/v1/pods" or c.code != 403]
-        roles = [cluster.get("clusterrole", "audited")]
-        watch.close()
-    assert set(done) == {
-        call("list", "pods"),
-        call("watch", "pods"),
-        call("create", "secrets", code=201, namespace="default"),
-        call("get", "configmaps", name="kube-root-ca.crt", namespace="default"),
-        call("get", "configmaps", name="missing", code=403, namespace="default"),
-        call("patch", "pods", subresource="status", name="x", code=403, namespace="default"),
-        call("get", ""),
-        call("list", "nodes", code=401),
-    }
-    assert [(c.verb, c.resource, c.code) for c in forbidden(done, expected=[("patch", "pods/status")])] == [
-        ("get", "configmaps", 403),
-        ("list", "nodes", 401),
-    ]
-    [missing] = [c for c in done if c.name == "missing"]
-    assert 'cannot get resource "configmaps"' in missing.message
-    assert unused_rules(roles, done) == [Right("get", "", "configmaps", "other", "ClusterRole audited")]

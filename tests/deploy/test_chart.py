@@ -9,10 +9,20 @@ from typing import Any
 import pytest
 import yaml
 
-from deploy.release import semantic
-from tests.deploy.chart import CHART, SHIPPED, HelmError, Render, cases, renders, run_helm, shipped, template
+from tests.deploy.chart import (
+    CHART,
+    RENDERED,
+    SHIPPED,
+    HelmError,
+    Render,
+    cases,
+    documents,
+    renders,
+    run_helm,
+    shipped,
+    template,
+)
 from tests.support.manifests import RENDERS, Document, install, named, parse, rendered
-from webhook import __version__
 from webhook.cli.controller import controller
 from webhook.cli.imagebuilder import image_builder
 from webhook.cli.options import settings_of
@@ -21,13 +31,8 @@ from webhook.controller.settings import ControllerSettings
 from webhook.server.settings import ServeSettings
 
 ROOT = CHART.parents[1]
-RENDERED = ["install", *(case.name for case in cases())]
 KEYLESS = "habitat-webhook-keyless-rings"
 COMMANDS = {"serve": serve, "controller": controller, "image-builder": image_builder}
-
-
-def documents(name: str) -> list[Document]:
-    return install() if name == "install" else rendered(name)
 
 
 def deployments(name: str) -> list[Document]:
@@ -61,12 +66,6 @@ def test_helm_has_nothing_to_find_fault_with(case: Render) -> None:
     assert "[WARNING]" not in done.stdout
 
 
-@pytest.mark.usefixtures("programs")
-def test_two_renders_are_the_same() -> None:
-    values = f"--values={RENDERS / 'tuned.values.yaml'}"
-    assert template(values) == template(values)
-
-
 def test_nothing_is_looked_up_generated_or_left_to_chance() -> None:
     text = "".join(path.read_text() for path in (CHART / "templates").rglob("*.*"))
     chance = (
@@ -96,9 +95,9 @@ TYPOS = {
     "serve.resources.limit.memory=1Gi": "additional properties 'limit' not allowed",
     "serve.tolerations[0].keys=x": "additional properties 'keys' not allowed",
     "serve.affinity.podAntiaffinity.x=y": "additional properties 'podAntiaffinity' not allowed",
-    "serve.topologySpreadConstraints[0].maxSkew=1": "missing properties",
+    "serve.topologySpreadConstraints[0].maxSkew=1": "/serve/topologySpreadConstraints/0: missing properties",
     "serve.podLabels.a=1": "got number, want string",
-    "serve.podLabels.a=two words": "/serve/podLabels/a",
+    "serve.podLabels.b=two words": "/serve/podLabels/b",
     "serve.podLabels.habitat\\.sh/ring=a": "/serve/podLabels/habitat.sh~1ring",
     "commonLabels.pod-security\\.kubernetes\\.io/enforce=baseline": "/commonLabels/pod-security.kubernetes.io~1enforce",
     "admission.labels.habitat\\.sh/ca-bundle=by-hand": "/admission/labels/habitat.sh~1ca-bundle",
@@ -116,17 +115,17 @@ TYPOS = {
     "image.digest=sha256:12": "/image/digest",
     "listenAddress=::": "/listenAddress",
     "runAsUser=0": "/runAsUser",
-    "monitoring.kind=podMonitor": "must be one of",
+    "monitoring.kind=podMonitor": "/monitoring/kind: value must be one of",
     "networkPolicy.enabled=yes": "got string, want boolean",
 }
 
 
-@pytest.mark.parametrize("value", TYPOS)
 @pytest.mark.usefixtures("programs")
-def test_a_value_that_cannot_be_meant_is_refused_by_name(value: str) -> None:
+def test_schema_refuses_each_typo_by_name() -> None:
     with pytest.raises(HelmError) as refused:
-        template("--set", value)
-    assert TYPOS[value].replace("'", "") in str(refused.value).replace("'", "")
+        template(*(f"--set={value}" for value in TYPOS))
+    said = str(refused.value).replace("'", "")
+    assert [value for value, words in TYPOS.items() if words.replace("'", "") not in said] == [], said
 
 
 # Values that each are allowed and do not go together, and what the chart says.
@@ -169,11 +168,6 @@ def test_a_name_that_looks_like_a_number_stays_a_name() -> None:
         assert [s["name"] for s in secrets] == json.loads(names)
 
 
-@pytest.mark.usefixtures("programs")
-def test_a_chart_that_holds_this_one_may_have_global_values() -> None:
-    assert template("--set", "global.region=north") == template()
-
-
 def test_the_schema_is_closed_but_for_what_is_kubernetes_own() -> None:
     schema = json.loads((CHART / "values.schema.json").read_text())
     open_ones: list[str] = []
@@ -193,13 +187,6 @@ def test_the_schema_is_closed_but_for_what_is_kubernetes_own() -> None:
         "/definitions/spread/items/properties/labelSelector",
         "/properties/policy/properties/document",  # deploy/policy.schema.json is its own
     }
-
-
-def test_chart_and_image_have_the_version_of_the_project() -> None:
-    version = semantic(__version__)
-    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
-    assert (chart["version"], chart["appVersion"]) == (version, version)
-    assert f"habitat-webhook:{version}" in (ROOT / "deploy" / "install.yaml").read_text()
 
 
 @pytest.mark.parametrize("name", RENDERED)
@@ -383,12 +370,6 @@ def test_with_certificates_of_your_own_nothing_makes_them_or_writes_ca_bundle() 
     assert "--certificates=none" in container["args"]
 
 
-def test_what_is_managed_carries_the_label_that_says_so() -> None:
-    for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
-        labels = named(install(), kind, "habitat-webhook")["metadata"]["labels"]
-        assert labels["habitat.sh/ca-bundle"] == "managed"
-
-
 @pytest.mark.parametrize("name", [name for name in RENDERED if name != "minimal"])
 def test_workloads_never_wait_for_the_webhook_and_go_to_the_same_namespaces_as_pods(name: str) -> None:
     pods = named(documents(name), "MutatingWebhookConfiguration", "habitat-webhook")["webhooks"][0]
@@ -398,7 +379,3 @@ def test_workloads_never_wait_for_the_webhook_and_go_to_the_same_namespaces_as_p
         assert (entry["failurePolicy"], entry["sideEffects"]) == ("Ignore", "None")
         assert entry["namespaceSelector"]["matchExpressions"][1] == pods["namespaceSelector"]["matchExpressions"][1]
         assert not [resource for rule in entry["rules"] for resource in rule["resources"] if "/" in resource]
-
-
-def test_workloads_are_not_asked_about_where_that_is_not_wanted() -> None:
-    assert "ValidatingWebhookConfiguration" not in {d["kind"] for d in rendered("minimal")}

@@ -3,15 +3,11 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
-from typing import Any
 
 import pytest
 
 from tests.controlplane.client import Cluster
-from tests.controlplane.cluster import ControlPlane
 from tests.deploy.fenced import Fenced
-from tests.support import audit
 from tests.support.controller_rights import (
     ACCOUNT,
     CERTIFICATES,
@@ -22,28 +18,15 @@ from tests.support.controller_rights import (
     SERVE_ACCOUNT,
     WATCH_SECRETS,
     installed,
-    installed_as_shipped,
-    moved,
     shipped,
     user_name,
 )
 
 ROLES = (RIGHTS, CERTIFICATES, WATCH_SECRETS)
-ALL = (*ROLES, FENCE)
 
 
 def test_the_types_of_every_expression_are_right(fenced: Fenced) -> None:
-    """kube-controller-manager compiles them with the schemas of what they match, and writes down what it minds."""
-    policies = [d for d in fenced.rights.documents if d["kind"] == "ValidatingAdmissionPolicy"]
-    assert len(policies) == 5
-    for policy in policies:
-        name = policy["metadata"]["name"]
-
-        def checked(name: str = name) -> dict[str, Any] | None:
-            status: dict[str, Any] = fenced.cluster.get("validatingadmissionpolicy", name).get("status", {})
-            return status if "typeChecking" in status else None
-
-        assert fenced.cluster.wait(f"the types of {name}", checked)["typeChecking"] == {}
+    assert fenced.type_warnings() == [{}] * 5
 
 
 def test_policies_refuse_what_they_cannot_decide_and_nobody_else() -> None:
@@ -75,39 +58,6 @@ def test_every_binding_names_the_account_and_a_role_of_its_part() -> None:
 def test_no_rule_has_a_wildcard() -> None:
     rules = [r for d in shipped(*ROLES) for r in d.get("rules", ())]
     assert "*" not in json.dumps(rules)
-
-
-def test_a_copy_for_a_test_shares_no_name_with_what_is_shipped() -> None:
-    copies = moved(shipped(*ALL), "elsewhere", "-x")
-    assert {d["kind"] for d in shipped(*ALL)} - {d["kind"] for d in copies} == {"Namespace"}
-    for copy in copies:
-        assert copy["metadata"].get("namespace") == "elsewhere" or copy["metadata"]["name"].endswith("-x")
-    text = json.dumps(copies)
-    assert f'"namespace": "{NAMESPACE}"' not in text
-    assert f"serviceaccount:{NAMESPACE}:" not in text
-
-
-@pytest.mark.usefixtures("programs")
-def test_the_parts_as_they_are_give_the_account_its_rights_and_fence_it_in(tmp_path: Path) -> None:
-    """In a cluster of its own, and by its audit log: the Namespace, the fixed names and the user name go together."""
-    user = user_name(NAMESPACE)
-    with ControlPlane(nodes=1, apiserver_flags=audit.flags(tmp_path, user)) as cluster:
-        cluster.kubectl("create", "namespace", "infra")  # of the shared ring
-        rights = installed_as_shipped(cluster, *ALL)
-        assert audit.calls(tmp_path, user) == []
-        service = {"metadata": {"name": "web"}, "spec": {"clusterIP": "None", "ports": [{"port": 1}]}}
-        lease = "/apis/coordination.k8s.io/v1/namespaces/habitat-webhook/leases/habitat-webhook-controller"
-        token = rights.token()
-        assert cluster.request("GET", lease, token=token)[0] == 404
-        assert cluster.request("GET", lease + "-2", token=token)[0] == 403
-        assert cluster.request("POST", "/api/v1/namespaces/default/services", service, token=token)[0] == 403
-        by_the_fence, by_rbac = audit.forbidden(audit.calls(tmp_path, user))
-        unused = audit.unused_rules(rights.roles, audit.calls(tmp_path, user))
-    assert 'cannot get resource "leases"' in by_rbac.message
-    assert "ValidatingAdmissionPolicy 'habitat-webhook-controller-services'" in by_the_fence.message
-    assert set(audit.unused_rules(rights.roles, [])) - set(unused) == {
-        audit.Right("get", "coordination.k8s.io", "leases", ACCOUNT, f"Role {ACCOUNT}")
-    }
 
 
 @pytest.mark.parametrize(

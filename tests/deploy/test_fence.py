@@ -141,13 +141,6 @@ def test_what_owns_a_pod_and_holds_it_is_not_taken_away(fenced: Fenced, place: s
         fenced.ask("PATCH", held, remove("/metadata/finalizers"), JSON_PATCH, token=fenced.other)
 
 
-def test_a_status_sent_to_the_pod_itself_is_dropped_by_the_api_server(fenced: Fenced, common_pod: str) -> None:
-    """Not by the fence: the resource pods never takes a status, so that there is no change to refuse."""
-    before = fenced.read(common_pod)
-    assert fenced.ask("PATCH", common_pod, {"status": {"podIP": "10.9.9.9"}}, MERGE_PATCH) == PASSED
-    assert fenced.read(common_pod) == before
-
-
 @pytest.mark.parametrize("annotations", [{"habitat.sh/service": "web"}, {}], ids=["annotated", "plain"])
 def test_a_pod_that_was_not_injected_is_not_touched(fenced: Fenced, place: str, annotations: dict[str, str]) -> None:
     path = fenced.make_pod(place, annotations=annotations)

@@ -5,15 +5,14 @@ RBAC gives the account every verb here, so that only the fence stands in the way
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from tests.controlplane.client import Cluster
-from tests.deploy.fenced import JSON_PATCH, MERGE_PATCH, Fenced, add, remove
-from tests.support.controller_rights import FOLLOW, installed
+from tests.deploy.fenced import JSON_PATCH, MERGE_PATCH, Fenced, add, behind_the_fence, remove
+from tests.support.controller_rights import FOLLOW, RIGHTS
 
 KINDS = {"deployments": "Deployment", "statefulsets": "StatefulSet", "daemonsets": "DaemonSet"}
 IMAGE, OTHER = "registry.example.com:5000/acme/web", "example/sidecar:1.0-20260101000000"
@@ -26,23 +25,8 @@ PASSED = (200, "")
 @pytest.fixture(scope="module")
 def follower(cluster: Cluster) -> Iterator[Fenced]:
     """The controller with the rights and the fence of follow.enabled, and a broad role beside them."""
-    with installed(cluster, "rights", FOLLOW) as rights:
-        name = f"broad-{rights.namespace}"
-        reference = {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": name}
-        subject = {"kind": "ServiceAccount", "namespace": rights.namespace, "name": rights.account}
-        role = {"kind": "ClusterRole", "rules": [{"apiGroups": ["apps"], "resources": ["*"], "verbs": ["*"]}]}
-        documents = [role, {"kind": "ClusterRoleBinding", "roleRef": reference, "subjects": [subject]}]
-        try:
-            for document in documents:
-                header = {"apiVersion": "rbac.authorization.k8s.io/v1", "metadata": {"name": name}}
-                cluster.apply(json.dumps(document | header))
-            fenced = Fenced(rights, rights.token(), "", "")
-            scale = "/apis/apps/v1/namespaces/default/deployments/none/scale"
-            cluster.wait("the broad role", lambda: fenced.ask("GET", scale)[0] == 404)
-            yield fenced
-        finally:
-            for document in documents:
-                cluster.kubectl("delete", document["kind"], name, "--ignore-not-found")
+    with behind_the_fence(cluster, RIGHTS, FOLLOW) as fenced:
+        yield fenced
 
 
 def workload(kind: str, name: str = "web", **parts: Any) -> dict[str, Any]:
@@ -157,13 +141,4 @@ def test_large_workload_is_within_the_cost_budget(follower: Fenced, place: str) 
 
 
 def test_types_of_every_expression_are_right(follower: Fenced) -> None:
-    """kube-controller-manager compiles them with the schemas of what they match, and writes down its warnings."""
-    [name] = [
-        d["metadata"]["name"] for d in follower.rights.documents if d["kind"] == "ValidatingAdmissionPolicy"
-    ]  # fmt: skip
-
-    def checked() -> dict[str, Any] | None:
-        status: dict[str, Any] = follower.cluster.get("validatingadmissionpolicy", name).get("status", {})
-        return status if "typeChecking" in status else None
-
-    assert follower.cluster.wait("the types", checked)["typeChecking"] == {}
+    assert follower.type_warnings() == [{}]

@@ -12,36 +12,36 @@ from pathlib import Path
 
 import pytest
 
-from tests.controlplane.cluster import ControlPlane
+from tests.controlplane.client import Cluster
 from tests.deploy.chart import NAMESPACE
 from tests.deploy.documented import run
 from tests.deploy.installed import Installed
+from tests.support import audit, controller_rights
 from tests.support.manifests import DEPLOY, INSTALL, Document, install
 
 
 @pytest.fixture(scope="module")
-def applied(programs: dict[str, Path]) -> Iterator[Installed]:
+def applied(vacant: Cluster) -> Iterator[Installed]:
     """deploy/install.yaml as docs/quick-start.md has it applied, in a cluster of its own, and a ring in namespace shop.
 
     In the end it is uninstalled as docs/upgrade-uninstall.md says, and what is left is looked at.
     """
-    with ControlPlane(nodes=2) as cluster:
-        cluster.kubectl("create", "namespace", "shop")
-        run(cluster, "quick-start.md", "2. Install habitat-webhook")
-        place = Installed(cluster)
-        place.available()
-        place.publish()
-        cluster.apply("\n---\n".join(json.dumps(d) for d in RING))
-        cluster.kubectl("wait", "pod/web", "-n", "shop", "--for=condition=Ready", "--timeout=60s")
-        yield place
-        run(cluster, "upgrade-uninstall.md", "Uninstall with kubectl")
-        place.gone()
-        left = cluster.get("pods,services,secrets", "-n", "shop")["items"]
-        assert {(d["kind"], d["metadata"]["name"]) for d in left} == {(d["kind"], d["metadata"]["name"]) for d in RING}
-        [pod] = [d for d in left if d["kind"] == "Pod"]
-        assert (pod["status"]["phase"], "deletionTimestamp" in pod["metadata"]) == ("Running", False)
-        run(cluster, "upgrade-uninstall.md", "Clean up rings")
-        assert [d["kind"] for d in cluster.get("pods,services,secrets", "-n", "shop")["items"]] == ["Pod"]
+    cluster = vacant
+    run(cluster, "quick-start.md", "2. Install habitat-webhook")
+    place = Installed(cluster)
+    place.available()
+    place.publish()
+    cluster.apply("\n---\n".join(json.dumps(d) for d in RING))
+    cluster.kubectl("wait", "pod/web", "-n", "shop", "--for=condition=Ready", "--timeout=60s")
+    yield place
+    run(cluster, "upgrade-uninstall.md", "Uninstall with kubectl")
+    place.gone()
+    left = cluster.get("pods,services,secrets", "-n", "shop")["items"]
+    assert {(d["kind"], d["metadata"]["name"]) for d in left} == {(d["kind"], d["metadata"]["name"]) for d in RING}
+    [pod] = [d for d in left if d["kind"] == "Pod"]
+    assert (pod["status"]["phase"], "deletionTimestamp" in pod["metadata"]) == ("Running", False)
+    run(cluster, "upgrade-uninstall.md", "Clean up rings")
+    assert [d["kind"] for d in cluster.get("pods,services,secrets", "-n", "shop")["items"]] == ["Pod"]
 
 
 # A pod that was injected before, and what the controller has made for its ring.
@@ -83,8 +83,29 @@ def test_one_command_installs_it(applied: Installed) -> None:
     assert {role: len(nodes) for role, nodes in by_role.items()} == {"admission": 2, "controller": 2}, "not spread"
 
 
+def test_controller_account_is_limited_and_the_audit_log_shows_it(applied: Installed, audit_folder: Path) -> None:
+    cluster = applied.cluster
+    rights = controller_rights.Installed(cluster, NAMESPACE, install())
+    token = rights.token()
+    service = {"metadata": {"name": "web"}, "spec": {"clusterIP": "None", "ports": [{"port": 1}]}}
+    create = ("POST", "/api/v1/namespaces/default/services?dryRun=All", service)
+    cluster.wait("the fence", lambda: cluster.request(*create, token=token)[0] == 403)
+    before = len(audit.calls(audit_folder, rights.user))
+    lease = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases/{rights.account}"
+    requests = (create, ("GET", lease), ("GET", f"{lease}-2"))
+    assert [cluster.request(*request, token=token)[0] for request in requests] == [403, 404, 403]
+    assert cluster.request("GET", "/api/v1/nodes", token="unknown")[0] == 401
+    cluster.kubectl("get", "pods", as_=rights.user)  # the administrator's call, which uses no right of the account
+    done = audit.calls(audit_folder, rights.user)[before:]
+    by_the_fence, by_rbac, unknown = audit.forbidden(done)
+    assert "ValidatingAdmissionPolicy 'habitat-webhook-controller-services'" in by_the_fence.message
+    assert 'cannot get resource "leases"' in by_rbac.message
+    assert unknown.code == 401
+    used = set(audit.unused_rules(rights.roles, [])) - set(audit.unused_rules(rights.roles, done))
+    assert used == {audit.Right("get", "coordination.k8s.io", "leases", rights.account, f"Role {rights.account}")}
+
+
 AGAIN = {
-    "apply": ["apply", "-f", str(INSTALL)],
     "kustomize": ["apply", "-k", str(DEPLOY)],
     "server-side": ["apply", "--server-side", "-f", str(INSTALL)],
 }
@@ -126,12 +147,12 @@ def test_an_upgrade_with_kubectl_keeps_the_image_the_policy_and_the_ca(applied: 
         assert policy["data"] == {"policy.yaml": POLICY}
         assert applied.published()
     finally:
-        applied.cluster.kubectl("apply", "-f", str(INSTALL))
+        applied.cluster.apply(INSTALL.read_text())
 
 
 def test_it_is_switched_off_and_on_again_without_a_ca_until_the_controller_puts_it_in(applied: Installed) -> None:
     run(applied.cluster, "upgrade-uninstall.md", "Turn injection off and on")
-    applied.cluster.kubectl("apply", "-f", str(INSTALL))
+    applied.cluster.apply(INSTALL.read_text())
     assert all("caBundle" not in w["clientConfig"] for w in applied.configuration()["webhooks"])
     applied.publish()
     assert applied.published()
@@ -152,6 +173,7 @@ def test_all_its_pods_come_back_at_once_though_nobody_answers_and_only_annotated
         return status, answer.get("message", "")
 
     asking = {"habitat.sh/service": "web"}
+    cluster.wait("the API server to go by the label", lambda: created("shop", **asking)[0] != 201)
     status, why = created("shop", **asking)
     assert (status, "failed calling webhook" in why) == (500, True)
     assert [created("shop"), created("kube-system", **asking), created("default", **asking)] == [(201, "")] * 3

@@ -7,18 +7,13 @@ from collections.abc import Iterator
 import pytest
 
 from tests.controlplane.client import Cluster
-from tests.deploy.chart import NAMESPACE, cases
+from tests.deploy.chart import NAMESPACE, RENDERED, documents
 from tests.deploy.installed import DEPLOYMENTS
 from tests.support.manifests import Document, as_text, install, named, rendered
 
-RENDERED = ["install", *(case.name for case in cases())]
 # No API server takes these without the definitions of cert-manager or of the Prometheus operator: they are compared
 # with a golden render and with what test_chart.py says of them, and nothing else.
 FOREIGN = {"Certificate", "Issuer", "PodMonitor", "ServiceMonitor"}
-
-
-def documents(name: str) -> list[Document]:
-    return install() if name == "install" else rendered(name)
 
 
 @pytest.mark.parametrize("name", RENDERED)

@@ -18,11 +18,6 @@ from tests.support.manifests import Document, named, parse
 pytestmark = pytest.mark.usefixtures("programs")
 
 ROLES = {"serve": "habitat-webhook", "controller": "habitat-webhook-controller"}
-CREDENTIALS = {
-    "names": '["regcred", "123"]',
-    "as in a pod": '[{"name": "regcred"}, {"name": "123"}]',
-    "both": '["regcred", {"name": "123"}]',
-}
 
 
 def made(**values: Any) -> list[Document]:
@@ -35,11 +30,10 @@ def pods(documents: list[Document]) -> list[Document]:
     return [d["spec"]["template"]["spec"] for d in documents if d["kind"] == "Deployment"]
 
 
-@pytest.mark.parametrize("spelling", CREDENTIALS)
 @pytest.mark.parametrize("place", ["image_pullSecrets", "global_imagePullSecrets"])
-def test_pull_secrets_are_accepted_in_both_spellings_and_places(place: str, spelling: str) -> None:
-    documents = made(**{place: json.loads(CREDENTIALS[spelling])})
-    assert [pod["imagePullSecrets"] for pod in pods(documents)] == [[{"name": "regcred"}, {"name": "123"}]] * 2
+def test_pull_secrets_are_accepted_in_both_spellings_and_places(place: str) -> None:
+    documents = made(**{place: ["123", {"name": "456"}]})
+    assert [pod["imagePullSecrets"] for pod in pods(documents)] == [[{"name": "123"}, {"name": "456"}]] * 2
 
 
 def test_pull_secrets_of_both_places_are_used_once_each() -> None:
@@ -100,14 +94,19 @@ def test_two_roles_cannot_share_an_account() -> None:
         made(controller_serviceAccount_name="habitat-webhook")
 
 
-@pytest.mark.parametrize("values", [{}, *(yaml.safe_load(case.values.read_text()) for case in cases())])
+CASES = [{}, *(yaml.safe_load(case.values.read_text()) for case in cases())]
+COMMON = {"example.com/team": "platform", "example.com/number": "1"}
+EVERYWHERE = {"commonAnnotations": COMMON, "fullnameOverride": "hab", "namespace_create": True}
+"""Values that change every object. Two tests share their renders."""
+
+
+@pytest.mark.parametrize("values", CASES)
 def test_common_annotations_are_on_every_object_and_on_pods(values: dict[str, Any]) -> None:
-    common = {"example.com/team": "platform", "example.com/number": "1"}
-    documents = made(**values, commonAnnotations=common, namespace_create=True)
+    documents = made(**values, **EVERYWHERE)
     for metadata in [d["metadata"] for d in documents] + [
         d["spec"]["template"]["metadata"] for d in documents if d["kind"] == "Deployment"
     ]:
-        assert common.items() <= metadata["annotations"].items(), metadata
+        assert COMMON.items() <= metadata["annotations"].items(), metadata
 
 
 @pytest.mark.parametrize("role", ROLES)
@@ -129,10 +128,9 @@ MAPS_AND_LISTS = [
 ]
 
 
-@pytest.mark.parametrize("value", MAPS_AND_LISTS)
-def test_null_is_as_good_as_empty(value: str) -> None:
+def test_null_is_as_good_as_empty() -> None:
     """Helm passes it on, for example from a file with `podAnnotations:` and nothing behind it."""
-    assert made(**{value: None}) == made()
+    assert made(**dict.fromkeys(MAPS_AND_LISTS)) == made()
 
 
 @pytest.mark.parametrize("role", ROLES)
@@ -194,9 +192,9 @@ def references(at: Any) -> Iterator[str]:
                 yield from references(value)
 
 
-@pytest.mark.parametrize("values", [{}, *(yaml.safe_load(case.values.read_text()) for case in cases())])
+@pytest.mark.parametrize("values", CASES)
 def test_names_can_begin_otherwise_and_still_fit_together(values: dict[str, Any]) -> None:
-    documents = made(**values, fullnameOverride="hab")
+    documents = made(**values, **EVERYWHERE)
     names = {d["metadata"]["name"] for d in documents if d["kind"] != "Namespace"}
     assert [name for name in names if not re.fullmatch("hab(-.+)?", name)] == []
     keys = {f"habitat-ring-{ring}-key" for ring in values.get("rings", {}).get("adoptKeys", ["default"])}

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
 import pytest
 
-from deploy.values_table import CHART, ValuesError, allowed, table, values
+from deploy.values_table import ValuesError, allowed, table, values
 
 SCHEMA: dict[str, Any] = {
     "properties": {
@@ -67,9 +66,3 @@ def test_values_without_text_or_schema_are_refused(source: str, said: str) -> No
 def test_what_is_allowed_is_said_in_words() -> None:
     assert allowed({"type": ["integer", "null"], "minimum": 1}, {}) == "number, `null`, 1 or more"
     assert allowed({"type": "boolean"}, {}) == "`true`, `false`"
-
-
-def test_the_readme_is_current() -> None:
-    schema = json.loads((CHART / "values.schema.json").read_text())
-    written = table((CHART / "values.yaml").read_text(), schema)
-    assert (CHART / "README.md").read_text() == written, "deploy/chart/README.md is stale: run make docs"

@@ -10,6 +10,12 @@ import pytest
 from tests.controlplane.client import Cluster
 from tests.controlplane.cluster import ControlPlane
 from tests.docs.shop import install, refusal, register
+from tests.support.webhook_config import shipped
+
+CONTENT = (
+    *(f"/apis/apps/v1/namespaces/shop/{resource}" for resource in ("deployments", "replicasets")),
+    *(f"/api/v1/namespaces/shop/{resource}" for resource in ("pods", "events")),
+)
 
 
 @pytest.fixture(scope="package")
@@ -25,8 +31,9 @@ def down(cluster: Cluster) -> Iterator[Cluster]:
     register(cluster)
     cluster.wait("the webhook to be asked", lambda: refusal(cluster))
     yield cluster
-    cluster.kubectl("delete", "mutatingwebhookconfiguration/habitat-webhook", "--ignore-not-found")
-    cluster.kubectl("delete", "deployments", "--all", "--namespace=shop")
-    cluster.kubectl("delete", "pods", "--all", "--namespace=shop", "--wait")
-    cluster.kubectl("delete", "events", "--all", "--namespace=shop")
-    cluster.kubectl("label", "namespace", "shop", "habitat.sh/injection=enabled", "--overwrite")
+    cluster.delete(shipped())
+    cluster.wait("the webhook to be forgotten", lambda: not refusal(cluster))
+    cluster.wait("an empty namespace", lambda: not any(cluster.administer("DELETE", path)["items"] for path in CONTENT))
+    label = {"metadata": {"labels": {"habitat.sh/injection": "enabled"}}}
+    merge = {"Content-Type": "application/merge-patch+json"}
+    assert cluster.request("PATCH", "/api/v1/namespaces/shop", label, headers=merge)[0] == 200

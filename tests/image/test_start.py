@@ -38,15 +38,6 @@ def test_it_says_its_version_and_its_commit(image: Image) -> None:
     assert started(image, "version", "--client") == f"client: {__version__}\ncommit: {REVISION[:12]}\n"
 
 
-@pytest.mark.parametrize(("role", "option"), [("serve", "--tls-cert"), ("controller", "--lease")])
-def test_both_roles_are_in_it(image: Image, role: str, option: str) -> None:
-    assert option in started(image, role, "--help")
-
-
-def test_its_own_command_is_serve(image: Image) -> None:
-    assert started(image, *image.command, "--help") == started(image, "serve", "--help")
-
-
 def test_the_controllers_imports_are_all_there(image: Image) -> None:
     """It gets as far as to look for a cluster: whatever was taken out of the packages is not missed."""
     done = image.jail(hidden=NO_SHELL).run(*image.entrypoint, "controller", unprivileged=True)

@@ -1,17 +1,21 @@
-"""`make image` without docker, podman and buildah: on an archive and on an image in a registry, it makes the same."""
+"""`make image` without docker, podman and buildah: the image starts, and the same tree gives the same one."""
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 from platform import machine
+from zipfile import ZipFile
 
 import pytest
 
+from deploy.image import application
 from deploy.image.base import PLATFORMS, read
-from deploy.image.interpreter import unpack
+from deploy.image.build import DOCKERFILE
+from deploy.image.interpreter import Interpreter, unpack
 from deploy.image.stores import store
 from tests.image import jail
 from tests.image.archives import python_image
@@ -25,43 +29,47 @@ from webhook.images.push import push
 [HERE] = (platform for platform in PLATFORMS if platform.machine == machine())
 
 
-def make_image(name: str, base: object, *options: object) -> str:
-    told = ("--version", "0.0.0-test", "--revision", REVISION, "--base", base)
-    command = [sys.executable, "-m", "deploy.image", name, *map(str, (*told, *options))]
-    done = subprocess.run(command, capture_output=True, text=True, cwd=PROJECT)
+@pytest.fixture(scope="module")
+def base(tmp_path_factory: pytest.TempPathFactory) -> Image:
+    folder = tmp_path_factory.mktemp("base")
+    (folder / "python.tar").write_bytes(python_image(HERE))
+    return read(store(str(folder / "python.tar")), HERE, folder)
+
+
+@pytest.fixture(scope="module")
+def docker_registry(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    folder = tmp_path_factory.mktemp("registry")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_CACHE_HOME", str(folder / "cache"))
+        with registry_process(folder) as name:
+            yield name
+
+
+@pytest.fixture(scope="module")
+def image(base: Image, docker_registry: str, tmp_path_factory: pytest.TempPathFactory) -> Image:
+    """What is in the archive that it writes. It pushes the image, too."""
+    archive = tmp_path_factory.mktemp("image") / "image.tar"
+    push(base, f"{docker_registry}/python:3")
+    command = [sys.executable, "-m", "deploy.image", f"{docker_registry}/habitat-webhook:test", "--push"]
+    command += ["--version=0.0.0-test", f"--revision={REVISION}", f"--base={docker_registry}/python:3"]
+    done = subprocess.run([*command, f"--output={archive}"], capture_output=True, text=True, cwd=PROJECT)
     assert done.returncode == 0, done.stderr
-    return done.stdout
+    return read(store(str(archive)), HERE, archive.parent)
 
 
 @pytest.fixture(scope="module")
-def base(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    file = tmp_path_factory.mktemp("base") / "python.tar"
-    file.write_bytes(python_image(HERE))
-    return file
+def folders(image: Image, tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    """The files of each layer."""
+    made = [tmp_path_factory.mktemp("layer") for _ in image.layers]
+    for layer, folder in zip(image.layers, made, strict=True):
+        folder.chmod(0o755)
+        unpack(layer, folder)
+    return made
 
 
-@pytest.fixture(scope="module")
-def image(base: Path, tmp_path_factory: pytest.TempPathFactory) -> Image:
-    """What is in the archive that it writes."""
-    folder = tmp_path_factory.mktemp("image")
-    make_image("habitat-webhook:test", base, "--output", folder / "image.tar")
-    return read(store(str(folder / "image.tar")), HERE, folder)
-
-
-@pytest.fixture
-def docker_registry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    with registry_process(tmp_path) as name:
-        yield name
-
-
-def test_program_starts_in_it_as_its_user(image: Image, tmp_path: Path) -> None:
+def test_program_starts_in_it_as_its_user(image: Image, folders: list[Path]) -> None:
     if reason := jail.obstacle():
         pytest.skip(f"a container cannot be started here: {reason}")
-    folders = [tmp_path / str(number) for number in range(len(image.layers))]
-    for layer, folder in zip(image.layers, folders, strict=True):
-        folder.mkdir()
-        unpack(layer, folder)
     config = image.config["config"]
     variables = dict(one.split("=", 1) for one in config["Env"])
     container = jail.Jail(folders, environment=variables)
@@ -69,12 +77,26 @@ def test_program_starts_in_it_as_its_user(image: Image, tmp_path: Path) -> None:
     assert done.stdout == f"client: {__version__}\ncommit: {REVISION[:12]}\n", done.stderr
 
 
-def test_same_tree_gives_the_same_image_from_and_in_a_registry(
-    image: Image, base: Path, docker_registry: str, tmp_path: Path
+def test_pushed_image_is_the_written_one(image: Image, docker_registry: str, tmp_path: Path) -> None:
+    assert read(store(f"{docker_registry}/habitat-webhook:test"), HERE, tmp_path).manifest() == image.manifest()
+
+
+def test_application_is_the_same_at_another_time_and_place(
+    base: Image, folders: list[Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    push(read(store(str(base)), HERE, tmp_path), f"{docker_registry}/python:3")
-    name = f"{docker_registry}/habitat-webhook:test"
-    make_image(name, f"{docker_registry}/python:3", "--push")
-    pushed = tmp_path / "pushed"
-    pushed.mkdir()
-    assert read(store(name), HERE, pushed).manifest() == image.manifest()
+    """Without the locked packages: they take most of the time, and are unpacked and compiled as ours is."""
+    with ZipFile(tmp_path / "locked.whl", "w") as wheel:
+        wheel.writestr("kubernetes/aio/__init__.py", "")  # the Dockerfile removes it
+    monkeypatch.setattr(application, "_locked_wheels", lambda *_: [tmp_path / "locked.whl"])
+    python = Interpreter(base, HERE, tmp_path / "root")
+    again = application.application(DOCKERFILE.stages[0], python, HERE, REVISION, tmp_path)
+
+    def locked(folder: str, names: list[str]) -> list[str]:
+        there = tmp_path / Path(folder).relative_to(folders[-1])
+        return list(set(names) - {path.name for path in there.iterdir()})
+
+    first = shutil.copytree(folders[-1] / "app", tmp_path / "first" / "app", symlinks=True, ignore=locked)
+    (first / "bin/python3").unlink()  # `unpack` has made this link relative
+    (first / "bin/python3").symlink_to("/usr/local/bin/python3")
+    assert list(first.rglob("*.pyc"))
+    assert application.layer(first, tmp_path / "1.tar").digest == application.layer(again, tmp_path / "2.tar").digest

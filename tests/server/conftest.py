@@ -4,6 +4,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.controlplane.cluster import ControlPlane
+from tests.server.audited import Audited, flags
 from tests.support.server import WebhookServer, webhook_server
 
 if TYPE_CHECKING:
@@ -22,3 +24,10 @@ def faulty(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
     """One with the engine of tests/support/serve.py, for a module's tests that leave it as they found it."""
     with webhook_server(tmp_path_factory.mktemp("faulty"), faulty=True) as running:
         yield running
+
+
+@pytest.fixture(scope="package")
+def audited(programs: object, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Audited]:
+    directory = tmp_path_factory.mktemp("audited")
+    with ControlPlane(nodes=1, apiserver_flags=flags(directory)) as cluster:
+        yield Audited(cluster, directory)

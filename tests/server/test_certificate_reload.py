@@ -21,15 +21,6 @@ def served(server: WebhookServer) -> int:
         return serial(connection)
 
 
-def test_renewed_certificate_is_served_to_the_next_handshake(tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server:
-        first = served(server)
-        second = server.files.issue()
-        assert served(server) == second != first
-        assert server.metric("certificate_loads_total", result="loaded") == 2
-        assert server.wait_for_line("certificate loaded")["path"] == str(server.files.certificate)
-
-
 def test_swaps_under_load_cost_no_request_and_no_connection(tmp_path: Path) -> None:
     with webhook_server(tmp_path) as server:
         enough, failures, answered, connected = threading.Event(), [], [], []
@@ -64,6 +55,8 @@ def test_swaps_under_load_cost_no_request_and_no_connection(tmp_path: Path) -> N
             client.join()
         assert failures == []
         assert server.metric("certificate_loads_total", result="refused") == 0
+        assert server.metric("certificate_loads_total", result="loaded") == 11
+        assert server.wait_for_line("certificate loaded")["path"] == str(server.files.certificate)
 
 
 def _foreign_key(files: Files) -> None:

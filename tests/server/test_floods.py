@@ -32,12 +32,12 @@ def ask(connection: socket.socket) -> int:
     return read_response(connection)[0]
 
 
-@pytest.mark.parametrize("sent", [b"", b"G", b"GET /livez HTTP/1.1\r\n"])
 @pytest.mark.parametrize("flooded", ["port", "metrics_port"])
-def test_clients_that_never_finish_a_request_keep_nobody_out(server: WebhookServer, flooded: str, sent: bytes) -> None:
+def test_clients_that_never_finish_a_request_keep_nobody_out(server: WebhookServer, flooded: str) -> None:
     with contextlib.ExitStack() as flood, server.connect() as kept:
         assert ask(kept) == 200
-        for number in range(300):
+        # Of each kind, more than either port has room for.
+        for number, sent in enumerate([b"", b"G", b"GET /livez HTTP/1.1\r\n"] * 120):
             pod = flood.enter_context(connect(getattr(server, flooded)))
             with contextlib.suppress(ConnectionError):
                 pod.sendall(sent)

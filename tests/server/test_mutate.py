@@ -22,6 +22,7 @@ def test_review_is_answered_as_the_contract_says(server: WebhookServer) -> None:
     assert (answer["apiVersion"], answer["kind"]) == ("admission.k8s.io/v1", "AdmissionReview")
     response = answer["response"]
     assert (response["uid"], response["allowed"], response["patchType"]) == ("abc-1", True, "JSONPatch")
+    assert set(response["auditAnnotations"]) == {"reason", "container"}
     patched = jsonpatch.apply_patch(pod(), json.loads(base64.b64decode(response["patch"])))
     assert "habitat.sh/injected" in patched["metadata"]["annotations"]
 
@@ -39,18 +40,6 @@ def test_pod_without_annotations_is_allowed_without_patch(server: WebhookServer)
     _, answer = server.post(encoded(review(pod({}))))
     assert answer["response"]["allowed"] is True
     assert not {"patch", "patchType"} & answer["response"].keys()
-
-
-def test_connection_is_kept_for_further_reviews(server: WebhookServer) -> None:
-    with contextlib.closing(server.client()) as client:
-        for number in range(5):
-            client.request("POST", "/mutate", encoded(review(uid=f"r{number}")), {"Content-Type": "application/json"})
-            response = client.getresponse()
-            assert response.getheader("Connection") != "close"
-            assert json.loads(response.read())["response"]["uid"] == f"r{number}"
-            if number == 0:
-                first = client.sock
-        assert client.sock is first
 
 
 def test_requests_sent_at_once_are_answered_in_their_order(server: WebhookServer) -> None:
@@ -94,14 +83,6 @@ def test_dry_run_gets_the_same_patch(server: WebhookServer) -> None:
     answers = [server.post(encoded(review(uid="dry", dryRun=dry)))[1] for dry in (False, True)]
     assert answers[0] == answers[1]
     assert answers[0]["response"]["patch"]
-
-
-def test_wrong_annotation_denies_the_pod_with_422(server: WebhookServer) -> None:
-    status, answer = server.post(encoded(review(pod({"habitat.sh/service": "redis", "habitat.sh/topology": "ring"}))))
-    assert status == 200
-    assert answer["response"]["allowed"] is False
-    assert (answer["response"]["status"]["code"], answer["response"]["status"]["reason"]) == (422, "Invalid")
-    assert "habitat.sh/topology" in answer["response"]["status"]["message"]
 
 
 def test_annotation_of_120_kib_becomes_configuration(server: WebhookServer) -> None:

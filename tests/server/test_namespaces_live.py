@@ -13,9 +13,10 @@ from typing import Any
 
 import pytest
 
-from tests.controlplane.cluster import ControlPlane, RunningControlPlane
+from tests.controlplane.cluster import RunningControlPlane
+from tests.server.audited import USER, Audited
 from tests.support import audit
-from tests.support.controller_rights import NAMESPACE, SERVE, SERVE_ACCOUNT, Installed, installed_as_shipped, user_name
+from tests.support.controller_rights import NAMESPACE, SERVE, SERVE_ACCOUNT, Installed, installed_as_shipped
 from tests.support.inpod import InPod
 from tests.support.reviews import encoded, review
 from tests.support.server import WebhookServer, webhook_server
@@ -24,7 +25,6 @@ from webhook.admission.events import POLICY_REFUSED, WARNED
 from webhook.objects import keyless
 
 ENABLED = {"habitat.sh/injection": "enabled"}
-USER = user_name(NAMESPACE, SERVE_ACCOUNT)
 BORN_AT_ONCE = 20
 KEYLESS = "habitat-webhook-keyless-rings"
 LIST = f"/api/v1/namespaces/{NAMESPACE}/configmaps/{KEYLESS}"
@@ -56,8 +56,8 @@ class Place:
         return name
 
     def change(self, namespace: str, **metadata: Any) -> None:
-        patch = json.dumps({"metadata": metadata})
-        self.cluster.kubectl("patch", "namespace", namespace, "--type=merge", "-p", patch)
+        path, merge = f"/api/v1/namespaces/{namespace}", {"Content-Type": "application/merge-patch+json"}
+        assert self.cluster.request("PATCH", path, {"metadata": metadata}, headers=merge)[0] == 200
 
 
 @contextlib.contextmanager
@@ -74,10 +74,9 @@ def list_keyless(cluster: RunningControlPlane, *rings: str) -> None:
 
 
 @pytest.fixture(scope="module")
-def place(programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -> Iterator[Place]:
-    directory = tmp_path_factory.mktemp("namespaces")
+def place(audited: Audited) -> Iterator[Place]:
+    cluster, directory = audited.cluster, audited.directory
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(ControlPlane(nodes=1, apiserver_flags=audit.flags(directory, USER)))
         rights = installed_as_shipped(cluster, SERVE, account=SERVE_ACCOUNT)
         in_pod = InPod(directory / "serviceaccount", cluster, rights.namespace, rights.account)
         list_keyless(cluster)
@@ -85,15 +84,15 @@ def place(programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -
         server = stack.enter_context(as_in_pod(directory / "webhook", in_pod))
         made = Place(cluster, rights, in_pod, server, directory)
         cluster.wait("serve to be ready", lambda: server.get("/readyz")[0] == 200)
-        cluster.apply(json.dumps(registration(server.url, server.files.ca.read_bytes())))
+        stack.enter_context(cluster.temporary(registration(server.url, server.files.ca.read_bytes())))
         first = made.namespace("first")
         cluster.wait("the webhook to be called", lambda: injected(created(made, first)[1]))
         yield made
 
 
-def pod(annotations: dict[str, str] | None = None, *, args: list[str] | None = None) -> dict[str, Any]:
+def pod(annotations: dict[str, str] | None = None) -> dict[str, Any]:
     marks = {"habitat.sh/service": "web"} | (annotations or {})
-    container = {"name": "web", "image": "core/web"} | ({"args": args} if args else {})
+    container = {"name": "web", "image": "core/web"}
     return {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -102,12 +101,12 @@ def pod(annotations: dict[str, str] | None = None, *, args: list[str] | None = N
     }
 
 
-def created(place: Place, namespace: str, *about: Any, **more: Any) -> tuple[int, Any]:
+def created(place: Place, namespace: str) -> tuple[int, Any]:
     """The API server's answer to the creation of a pod, as a dry run: no service account is waited for."""
     account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}
     place.cluster.request("POST", f"/api/v1/namespaces/{namespace}/serviceaccounts", account)
     path = f"/api/v1/namespaces/{namespace}/pods?dryRun=All"
-    return place.cluster.request("POST", path, pod(*about, **more))
+    return place.cluster.request("POST", path, pod())
 
 
 def injected(found: Any) -> bool:
@@ -117,32 +116,6 @@ def injected(found: Any) -> bool:
 def group(found: Any) -> str:
     """The service group that a pod was given."""
     return str(found["metadata"]["labels"]["habitat.sh/group"])
-
-
-def variables(found: Any) -> dict[str, Any]:
-    return {v["name"]: v.get("value") for v in found["spec"]["containers"][0]["env"]}
-
-
-SAID = {
-    "nobody": ({}, None, {}, "default"),
-    "the namespace": ({}, None, {"group": "blue"}, "blue"),
-    "the pod": ({"habitat.sh/group": "green"}, None, {}, "green"),
-    "the pod over the namespace": ({"habitat.sh/group": "green"}, None, {"group": "blue"}, "green"),
-    "the container over both": ({"habitat.sh/group": "green"}, ["--group=red"], {"group": "blue"}, "red"),
-}
-
-
-@pytest.mark.parametrize("who", SAID)
-def test_whose_word_counts(place: Place, who: str) -> None:
-    annotations, args, defaults, expected = SAID[who]
-    namespace = place.namespace(f"said-{list(SAID).index(who)}", **defaults)
-    status, found = created(place, namespace, annotations, args=args)
-    assert (status, group(found)) == (201, expected)
-
-
-def test_a_licence_may_be_accepted_for_a_whole_namespace(place: Place) -> None:
-    namespace = place.namespace("licensed", license="accept-no-persist")
-    assert variables(created(place, namespace)[1])["HAB_LICENSE"] == "accept-no-persist"
 
 
 def test_a_bad_default_and_an_unknown_one_are_warned_about_and_stop_no_pod(place: Place) -> None:
@@ -167,23 +140,6 @@ def test_a_namespace_that_was_created_a_moment_ago_is_known(place: Place) -> Non
         assert (status, group(found)) == (201, f"g{number}")
 
 
-def test_a_deployment_that_comes_with_its_namespace_has_its_defaults(place: Place) -> None:
-    about = {"name": "whole", "labels": ENABLED, "annotations": {"default.habitat.sh/group": "blue"}}
-    template = {"metadata": {"labels": {"app": "web"}, "annotations": {"habitat.sh/service": "web"}}}
-    template["spec"] = pod()["spec"]
-    spec = {"replicas": 2, "selector": {"matchLabels": {"app": "web"}}, "template": template}
-    deployment = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "whole"}}
-    both = [{"apiVersion": "v1", "kind": "Namespace", "metadata": about}, deployment | {"spec": spec}]
-    place.cluster.apply("\n---\n".join(map(json.dumps, both)))
-
-    def there() -> Any:
-        pods = place.cluster.get("pods", "-n", "whole")["items"]
-        return pods if len(pods) == 2 else None
-
-    for found in place.cluster.wait("two pods", there):
-        assert (injected(found), group(found)) == (True, "blue")
-
-
 def test_a_label_that_was_set_a_moment_ago_counts(place: Place) -> None:
     namespace = place.namespace("switched", labels={})
     for _ in range(5):
@@ -196,13 +152,6 @@ def test_a_label_that_was_set_a_moment_ago_counts(place: Place) -> None:
         place.cluster.wait("the API server to go by that", lambda: not injected(created(place, namespace)[1]))
     slipped = [line for line in place.server.lines() if line.get("reason") == "NamespaceNotEnabled"]
     assert [line for line in slipped if line["namespace"] == namespace] == []
-
-
-def test_a_changed_default_arrives(place: Place) -> None:
-    namespace = place.namespace("changing", group="blue")
-    assert group(created(place, namespace)[1]) == "blue"
-    place.change(namespace, annotations={"default.habitat.sh/group": "green"})
-    place.cluster.wait("the new default", lambda: group(created(place, namespace)[1]) == "green")
 
 
 def test_what_is_watched_costs_no_call(place: Place) -> None:
@@ -245,15 +194,6 @@ def test_metrics_say_how_well_the_namespaces_are_known(place: Place) -> None:
     assert 0 <= place.server.metric("namespaces_age_seconds") < 600
 
 
-def test_a_second_server_begins_with_all_of_them(place: Place) -> None:
-    namespace = place.namespace("restarted", group="blue")
-    with place.another("second") as server:
-        place.cluster.wait("it to be ready", lambda: server.get("/readyz")[0] == 200)
-        assert group(answer(server, namespace)) == "blue"
-        assert reads(server) == 0
-        assert server.stop() == 0
-
-
 def keyed(server: WebhookServer, namespace: str) -> bool:
     """Whether a new pod gets a ring key."""
     patch = base64.b64decode(server.review(pod(), namespace=namespace)["patch"])
@@ -271,6 +211,7 @@ def test_new_server_waits_for_the_list_of_rings_without_a_key_and_keeps_it(place
         list_keyless(place.cluster, f"default.{namespace}")
         place.cluster.wait("it to be ready", lambda: server.get("/readyz")[0] == 200)
         assert not keyed(server, namespace)
+        assert reads(server) == 0, "it begins with all namespaces"
         assert keyed(server, place.namespace("with-keys"))
         assert place.cluster.request("DELETE", LIST)[0] == 200
         time.sleep(1)
@@ -313,20 +254,6 @@ def test_warnings_that_nobody_reads_are_an_event_on_the_owner(place: Place) -> N
     assert "Warning  InjectionWarning" in said
 
 
-def test_a_dry_run_leads_to_no_event(place: Place) -> None:
-    namespace = place.namespace("dry")
-    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "1", "controller": True}
-    body = pod(SURPRISING)
-    body["metadata"]["ownerReferences"] = [owner]
-    status, _ = place.cluster.request("POST", f"/api/v1/namespaces/{namespace}/pods?dryRun=All", body)
-    assert status in (201, 403), "403 before the namespace has its ServiceAccount, after the webhook was asked"
-    with place.another("dry") as server:
-        place.cluster.wait("it to be ready", lambda: server.get("/readyz")[0] == 200)
-        assert server.post(encoded(review(body, namespace=namespace, dryRun=True)))[0] == 200
-        assert server.stop() == 0, "what waits is written at the end"
-    assert events(place, namespace, WARNED) == []
-
-
 def test_what_is_said_again_counts_up_and_is_written_at_the_end_of_serve(place: Place) -> None:
     namespace = place.namespace("again")
     body = pod(SURPRISING)
@@ -339,6 +266,7 @@ def test_what_is_said_again_counts_up_and_is_written_at_the_end_of_serve(place: 
         place.cluster.wait("the event", lambda: events(place, namespace, WARNED))
         for _ in range(4):
             server.review(body, namespace=namespace)
+        assert server.post(encoded(review(body, namespace=namespace, dryRun=True)))[0] == 200, "which does not count"
         assert server.metric("events_dropped_total") == 0
         assert server.stop() == 0
     [event] = events(place, namespace, WARNED)

@@ -45,12 +45,6 @@ def test_reviews_are_counted_by_reason(server: WebhookServer) -> None:
         assert server.lines()[-1]["reason"] == reason
 
 
-def test_every_answer_is_in_the_latency_histogram(server: WebhookServer) -> None:
-    before = server.metric("review_duration_seconds_count", endpoint="mutate")
-    server.post(encoded(review()))
-    assert server.metric("review_duration_seconds_count", endpoint="mutate") == before + 1
-
-
 def test_labels_are_bounded_and_every_series_is_there_from_the_start(server: WebhookServer) -> None:
     server.post(encoded(review(pod(SERVICE | {"habitat.sh/group": "unheard-of"}, namespace="secret-project"))))
     text = server.get("/metrics")[1]

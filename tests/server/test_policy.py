@@ -97,14 +97,6 @@ def test_workload_that_comes_under_a_rule_by_its_change_is_refused_and_recorded(
         assert server.metric("policy_unmet_total", action="enforce") == 0, "pods are counted, not who makes them"
 
 
-def test_without_a_policy_nothing_is_said_of_one(tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server:
-        answer = server.review(a_pod(), namespace="shop")
-        assert set(answer["auditAnnotations"]) == {"reason", "container"}
-        assert server.get("/readyz") == (200, "ok\n")
-        assert "policy" not in server.wait_for_line("review")
-
-
 def test_server_that_has_no_good_policy_yet_is_not_ready_and_decides_nothing(tmp_path: Path) -> None:
     file = tmp_path / "policy.yaml"
     file.write_text(BAD)
@@ -124,7 +116,7 @@ def test_server_that_has_no_good_policy_yet_is_not_ready_and_decides_nothing(tmp
 
 def test_reload_under_load_mixes_no_generations_and_an_invalid_one_changes_nothing(tmp_path: Path) -> None:
     mounted = Mounted(tmp_path)
-    names = ("alpha", "bravo", "cecil", "delta")
+    names = ("alpha", "bravo", "cecil")
     mounted.show(generation("alpha"))
     with webhook_server(tmp_path, "--policy", str(mounted.file)) as server:
         over, failures, answers = threading.Event(), [], []

@@ -7,22 +7,20 @@ webhook itself has to decide.
 from __future__ import annotations
 
 import contextlib
-import json
 import re
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.controlplane.cluster import ControlPlane, RunningControlPlane
-from tests.support.controller_rights import SERVE, SERVE_ACCOUNT, installed_as_shipped
+from tests.controlplane.client import Cluster
+from tests.support.controller_rights import SERVE, SERVE_ACCOUNT, installed
 from tests.support.server import WebhookServer, webhook_server
 from tests.support.webhook_config import registration
 from webhook.inject.reasons import Reason
 from webhook.server.metrics import ServeMetrics
 
-SHOP, PLAIN, OFF, OWN = "shop", "plain", "off", "own"
+SHOP, PLAIN, OFF, OWN = "reasons-shop", "reasons-plain", "reasons-off", "reasons-own"
 POLICY = """\
 apiVersion: policy.habitat.sh/v1
 kind: Policy
@@ -36,16 +34,15 @@ rules:
     match: {podSelector: {matchLabels: {tier: database}}}
     inject: true
 """
-Place = tuple[RunningControlPlane, WebhookServer]
+Place = tuple[Cluster, WebhookServer]
 
 
 @pytest.fixture(scope="module")
-def place(programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -> Iterator[Place]:
+def place(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Place]:
     directory = tmp_path_factory.mktemp("reasons")
     (directory / "policy.yaml").write_text(POLICY)
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(ControlPlane(nodes=1))
-        kubeconfig = installed_as_shipped(cluster, SERVE, account=SERVE_ACCOUNT).kubeconfig()
+        kubeconfig = stack.enter_context(installed(cluster, SERVE, account=SERVE_ACCOUNT)).kubeconfig()
         flags = (
             f"--kubeconfig={kubeconfig}",
             "--events",
@@ -55,15 +52,13 @@ def place(programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -
         server = stack.enter_context(webhook_server(directory, *flags))
         for name, label in {SHOP: "enabled", PLAIN: "", OFF: "disabled", OWN: "enabled"}.items():
             metadata = {"name": name, "labels": {"habitat.sh/injection": label} if label else {}}
-            assert cluster.request("POST", "/api/v1/namespaces", {"metadata": metadata})[0] == 201
-            cluster.wait(
-                "its ServiceAccount",
-                lambda name=name: (
-                    cluster.request("GET", f"/api/v1/namespaces/{name}/serviceaccounts/default")[0] == 200
-                ),
-            )
+            stack.enter_context(cluster.temporary({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}))
+            for made in ("serviceaccounts/default", "configmaps/kube-root-ca.crt"):
+                path = f"/api/v1/namespaces/{name}/{made}"
+                cluster.wait(path, lambda path=path: cluster.request("GET", path)[0] == 200)
         cluster.wait("serve to be ready", lambda: server.get("/readyz")[0] == 200)
-        cluster.apply(json.dumps(everything(registration(server.url, server.files.ca.read_bytes()))))
+        configuration = registration(server.url, server.files.ca.read_bytes(), name="reasons")
+        stack.enter_context(cluster.temporary(everything(configuration)))
         cluster.wait("the webhook to be called", lambda: asked(cluster, pod()) and server.reviews_seen())
         yield cluster, server
 
@@ -91,7 +86,7 @@ def pod(annotations: dict[str, str] | None = None, *, name: str = "", **spec: An
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [container], **spec}}
 
 
-def asked(cluster: RunningControlPlane, body: dict[str, Any], namespace: str = SHOP, *, dry: bool = True) -> int:
+def asked(cluster: Cluster, body: dict[str, Any], namespace: str = SHOP, *, dry: bool = True) -> int:
     """The status of the creation."""
     resource = body["kind"].lower() + "s"
     path = f"/api/v1/namespaces/{namespace}/{resource}" + ("?dryRun=All" if dry else "")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
 import signal
 import threading
 from pathlib import Path
@@ -60,6 +59,8 @@ def test_idle_connections_do_not_keep_the_server_from_ending(tmp_path: Path) -> 
         assert server.wait() == 0
         assert connection.recv(1) == b""
         server.wait_for_line("stopped")
+        with pytest.raises(ConnectionRefusedError):
+            server.connect_plain()
 
 
 def test_client_that_never_ends_its_request_does_not_keep_the_server_from_ending(tmp_path: Path) -> None:
@@ -85,13 +86,6 @@ def test_during_the_shutdown_delay_it_answers_new_clients_and_is_not_ready(tmp_p
         assert server.wait() == 0
 
 
-def test_stopped_server_refuses_connections(tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server:
-        server.stop()
-        with pytest.raises(ConnectionRefusedError):
-            server.connect_plain()
-
-
 def test_interrupt_ends_it_at_once(tmp_path: Path) -> None:
     with webhook_server(tmp_path, "--shutdown-delay", "300") as server:
         server.process.send_signal(signal.SIGINT)
@@ -104,15 +98,6 @@ def test_worker_whose_arbiter_was_killed_ends_too(tmp_path: Path) -> None:
         server.process.wait()
         server.wait_for_line("stopped")
         wait_for("the worker's end", lambda: None if Path(f"/proc/{server.worker}").exists() else 1)
-
-
-def test_worker_that_died_is_replaced_on_the_same_ports(tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server:
-        os.kill(server.worker, signal.SIGKILL)
-        wait_for("a second worker", lambda: 1 if sum(x["message"] == "serving" for x in server.lines()) == 2 else None)
-        assert server.post(encoded(review()))[0] == 200
-        assert server.get("/readyz")[0] == 200
-        server.worker = next(x["pid"] for x in reversed(server.lines()) if x["message"] == "serving")
 
 
 def test_no_request_that_was_sent_is_lost_when_the_server_stops_under_load(tmp_path: Path) -> None:

@@ -170,15 +170,10 @@ def _call(event: Mapping[str, Any]) -> Call:
     )
 
 
-def forbidden(calls: Iterable[Call], expected: Iterable[tuple[str, str]] = ()) -> list[Call]:
-    """The calls that were answered with 401 or 403, by RBAC or by an admission policy, each kind once.
-
-    expected: (verb, resource) of calls that are to be refused, resource as in a rule ("pods", "pods/status").
-    """
-    allowed = set(expected)
+def forbidden(calls: Iterable[Call]) -> list[Call]:
+    """The calls that were answered with 401 or 403, by RBAC or by an admission policy, each kind once."""
     relevant = (c for c in calls if "because it is being terminated" not in c.message)  # no right allows these
-    refused = {c for c in relevant if c.code in REFUSED and (c.verb, _resource(c)) not in allowed}
-    return sorted(refused)
+    return sorted({c for c in relevant if c.code in REFUSED})
 
 
 def unused_rules(roles: Sequence[Mapping[str, Any]], calls: Iterable[Call]) -> list[Right]:

@@ -143,9 +143,7 @@ def installed(cluster: Cluster, *parts: str, account: str = ACCOUNT) -> Iterator
         try:
             yield applied(Installed(cluster, namespace, documents, account))
         finally:
-            for document in documents:
-                if document["kind"] in CLUSTER_SCOPED:
-                    cluster.kubectl("delete", document["kind"], document["metadata"]["name"], "--ignore-not-found")
+            cluster.delete(*(d for d in documents if d["kind"] in CLUSTER_SCOPED))
 
 
 def installed_as_shipped(cluster: Cluster, *parts: str, account: str = ACCOUNT) -> Installed:
@@ -241,6 +239,12 @@ def _fenced(made: Installed, policy: Document) -> bool:
     limited = re.search("system:serviceaccount:[a-z0-9:-]+", str(policy["spec"]["matchConditions"]))
     probe = _PROBES[policy["spec"]["matchConstraints"]["resourceRules"][0]["resources"][0]]
     body = {"apiVersion": "v1", "metadata": {"name": "fence-probe", "namespace": made.namespace}} | probe
-    command = ["create", "--dry-run=server", "--as-group=system:masters", "-f", "-"]
-    done = made.cluster.run_kubectl(*command, as_=limited[0] if limited else made.user, input=json.dumps(body))
-    return done.returncode != 0 and f"ValidatingAdmissionPolicy '{policy['metadata']['name']}'" in done.stderr
+    cluster, user = made.cluster, limited[0] if limited else made.user
+    if cluster.access.client is None:
+        command = ["create", "--dry-run=server", "--as-group=system:masters", "-f", "-"]
+        said = cluster.run_kubectl(*command, as_=user, input=json.dumps(body)).stderr
+    else:
+        headers = {"Impersonate-User": user, "Impersonate-Group": "system:masters"}
+        _, answer = cluster.request("POST", f"{cluster.collection(body)}?dryRun=All", body, headers=headers)
+        said = answer.get("message", "")
+    return f"ValidatingAdmissionPolicy '{policy['metadata']['name']}'" in said

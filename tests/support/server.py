@@ -6,26 +6,21 @@ import contextlib
 import http.client
 import json
 import os
-import re
 import signal
 import socket
 import ssl
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
-from tests.controlplane.processes import tail
-from tests.support.forked import started
 from tests.support.reviews import encoded, review
+from tests.support.role import PATIENCE, RoleProcess
 from tests.support.serve import misbehaving
 from tests.support.tls import Files
 from webhook.cli.main import main
 
 ROOT = Path(__file__).resolve().parents[2]
-PATIENCE = 20.0
-"""Seconds to wait for what will come; long, since machines under test are busy, and never waited for in full."""
-
 T = TypeVar("T")
 
 
@@ -39,8 +34,8 @@ def wait_for(what: str, find: Callable[[], T | None]) -> T:
     return found
 
 
-class WebhookServer:
-    """Runs until `stop`; every log line is kept. It calls an API server only when a flag names a kubeconfig.
+class WebhookServer(RoleProcess):
+    """Starts `serve`. It calls an API server only when a flag names a kubeconfig.
 
     faulty: with the engine of tests/support/serve.py. program: a command that runs `habitat-webhook`,
     instead of a fork.
@@ -57,44 +52,20 @@ class WebhookServer:
         self.files = files or Files(directory)
         if files is None:
             self.files.issue()
-        self.output = directory / "log"
         where = ("--tls-cert", str(self.files.certificate), "--tls-key", str(self.files.key))
         listen = ("--listen", "127.0.0.1:0", "--metrics-listen", "127.0.0.1:0")
-        environment = {k: v for k, v in os.environ.items() if not k.startswith("HABITAT_WEBHOOK_")}
-        environment["PYTHONPATH"] = str(ROOT)
         if not any(flag.startswith("--kubeconfig") for flag in flags):
             flags = ("--namespaces=none", *flags)
-        self.process = started(
-            program or (misbehaving if faulty else main),
-            "serve",
-            *(*listen, *where, *flags),
-            log=self.output,
-            environment=environment,
-            cwd=directory,
-        )
-        try:
-            serving = self.wait_for_line("serving")
-        except AssertionError:
-            self.kill()
-            raise AssertionError(f"the server did not start:\n{tail(self.output)}") from None
-        self.port = int(serving["listen"].rsplit(":", 1)[1])
-        self.metrics_port = int(serving["metrics_listen"].rsplit(":", 1)[1])
-        self.worker = int(serving["pid"])
+        run = program or (misbehaving if faulty else main)
+        super().__init__(run, "serve", *listen, *where, *flags, output=directory / "log", first="serving")
+        self.port = int(self.first_line["listen"].rpartition(":")[2])
+        self.worker = int(self.first_line["pid"])
         self.trust = self.files.client() if self.files.ca.exists() else None
 
     # the process
 
-    def lines(self) -> list[dict[str, Any]]:
-        """The log so far; fails when a line is not one JSON object."""
-        if not self.output.exists():
-            return []
-        whole = self.output.read_text().rpartition("\n")[0]
-        return [json.loads(line) for line in whole.splitlines()]
-
     def wait_for_line(self, message: str, **fields: Any) -> dict[str, Any]:
         def find() -> dict[str, Any] | None:
-            if self.process.poll() is not None and not self.lines():
-                raise AssertionError(f"the server has ended: {tail(self.output)}")
             wanted = (
                 line for line in self.lines() if line["message"].startswith(message) and fields.items() <= line.items()
             )
@@ -102,26 +73,10 @@ class WebhookServer:
 
         return wait_for(f"the log line {message!r} {fields or ''}", find)
 
-    def terminate(self) -> None:
-        self.process.send_signal(signal.SIGTERM)
-
-    def wait(self) -> int:
-        return self.process.wait(PATIENCE)
-
-    def stop(self) -> int:
-        """SIGTERM and the exit code; SIGKILL for one that does not end."""
-        try:
-            if self.process.poll() is None:
-                self.terminate()
-            return self.wait()
-        finally:
-            self.kill()
-
     def kill(self) -> None:
         """End what still runs, the arbiter and then the worker that it leaves behind."""
         if self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
+            super().kill()
             if hasattr(self, "worker"):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(self.worker, signal.SIGKILL)
@@ -162,40 +117,13 @@ class WebhookServer:
 
     def reviews_seen(self) -> int:
         """How many reviews the server has answered, by its own metrics."""
-        samples = re.findall(r"^habitat_webhook_reviews_total\{\S+ (\S+)$", self.get("/metrics")[1], re.MULTILINE)
-        return sum(int(float(sample)) for sample in samples)
-
-    def get(self, path: str) -> tuple[int, str]:
-        """Status and text from the plain port."""
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.metrics_port, timeout=PATIENCE)) as client:
-            client.request("GET", path)
-            response = client.getresponse()
-            return response.status, response.read().decode()
-
-    def metric(self, name: str, **labels: str) -> float:
-        """The value of one sample; 0 when there is none."""
-        text = ",".join(f'{k}="{v}"' for k, v in labels.items())
-        sample = re.escape(f"habitat_webhook_{name}" + (f"{{{text}}}" if text else ""))
-        found = re.search(rf"^{sample} (\S+)$", self.get("/metrics")[1], re.MULTILINE)
-        return float(found[1]) if found else 0.0
+        return int(self.metric("reviews_total"))
 
     def errors(self, kind: str) -> float:
         return self.metric("errors_total", kind=kind)
 
 
-@contextlib.contextmanager
-def webhook_server(
-    directory: Path,
-    *flags: str,
-    files: Files | None = None,
-    faulty: bool = False,
-    program: Sequence[str] = (),
-) -> Iterator[WebhookServer]:
-    server = WebhookServer(directory, *flags, files=files, faulty=faulty, program=program)
-    try:
-        yield server
-    finally:
-        server.stop()
+webhook_server = WebhookServer
 
 
 def request_bytes(body: bytes, *, length: int | None = None, extra: str = "") -> bytes:

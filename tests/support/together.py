@@ -22,6 +22,8 @@ CLUSTERS = (
     "tests/controller/follow/",
     "tests/docs/",
     "tests/live/",
+    "tests/demo/",
+    "tests/server/",
 )
 """Folders whose files share a cluster of their own, an installation or an image. The slowest are first."""
 

@@ -1,0 +1,49 @@
+"""An API server that keeps an audit log, and shows a client certificate to webhooks."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from tests.controlplane.cluster import RunningControlPlane
+from tests.controlplane.pki import Authority
+from tests.support import audit
+from tests.support.controller_rights import NAMESPACE, SERVE_ACCOUNT, user_name
+
+USER = user_name(NAMESPACE, SERVE_ACCOUNT)
+CREATOR = user_name("kube-system", "replicaset-controller")
+
+ADMISSION = """\
+apiVersion: apiserver.config.k8s.io/v1
+kind: AdmissionConfiguration
+plugins:
+  - name: MutatingAdmissionWebhook
+    configuration:
+      apiVersion: apiserver.config.k8s.io/v1
+      kind: WebhookAdmissionConfiguration
+      kubeConfigFile: {directory}/webhooks.kubeconfig
+"""
+"""As docs/security.md has it."""
+
+KUBECONFIG = """\
+apiVersion: v1
+kind: Config
+users:
+  - name: "*"
+    user: {{client-certificate: {pair.certificate}, client-key: {pair.key}}}
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class Audited:
+    """directory: has the audit log, and `ca.crt` that verifies the client certificate."""
+
+    cluster: RunningControlPlane
+    directory: Path
+
+
+def flags(directory: Path) -> list[str]:
+    pair = Authority(directory).client("api-server", user="api-server")
+    (directory / "admission.yaml").write_text(ADMISSION.format(directory=directory))
+    (directory / "webhooks.kubeconfig").write_text(KUBECONFIG.format(pair=pair))
+    return [f"--admission-control-config-file={directory}/admission.yaml", *audit.flags(directory, USER, CREATOR)]
