@@ -84,12 +84,12 @@ class Trial:
             tell=lambda ring, pods, kind, reason, note: self.events.append((reason, note)),
         )
 
-    def look(self, *pods: Member, leader: Member | None = None) -> float | None:
+    def look(self, *pods: Member, leader: Member | None = None, **known: frozenset[str]) -> float | None:
         """Have the Supervisors of these pods, which are in one ring, say who leads, and look."""
         for pod in pods:
             self.index.put(pod)
         ring = pods[0].ring or RING
-        self.leaders.heard(ring, {GROUP: Standing(leader.uid if leader else "")}, pods)
+        self.leaders.heard(ring, {GROUP: Standing(leader.uid if leader else "", **known)}, pods)
         steps = Steps()
         self.leaders.look(ring, pods, steps)
         if steps.errors:
@@ -150,6 +150,16 @@ def test_the_event_says_why_the_leader_is_another_one(state: dict[str, Any], rea
     trial.look(led(ONE, **state), TWO, leader=TWO)
     assert trial.events[0][0] == reason
     assert why in trial.events[0][1]
+
+
+def test_event_reports_a_crash_that_is_noticed_after_the_label_was_removed() -> None:
+    """The restarted Supervisor reports that it does not lead before the controller reads its new member id."""
+    trial = Trial()
+    trial.look(led(ONE), TWO, refuted=frozenset({ONE.uid}))
+    trial.look(ONE, TWO, leader=TWO, ended=frozenset({ONE.uid}))
+    [(reason, note)] = trial.events
+    assert reason == "LeaderElected"
+    assert "after web-1, whose container has ended." in note
 
 
 def test_leader_of_a_new_ring_waits_until_the_last_old_pod_is_deleted() -> None:

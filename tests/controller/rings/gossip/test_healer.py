@@ -59,6 +59,9 @@ class Ring:
     healer: Healer
     pods: dict[str, Member]
 
+    def leader_at(self) -> str:
+        return next(at for at, process in self.lab.listening.items() if process.identity == leader(process))
+
     def look(self) -> Look:
         look = self.healer.look(self.pods.values(), NOW + self.lab.clock.now)
         self.lab.wait(2)
@@ -142,7 +145,7 @@ def test_members_that_hundreds_of_pods_invent_are_not_kept() -> None:
 
 
 def test_a_killed_container_is_reported_and_replaced_as_leader(ring: Ring) -> None:
-    at = next(at for at, process in ring.lab.listening.items() if process.identity == leader(process))
+    at = ring.leader_at()
     ring.lab.listening[at].kill()
     ring.pods[at] = replace(ring.pods[at], running_since=None)
     kinds = [message.kind for _ in range(3) for message in ring.look().told]
@@ -150,7 +153,7 @@ def test_a_killed_container_is_reported_and_replaced_as_leader(ring: Ring) -> No
 
 
 def test_a_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_its_end(ring: Ring) -> None:
-    at = next(at for at, process in ring.lab.listening.items() if process.identity == leader(process))
+    at = ring.leader_at()
     ring.lab.listening[at].kill()
     look = ring.healer.look(ring.pods.values(), NOW + ring.lab.clock.now, cut_off={ring.pods[at].uid})
     assert [message.kind for message in look.told][:2] == [Kind.SUCCESSION, Kind.SUCCESSION]
@@ -158,13 +161,29 @@ def test_a_leader_that_refuses_connections_is_replaced_before_kubernetes_reports
     assert standing.ended == {ring.pods[at].uid} <= standing.refuted
 
 
+@pytest.mark.parametrize("since", ["refuses connections", "has another id", "is reported as restarted"])
+def test_healer_still_reports_the_crash_of_a_leader_when_the_next_one_is_certain(ring: Ring, since: str) -> None:
+    """A busy controller never sees the pod without a running container."""
+    at = ring.leader_at()
+    ring.lab.listening[at].kill()
+    if since != "refuses connections":
+        ring.lab.start(at, leads=True)
+        ring.lab.wait(2)
+    if since == "is reported as restarted":
+        ring.pods[at] = replace(ring.pods[at], running_since=NOW + ring.lab.clock.now)
+    standings = (ring.look().standings[GROUP] for _ in range(20))
+    crashed = ring.pods[at].uid
+    assert next(one for one in standings if one.leader not in ("", crashed)).ended == {crashed}
+
+
 def leads_after_a_while(ring: Ring, *sick: str) -> str:
     """Return the address of the leader. sick: the pods that have not been Ready for long."""
     for at, there in ring.pods.items():
         since = NOW - 100 if at in sick else None
         ring.pods[at] = replace(there, ready=at not in sick, unready_since=since, unhealthy_after=60)
-    told = {message.kind for _ in range(5) for message in ring.look().told}
-    assert told <= {Kind.RELIEF}
+    looks = [ring.look() for _ in range(5)]
+    assert {message.kind for look in looks for message in look.told} <= {Kind.RELIEF}
+    assert not any(look.standings[GROUP].ended for look in looks)
     found = leader(*ring.lab.listening.values())
     return next(at for at, process in ring.lab.listening.items() if process.identity == found)
 
@@ -181,7 +200,7 @@ def test_a_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> N
 
 
 def test_a_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) -> None:
-    at = next(at for at, process in ring.lab.listening.items() if process.identity == leader(process))
+    at = ring.leader_at()
     going = ring.pods[at] = replace(ring.pods[at], gone=True)
     ring.healer.look(ring.pods.values(), NOW + ring.lab.clock.now)
     for _ in range(40):
@@ -197,7 +216,7 @@ def test_a_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) ->
 
 
 def test_a_group_is_never_without_a_leader_when_the_pod_of_one_is_deleted(ring: Ring) -> None:
-    at = next(at for at, process in ring.lab.listening.items() if process.identity == leader(process))
+    at = ring.leader_at()
     ring.pods[at] = replace(ring.pods[at], gone=True)
     look = ring.healer.look(ring.pods.values(), NOW + ring.lab.clock.now)
     assert [message.kind for message in look.told] == [Kind.SUCCESSION, Kind.SUCCESSION]
@@ -220,7 +239,7 @@ def test_a_controller_that_is_shown_no_pods_says_nothing(ring: Ring) -> None:
 @pytest.mark.parametrize("status", ["missing", "ended"])
 def test_a_leader_that_still_answers_goes_on_to_lead_though_its_pod_seems_gone(ring: Ring, status: str) -> None:
     """The controller's view is old: that of an API server which has just restarted, say."""
-    at = next(at for at, process in ring.lab.listening.items() if process.identity == leader(process))
+    at = ring.leader_at()
     seems = ring.pods.pop(at)
     if status == "ended":
         ring.pods[at] = replace(seems, running_since=None)

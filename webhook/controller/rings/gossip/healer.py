@@ -97,6 +97,7 @@ class Healer:
         self._recent = Recent()
         self._leaders: dict[str, str | None] = {}
         self._led: dict[str, str] = {}  # by group, the member that led last
+        self._led_in: dict[str, Voice] = {}  # by pod uid, the Supervisor that led there last
         self._turn = 0  # who is asked next
         self._wrong = 0  # looks in a row that found something wrong
         self._unchecked = 0  # Supervisors to ask until the ring counts as whole again
@@ -138,6 +139,8 @@ class Healer:
             self._judge(len(voices), len(asked), wrong=bool(wanted or lost) or self._leaders_differ(voices))
             heard, voices = self._crowd.with_earlier(voices, now), whole
             found = dict(standings(heard, members, now, ended=dead, handing_over=self._appointed))
+            crashed = self._crashed_leaders(members)
+            found = {group: replace(standing, ended=crashed) for group, standing in found.items()}
             leaving = [m for m in members if m.gone and m.uid in connected and m.service in self._appointed]
             found |= {group: replace(found[group], leader="") for group in self._still_led(leaving) if group in found}
         self._await_leaders(found, now, fresh=ended or answered or bool(told))
@@ -232,10 +235,20 @@ class Healer:
             said = [e.leader for v in members if v.belief and (e := v.belief.elections.get(group)) and e.leader]
             if said:
                 [(self._led[group], _)] = Counter(said).most_common(1)
-        dead = [v.pod for v in voices if v.identity in self._led.values() and lost.get(v.pod.uid) is Silence.CLOSED]
+        led = set(self._led.values())
+        leaders = {v.pod.uid: Voice(v.pod, v.identity) for v in voices if v.identity in led}
+        self._led_in |= leaders
+        # A leader that seems to have stepped down may be another Supervisor, after a restart that is not reported yet.
+        self._roster.verify([v for v in voices if v.identity in led and _denies_leading(v)], now)
+        dead = [v.pod for uid, v in leaders.items() if lost.get(uid) is Silence.CLOSED]
         for pod in dead:
             self._ends.refuse(pod, now)
         return {pod.uid for pod in dead}
+
+    def _crashed_leaders(self, members: Iterable[Member]) -> frozenset[str]:
+        """Return the pods in which the Supervisor that led has ended. Another one may run there already."""
+        self._led_in = {m.uid: self._led_in[m.uid] for m in members if m.uid in self._led_in and not m.gone}
+        return frozenset(uid for uid, former in self._led_in.items() if self._roster.has_ended(former))
 
     def _leaders_differ(self, voices: Sequence[Voice]) -> bool:
         """Return whether one follows another leader than the one that was asked before: a calm look asks one alone."""
@@ -318,6 +331,11 @@ class Healer:
         if isinstance(answer, Silence) and self._ends.is_held(message.rumor.at):
             return answer in (Silence.CLOSED, Silence.UNREACHABLE)
         return not _still_runs(message.rumor.member, pod, answer)
+
+
+def _denies_leading(voice: Voice) -> bool:
+    election = voice.belief and voice.belief.elections.get(voice.pod.service)
+    return voice.belief is not None and not (election and election.leader == voice.identity)
 
 
 def _still_runs(identity: str, pod: Member, answer: Speaker | Silence) -> bool:

@@ -92,6 +92,19 @@ class Roster:
         self._entries[uid].heard = now
         self._silent(self._entries[uid], why, now)
 
+    def verify(self, voices: Sequence[Voice], now: float) -> None:
+        """Read their member ids again, and forget those that have changed."""
+        for voice, answer in zip(voices, self.map(self.line.speaker, [v.pod for v in voices]), strict=True):
+            if isinstance(answer, Speaker) and answer.identity != voice.identity:
+                self.lose(voice.pod.uid, Silence.CLOSED, now)
+
+    def has_ended(self, voice: Voice) -> bool:
+        """Return whether its container has stopped or restarted, refuses connections, or has another Supervisor."""
+        entry = self._entries.get(voice.pod.uid)
+        if entry is None or entry.pod.running_since != voice.pod.running_since:
+            return True
+        return entry.speaker.identity != voice.identity if entry.speaker else entry.silence is Silence.CLOSED
+
     @property
     def voices(self) -> list[Voice]:
         """Return those that have said who they are, the oldest first."""

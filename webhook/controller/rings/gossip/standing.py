@@ -25,8 +25,8 @@ MOST_ASKED = 64
 class Standing:
     """What is known of a group. Pods are named by their uid.
 
-    leader: the pod that leads, "" while that is not certain. refuted: pods that do not lead. ended: those of them that
-    led until their Supervisor ended, whatever Kubernetes reports. settled: whether the pod with the label
+    leader: the pod that leads, "" while that is not certain. refuted: pods that do not lead. ended: pods in which the
+    Supervisor that led has ended, whatever Kubernetes reports. settled: whether the pod with the label
     habitat.sh/leader leads, according to the members that were asked.
     """
 
@@ -97,4 +97,4 @@ def _standing(
     marked = {pod.uid for pod in pods if pod.mark} | ({leader} - {""})
     followed = {v.pod.uid for v in voices if v.identity in votes}
     settled = bool(marked) and (marked == {leader} or (marked == followed and None not in votes))
-    return Standing(leader, frozenset(refuted), frozenset(ended), settled)
+    return Standing(leader, frozenset(refuted), settled=settled)

@@ -46,14 +46,11 @@ _UNKNOWN = Standing()
 
 @dataclass(frozen=True, slots=True)
 class _Vacancy:
-    """A group without a leader. since: monotonic.
-
-    left: the pod that led before, with the reason; "" for none. planned: it still ran.
-    """
+    """A group without a leader. since: monotonic. former: the pod that lost the label. ended: its Supervisor had."""
 
     since: float
-    left: str = ""
-    planned: bool = False
+    former: Member | None = None
+    ended: bool = False
 
 
 class Leaders:
@@ -120,7 +117,7 @@ class Leaders:
         """Return the seconds until the next attempt, None if none is needed. found: the pods of all groups."""
         at, standings = self._said.get(ring, (0.0, {}))
         pods, standing = found[group], standings.get(group, _UNKNOWN)
-        labelled = self._withdraw(ring, pods, standing, vacant)
+        labelled = self._withdraw(pods, standing, vacant)
         leader = unlabelled(pods, standing)
         apart = self._index.apart_from(leader) if leader else []
         if labelled or (leader and waits(leader, pods, apart)):
@@ -133,14 +130,12 @@ class Leaders:
         elif time.monotonic() - at > FRESH_SECONDS:
             self._ask(ring)
         elif self._carry_out(ring, label(self._latest(leader), uuid4().hex, found, apart)):
-            self._elected(ring, leader, vacant.pop(group, None))
+            self._elected(ring, leader, standing, vacant.pop(group, None))
         else:
             return _AGAIN_SECONDS
         return None
 
-    def _withdraw(
-        self, ring: Ring, pods: Sequence[Member], standing: Standing, vacant: dict[str, _Vacancy]
-    ) -> list[Member]:
+    def _withdraw(self, pods: Sequence[Member], standing: Standing, vacant: dict[str, _Vacancy]) -> list[Member]:
         """Remove the label from all pods that may not have it, and return those that keep it."""
         if not self._follows:
             standing = Standing(refuted=frozenset(pod.uid for pod in pods))
@@ -149,24 +144,23 @@ class Leaders:
             self._mark(mark)
             if pod := labelled.pop(mark.uid, None):
                 ended = pod.running_since is None or pod.uid in standing.ended
-                left = short_name(pod, ring.namespace) + _why(pod, ended=ended)
-                vacant.setdefault(pod.service, _Vacancy(time.monotonic(), left, planned=not ended))
+                vacant.setdefault(pod.service, _Vacancy(time.monotonic(), pod, ended))
                 for other in {one.ring for one in self._index.apart_from(pod) if one.ring}:
                     self._ask(other)  # its leader has waited for the label
         return list(labelled.values())
 
-    def _elected(self, ring: Ring, leader: Member, vacancy: _Vacancy | None) -> None:
+    def _elected(self, ring: Ring, leader: Member, standing: Standing, vacancy: _Vacancy | None) -> None:
         name = short_name(leader, ring.namespace)
-        if vacancy is None or not vacancy.left:
+        if vacancy is None or vacancy.former is None:
             self._tell(ring, [leader], "Normal", "LeaderElected", f"{name} leads {leader.service}.")
             return
         seconds = time.monotonic() - vacancy.since
         self._metrics.leaderless_seconds.observe(seconds)
-        note = f"{name} leads {leader.service} after {vacancy.left}. The group had no leader for {seconds:.1f} seconds."
-        if vacancy.planned:
-            self._tell(ring, [leader], "Normal", "LeaderHandedOver", note)
-        else:
-            self._tell(ring, [leader], "Normal", "LeaderElected", note)
+        # After a quick restart, a pod can lose the label before its crash is known.
+        ended = vacancy.ended or vacancy.former.uid in standing.ended
+        former = short_name(vacancy.former, ring.namespace) + _why(vacancy.former, ended=ended)
+        note = f"{name} leads {leader.service} after {former}. The group had no leader for {seconds:.1f} seconds."
+        self._tell(ring, [leader], "Normal", "LeaderElected" if ended else "LeaderHandedOver", note)
 
     def _latest(self, pod: Member) -> Member:
         """Return the pod with its current version. The one of the watch is old after updates that rings ignore."""
