@@ -45,13 +45,14 @@ class Secrets:
 def keeper(
     server: object, *, check: float = 0.0, said: list[tuple[str, str]] | None = None, adopted: Collection[str] = ()
 ) -> tuple[Keys, ControllerMetrics]:
-    """Return what keeps ring keys there, looking each time by default. said: reason and note of each event."""
+    """Return what keeps ring keys there, looking each time by default. said: reason and note of each warning."""
     metrics, client = ControllerMetrics(), cast("Client", server)
     master = Master(client, *MASTER.split("/"), check=check, allowed=lambda: True)
     heard = [] if said is None else said
 
-    def tell(_ring: Any, _members: Any, _kind: Any, reason: str, note: str) -> None:
-        heard.append((reason, note))
+    def tell(_ring: Any, _members: Any, kind: str, reason: str, note: str) -> None:
+        if kind == "Warning":
+            heard.append((reason, note))
 
     keys = Keys(client, master, check=check, allowed=lambda: True, metrics=metrics, tell=tell, adopted=adopted)
     return keys, metrics

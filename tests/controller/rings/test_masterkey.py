@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import base64
 import hmac
-from datetime import UTC, datetime, timedelta, timezone
+import time
 from typing import Any
 
 import pytest
@@ -16,8 +16,7 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings import keys, masterkey
 from webhook.controller.rings.masterkey import MasterKey
 
-NOON = datetime(2026, 3, 1, 12, 0, 5, tzinfo=UTC)
-MASTER = masterkey.new(NOON, bytes(range(32)))
+MASTER = MasterKey("20260301120005", bytes(range(32)))
 NAMES = st.from_regex(r"[a-z0-9]([-a-z0-9]{0,20}[a-z0-9])?", fullmatch=True)
 RINGS = st.builds(Ring, NAMES, NAMES)
 
@@ -51,14 +50,11 @@ def test_supervisor_accepts_every_key_under_the_ring_s_name(ring: Ring) -> None:
     assert key.revision == f"{ring}-20260301120005"
 
 
-def test_time_is_in_utc_whatever_the_clock_s_zone() -> None:
-    assert masterkey.new(NOON.astimezone(timezone(timedelta(hours=9))), bytes(32)).made == "20260301120005"
-
-
-def test_clock_without_zone_and_wrong_number_of_bytes_are_refused() -> None:
-    for now, random in ((NOON.replace(tzinfo=None), bytes(32)), (NOON, bytes(31))):
-        with pytest.raises(ValueError, match="an aware time and 32 random bytes"):
-            masterkey.new(now, random)
+def test_master_key_is_random_and_dated_in_utc() -> None:
+    before = int(time.time())
+    one, other = masterkey.new(), masterkey.new()
+    assert one.material != other.material
+    assert before <= one.since <= time.time()
 
 
 def test_master_key_is_read_back_from_its_secret_which_nobody_can_change() -> None:

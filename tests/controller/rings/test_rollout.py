@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from webhook.controller.rings.rollout import Memory, Pace, Plan, Pod, plan
+from webhook.controller.rings.rollout import Memory, Pace, Plan, Pod, generation, plan
 
 PACE = Pace()
 
@@ -127,10 +127,6 @@ def test_pod_that_was_told_at_once_does_not_hold_a_wave() -> None:
     assert play.told(3.0) == ["web-5", "web-4"]
 
 
-def test_pod_whose_config_map_is_not_there_is_left_alone() -> None:
-    assert Play.of(a_pod(wanted=None), a_pod(1, wanted=None, generation=None)).waves() == []
-
-
 def test_pods_of_a_leader_ring_are_told_one_at_a_time() -> None:
     play = ring(8, leader=True)
     play.change("new")
@@ -160,7 +156,7 @@ def test_pods_that_do_not_become_ready_hold_the_next_wave_and_then_it_goes_on_an
     play.unready = True
     assert play.told(0) == ["web-7", "web-6"]
     held = play.ask(3.0)
-    assert (held.patch, held.holding, held.next_at) == ((), ("web-6", "web-7"), 30.0)
+    assert (held.patch, held.next_at) == ((), 30.0)
     assert play.told(29.9) == []
     after = play.ask(30.0)
     assert [p.name for p in after.patch] == ["web-5", "web-4"]
@@ -185,7 +181,7 @@ def test_wave_goes_on_as_soon_as_the_last_one_is_ready() -> None:
     play.unready = True
     play.ask(0)
     play.become("web-7", ready=True)
-    assert play.ask(5.0).holding == ("web-6",)
+    assert play.told(5.0) == []
     play.become("web-6", ready=True)
     made = play.ask(6.0)
     assert len(made.patch) == 2
@@ -261,7 +257,7 @@ def test_last_wave_holds_nobody() -> None:
     play.change("bad")
     play.unready = True
     play.ask(0)
-    assert (play.ask(1.0).holding, play.ask(1.0).next_at) == ((), None)
+    assert play.ask(1.0).next_at is None
 
 
 def test_pod_that_was_not_ready_before_does_not_hold_the_others() -> None:
@@ -318,7 +314,7 @@ def test_patch_that_is_not_seen_yet_is_not_repeated_and_holds_the_next_wave() ->
     [pod] = play.ask(0).patch
     play.become(pod.name, generation="old")
     unseen = play.ask(3.0)
-    assert (unseen.patch, unseen.holding, unseen.next_at) == ((), (pod.name,), 30.0)
+    assert (unseen.patch, unseen.next_at) == ((), 30.0)
     play.change("newer")
     assert play.told(20.0) == [], "its old value is not known, so another patch would fail"
     play.become(pod.name, generation="new")
@@ -335,8 +331,7 @@ def test_patch_that_is_not_seen_yet_counts_though_its_content_has_been_taken_bac
     play.become("web-2", running=True, ready=True, wanted="y")
     play.become("web-1", generation="old")
     play.change("old", "web-0", "web-1")
-    held = play.ask(3.0)
-    assert (held.patch, held.holding) == ((), ("web-1",))
+    assert play.told(3.0) == []
 
 
 def test_patch_that_is_never_seen_is_repeated_in_the_end() -> None:
@@ -383,3 +378,15 @@ def test_memory_is_empty_of_pods_once_a_change_is_over() -> None:
 def test_pace_that_makes_no_sense_is_refused(facts: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match="allowed: parts ≥ 1, 0 < seconds ≤ patience"):
         Pace(**facts)
+
+
+def test_generation_depends_on_name_and_content_and_is_that_of_earlier_releases() -> None:
+    source = {"metadata": {"name": "web", "uid": "1", "resourceVersion": "2"}, "data": {"user.toml": "a = 1", "b": "c"}}
+    assert generation("ConfigMap", source | {"binaryData": None}) == "0c6f559d058443a2"
+    others = [{}, {"metadata": {"name": "other"}}, {"data": {"b": "c"}}, {"data": None}, {"binaryData": {"d": "YQ=="}}]
+    assert len({generation("ConfigMap", source | other) for other in others}) == len(others)
+
+
+def test_generation_of_a_secret_cannot_be_computed_without_its_uid() -> None:
+    one, other = ({"metadata": {"name": "web", "uid": uid}, "data": {"user.toml": "cA=="}} for uid in "12")
+    assert generation("Secret", one) == "60cee655ca5d1d31" != generation("Secret", other)

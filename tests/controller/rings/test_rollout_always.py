@@ -67,12 +67,12 @@ class Rollouts(RuleBasedStateMachine):
         for pod in made.patch:
             self.patch(pod)
         assert self.next_at is None or self.next_at > self.now
-        if any(p.wanted not in (None, p.generation) for p in self.pods.values()):
+        if any(p.wanted != p.generation for p in self.pods.values()):
             assert self.next_at is not None, "a pod is stale, and nobody will look again"
         return made
 
     def judge(self, pods: list[Pod], patch: tuple[Pod, ...]) -> None:
-        stale = [p for p in pods if p.wanted not in (None, p.generation)]
+        stale = [p for p in pods if p.wanted != p.generation]
         assert set(patch) <= set(stale), "unchanged content caused a write"
         assert len(set(patch)) == len(patch)
         for pod in patch:
@@ -101,7 +101,6 @@ class Rollouts(RuleBasedStateMachine):
 
     def patch(self, pod: Pod) -> None:
         """Compare and swap, as the controller does it."""
-        assert pod.wanted is not None
         if self.failing or self.stored[pod.uid] != pod.generation:
             self.memory = self.memory.without(pod.uid)
             self.told.pop(pod.uid, None)
@@ -117,13 +116,7 @@ class Rollouts(RuleBasedStateMachine):
         if not self.lagging:
             self.pods[pod.uid] = replace(self.pods[pod.uid], generation=pod.wanted)
 
-    @rule(
-        name=st.sampled_from(SETS),
-        leader=FLAG,
-        running=FLAG,
-        ready=FLAG,
-        known=FLAG,
-    )
+    @rule(name=st.sampled_from(SETS), leader=FLAG, running=FLAG, ready=FLAG, known=FLAG)
     def arrive(self, name: str, *, leader: bool, running: bool, ready: bool, known: bool) -> None:
         uid = f"u{len(self.member_of)}"
         seen = self.wanted(name) if known else None
@@ -137,12 +130,6 @@ class Rollouts(RuleBasedStateMachine):
         for uid, member_of in self.member_of.items():
             if member_of == name and uid in self.pods:
                 self.pods[uid] = replace(self.pods[uid], wanted=self.wanted(name))
-
-    @rule(name=st.sampled_from(SETS), there=FLAG)
-    def content_is_deleted_and_made_again(self, name: str, *, there: bool) -> None:
-        for uid, pod in self.pods.items():
-            if self.member_of[uid] == name:
-                self.pods[uid] = replace(pod, wanted=self.wanted(name) if there else None)
 
     @rule(data=st.data(), what=st.sampled_from(["dies", "ready", "running"]))
     def pod_changes(self, data: st.DataObject, what: str) -> None:
@@ -206,7 +193,7 @@ class Rollouts(RuleBasedStateMachine):
             self.ask()
             assert self.now - began <= (pods + 2) * self.pace.patience
         for uid, pod in self.pods.items():
-            assert pod.wanted in (None, pod.generation)
+            assert pod.wanted == pod.generation
             assert self.stored[uid] == pod.generation
         self.now += 1000
         assert self.ask().patch == ()

@@ -20,9 +20,9 @@ REVISION = "default.shop-20260301120000"
 Service = dict[str, Any]
 
 
-def stored(wanted: Service | None = None) -> Service:
+def stored() -> Service:
     """A Service as the API server sends it: with all that it fills in."""
-    found = copy.deepcopy(wanted or service.desired(RING))
+    found = service.desired(RING)
     found["metadata"] |= {"uid": "u-1", "resourceVersion": "42", "creationTimestamp": "2026-03-01T12:00:00Z"}
     for port in found["spec"]["ports"]:
         port["targetPort"] = port["port"]
@@ -63,11 +63,6 @@ def test_desired_service_is_headless_for_ipv4_and_has_ready_pods_only() -> None:
             ],
         },
     }
-
-
-def test_other_ports_of_a_ring_are_in_its_service() -> None:
-    ports = service.desired(RING, 9639, 8080)["spec"]["ports"]
-    assert [(p["port"], p["protocol"]) for p in ports] == [(9639, "UDP"), (9639, "TCP"), (8080, "TCP")]
 
 
 def test_service_as_stored_has_not_drifted() -> None:
@@ -141,14 +136,6 @@ def test_every_difference_is_said_at_once() -> None:
     assert len(service.drift(changed(selector={}, publishNotReadyAddresses=True, ports=[]))) == 5
 
 
-def test_drift_is_judged_by_the_ports_that_the_ring_has() -> None:
-    wanted = service.desired(RING, gossip_port=9639)
-    assert len(service.drift(stored(), wanted)) == 2
-    mended = service.repair(stored(), wanted)
-    assert mended is not None
-    assert service.drift(mended, wanted) == []
-
-
 def test_ring_is_known_by_the_name_of_its_service() -> None:
     assert service.ring_of(stored()) == RING
     for name in ("habitat-ring-", "web", "my-habitat-ring-default"):
@@ -164,15 +151,13 @@ def test_ring_is_known_by_the_name_of_its_service() -> None:
         {"name": "web", "labels": {"app.kubernetes.io/managed-by": "habitat-webhook"}},
     ],
 )
-def test_service_of_somebody_else_is_not_ours_and_is_never_repaired(metadata: dict[str, Any]) -> None:
+def test_service_of_somebody_else_is_not_ours(metadata: dict[str, Any]) -> None:
     found = stored() | {"metadata": {"namespace": "shop"} | metadata}
     assert not service.is_ours(found)
-    with pytest.raises(ValueError, match=f"shop/{metadata['name']} is not the controller's to repair"):
-        service.repair(found)
 
 
 def test_drift_of_a_service_that_is_no_rings_is_a_mistake_of_the_caller() -> None:
-    with pytest.raises(ValueError, match="shop/web is no ring's: those are named habitat-ring-<ring>"):
+    with pytest.raises(ValueError, match="web is no ring's: those are named habitat-ring-<ring>"):
         service.drift({"metadata": {"name": "web", "namespace": "shop"}})
 
 
@@ -183,8 +168,6 @@ def test_service_that_no_update_can_mend_is_replaced_and_keeps_what_others_wrote
     found = service.with_key_revision(changed(**spec), REVISION)
     found["metadata"]["labels"]["team"] = "a"
     assert service.needs_recreation(found)
-    with pytest.raises(ValueError, match="cannot be repaired by an update"):
-        service.repair(found)
     made = service.replacement(found)
     assert service.drift(made) == []
     assert made["metadata"]["labels"]["team"] == "a"
@@ -224,14 +207,6 @@ def test_annotations_of_others_stay_even_if_they_are_empty() -> None:
     noted = service.with_ring_state(found, "{}")
     assert noted["metadata"]["annotations"] == {"example.com/flag": "", service.RING_STATE: "{}"}
     assert service.with_ring_state(noted, "")["metadata"]["annotations"] == {"example.com/flag": ""}
-
-
-def test_list_items_without_kind_are_repaired_to_whole_objects() -> None:
-    found = changed(selector={})
-    del found["kind"], found["apiVersion"]
-    mended = service.repair(found)
-    assert mended is not None
-    assert (mended["apiVersion"], mended["kind"]) == ("v1", "Service")
 
 
 TEXTS = st.text("abc", max_size=3)
@@ -326,13 +301,3 @@ def test_any_damage_is_mended_and_nothing_else_touched(found: Service) -> None:
         assert mended["spec"]["clusterIPs"] == ["None"]
         assert not {"externalName", "externalIPs"} & mended["spec"].keys()
     assert found == before
-
-
-@given(
-    st.from_regex(r"[a-z0-9]([-a-z0-9]{0,10}[a-z0-9])?", fullmatch=True), st.integers(1, 65535), st.integers(1, 65535)
-)
-def test_desired_never_drifts(name: str, gossip_port: int, http_port: int) -> None:
-    wanted = service.desired(Ring("shop", name), gossip_port, http_port)
-    assert service.is_ours(wanted)
-    assert service.ring_of(wanted) == Ring("shop", name)
-    assert service.drift(stored(wanted), wanted) == []

@@ -9,11 +9,11 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
-from webhook.controller.rings.gossip.counted import Counted
 from webhook.controller.rings.gossip.healer import Look
 from webhook.controller.rings.gossip.line import KeyUnknownError, Network
 from webhook.controller.rings.gossip.report import Reports
@@ -22,7 +22,6 @@ from webhook.controller.rings.index import Index
 from webhook.controller.rings.keyless import KeylessRings, runs_without_key
 from webhook.controller.rings.membership import seeded
 from webhook.controller.rings.metrics import ControllerMetrics
-from webhook.controller.rings.picture import Picture, life
 from webhook.controller.rings.pods import SELECTOR, Member, member
 from webhook.controller.rings.reconcile import Reconciler
 from webhook.controller.rings.reconcile.configs import Configs, Version
@@ -35,6 +34,7 @@ from webhook.controller.rings.reconcile.states import States
 from webhook.controller.rings.reconcile.tell import tell_owners
 from webhook.controller.rings.reconcile.writes import Writer
 from webhook.controller.rings.settings import RingSettings
+from webhook.controller.rings.staleness import life, match_api_server
 from webhook.kube.client import Client
 from webhook.kube.election import NotLeadingError
 from webhook.kube.events import EventType, Recorder
@@ -80,18 +80,11 @@ class Controller:
         self._informers: list[Informer[Any]] = []
         self._leading = leading
 
-        pods = self._informer(client, "/api/v1/pods", _injected, self._pod, name="pods", labels=SELECTOR)
-        services = self._informer(
-            client,
-            "/api/v1/services",
-            service.projection,
-            self._service,
-            name="services",
-            labels="=".join(service.MANAGED_BY),
-        )
-        config_maps = self._versions(client, "ConfigMap", "configmaps")
-        secrets = self._versions(client, "Secret", "secrets") if settings.watch_secrets else None
-        self._pods = pods
+        self._informer(client, "pods", _injected, self._pod, labels=SELECTOR)
+        ours = "=".join(service.MANAGED_BY)
+        services = self._informer(client, "services", service.projection, self._service, labels=ours)
+        kinds = ("ConfigMap", "Secret") if settings.watch_secrets else ("ConfigMap",)
+        versions = {kind: self._versions(client, kind).store for kind in kinds}
 
         self._events = Recorder(
             client,
@@ -115,33 +108,14 @@ class Controller:
             events=self._events,
         )
         self._peers = Peers(self._writer, self._index, metrics, log)
-        self._configs = Configs(
-            client,
-            self._writer,
-            config_maps=config_maps.store,
-            secrets=secrets.store if secrets else None,
-            pace=settings.pace(),
-            tell=self._tell,
-        )
-        self._keyless = KeylessRings(
-            client,
-            settings.namespace or client.namespace,
-            settings.keyless_rings,
-            check=settings.key_check,
-            allowed=self._allowed,
-            log=log,
-        )
-        master = Master(
-            client,
-            settings.namespace or client.namespace,
-            settings.ring_keys_secret,
-            check=settings.key_check,
-            allowed=self._allowed,
-        )
+        self._configs = Configs(client, self._writer, versions, settings.pace(), self._tell)
+        home, check = settings.namespace or client.namespace, settings.key_check
+        self._keyless = KeylessRings(client, home, settings.keyless_rings, check=check, allowed=self._allowed, log=log)
+        master = Master(client, home, settings.ring_keys_secret, check=check, allowed=self._allowed)
         self.keys = Keys(
             client,
             master,
-            check=settings.key_check,
+            check=check,
             allowed=self._allowed,
             metrics=metrics,
             tell=self._tell,
@@ -171,19 +145,19 @@ class Controller:
             events=self._events,
             log=log,
         )
-        line = Counted(Network(self._key), metrics.asked)
         self._rounds = Rounds(
-            line,
+            Network(self._key, metrics.probed),
             self._index.members,
             allowed=self._allowed,
-            current=Picture(client, log, settings.shared()).is_current,
+            current=partial(match_api_server, client, log, settings.shared()),
             looked=self._looked,
             log=log,
         )
         self._threads = [threading.Thread(target=self._work, name=f"look-{n}", daemon=True) for n in range(LOOKERS)]
         self._threads.append(threading.Thread(target=self._count, name="count", daemon=True))
         self._threads.append(threading.Thread(target=self._keyless.run, name="keyless rings", daemon=True))
-        metrics.watch(depth=lambda: len(self._queue), silence=self._silence)
+        metrics.depth.set_function(lambda: len(self._queue))
+        metrics.informer_silence.set_function(lambda: time.monotonic() - min(i.contact for i in self._informers))
 
     # -- life ---------------------------------------------------------------------------------------------------------
     def start(self) -> None:
@@ -220,7 +194,9 @@ class Controller:
         self._reports.clear()
         self._acting.set()
         self._keyless.begin([ring for ring in self._index.rings() if self._runs_without_key(ring)])
-        self._all()
+        for ring in {*self._index.rings(), *self._services.rings()}:
+            self._queue.add(ring)
+            self._heal({ring})
 
     def pause(self) -> None:
         """Stop writing, because leadership has ended. Return when no write is in progress."""
@@ -236,20 +212,22 @@ class Controller:
     def _runs_without_key(self, ring: Ring) -> bool:
         return bool(ring.name) and runs_without_key(ring, self._index.members(ring), self._services.of(ring))
 
-    def _all(self) -> None:
-        for ring in {*self._index.rings(), *self._services.rings()}:
-            self._queue.add(ring)
-            self._heal({ring})
-
     # -- what happens -------------------------------------------------------------------------------------------------
-    def _informer(self, client: Client, path: str, project: Any, changed: Any, **options: Any) -> Informer[Any]:
+    def _informer(self, client: Client, name: str, project: Any, changed: Any, **options: Any) -> Informer[Any]:
         informer: Informer[Any] = Informer(
-            client, path, project, changed, resync=self._settings.resync, log=self._log, **options
+            client,
+            f"/api/v1/{name}",
+            project,
+            changed,
+            name=name,
+            resync=self._settings.resync,
+            log=self._log,
+            **options,
         )
         self._informers.append(informer)
         return informer
 
-    def _versions(self, client: Client, kind: str, resource: str) -> Informer[Any]:
+    def _versions(self, client: Client, kind: str) -> Informer[Any]:
         def changed(old: Version | None, new: Version | None) -> None:
             about = new or old
             if new is None and old is not None:
@@ -257,7 +235,7 @@ class Controller:
             if about is not None and old != new:
                 self._look_at(self._index.mounting(kind, about.namespace, about.name))
 
-        return self._informer(client, f"/api/v1/{resource}", _version, changed, name=resource, metadata_only=True)
+        return self._informer(client, f"{kind.lower()}s", _version, changed, metadata_only=True)
 
     def _pod(self, old: Member | None, new: Member | None) -> None:
         if new is None:
@@ -270,9 +248,9 @@ class Controller:
         if new.live and new.managed and new.peers is None:
             self._peers.address_seen(new.uid)
         rings = self._index.put(new)
-        if old is not None and (old is new or self._ring(old) != self._ring(new)):
+        if old is not None and (old is new or self._index.ring_of(old) != self._index.ring_of(new)):
             # The index may have known of the new ring already, by the answer to a write.
-            rings |= {self._ring(old), self._ring(new)}
+            rings |= {self._index.ring_of(old), self._index.ring_of(new)}
         self._look_at(rings, least=_GATHER_DEATHS if new.gone and not new.mark else 0.0)
         if old is None or _life(old) != _life(new):
             self._heal(rings)
@@ -283,9 +261,6 @@ class Controller:
         if pod.keyed and key is None:
             raise KeyUnknownError
         return key
-
-    def _ring(self, pod: Member) -> Ring:
-        return pod.ring if pod.ring and self._index.admitted(pod) else Ring(pod.namespace, "")
 
     def _service(self, old: dict[str, Any] | None, new: dict[str, Any] | None) -> None:
         about = new or old
@@ -317,10 +292,7 @@ class Controller:
 
     # -- workers ------------------------------------------------------------------------------------------------------
     def _work(self) -> None:
-        while not self._stopping.is_set():
-            ring = self._queue.get(timeout=1.0)
-            if ring is None:
-                continue
+        while (ring := self._queue.get()) is not None:
             try:
                 with self._busy:
                     self._looks += 1
@@ -374,9 +346,6 @@ class Controller:
                 self._leaders.clear()
             self._reports.count()
             self._leaders.count()
-
-    def _silence(self) -> float:
-        return time.monotonic() - min(i.contact for i in self._informers)
 
 
 def _injected(pod: dict[str, Any]) -> Member | None:

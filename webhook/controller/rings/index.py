@@ -30,10 +30,6 @@ class Index:
         self._ahead: set[str] = set()  # uids that are here as an answer has them, which the watch has not shown yet
         self._by: dict[_Key, set[str]] = defaultdict(set)  # uids, by each of `_keys`
 
-    def admitted(self, member: Member) -> bool:
-        """Return whether a pod may be in the ring that it names."""
-        return member.ring is not None and self.admits(member.ring, member.namespace)
-
     def admits(self, ring: Ring, namespace: str) -> bool:
         """Return whether pods of a namespace may be in a ring."""
         return ring.namespace == namespace or str(ring) in self._shared
@@ -47,7 +43,7 @@ class Index:
             known = self._known(member.uid)
             if known is not None and member.uid in self._ahead and known.version > member.version:
                 # Another client's change. The answer to a write of ours had it, but no ring was reconciled for it.
-                return {self._of[member.uid], self._place(member)}
+                return {self._of[member.uid], self.ring_of(member)}
             # Any other version of the watch counts, also a lower one: a cluster may have been restored from a backup.
             self._ahead.discard(member.uid)
             return self._put(member)
@@ -74,7 +70,7 @@ class Index:
         return {ring}
 
     def _put(self, member: Member) -> set[Ring]:
-        now, before, known = self._place(member), self._of.get(member.uid), self._known(member.uid)
+        now, before, known = self.ring_of(member), self._of.get(member.uid), self._known(member.uid)
         if before is not None:
             self._drop(before, member.uid)
         self._of[member.uid] = now
@@ -85,8 +81,9 @@ class Index:
             return set()
         return {now} if before is None else {now, before}
 
-    def _place(self, member: Member) -> Ring:
-        return member.ring if self.admitted(member) and member.ring else Ring(member.namespace, "")
+    def ring_of(self, member: Member) -> Ring:
+        """Return the ring that a pod is filed under."""
+        return member.ring if member.ring and self.admits(member.ring, member.namespace) else Ring(member.namespace, "")
 
     def _known(self, uid: str) -> Member | None:
         ring = self._of.get(uid)
@@ -101,7 +98,6 @@ class Index:
             del self._rings[ring]
 
     def members(self, ring: Ring) -> list[Member]:
-        """Return the pods of a ring."""
         with self._lock:
             return list(self._rings[ring].values()) if ring in self._rings else []
 
@@ -116,7 +112,6 @@ class Index:
             return list(islice((pod for pod in pods if pod.is_apart_from(member)), MOST_APART))
 
     def size(self, ring: Ring) -> int:
-        """Return the number of pods of a ring."""
         with self._lock:
             return len(self._rings[ring]) if ring in self._rings else 0
 

@@ -1,6 +1,6 @@
 """The master key of an installation. The key of each ring is derived from it, so a lost one can be made again.
 
-Nothing here reads a clock or makes randomness, and no message quotes any part of a key.
+No message quotes any part of a key.
 """
 
 from __future__ import annotations
@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import binascii
 import re
+import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -42,11 +43,8 @@ class MasterKey:
         return RingKey(f"{ring}-{self.made}", derived)
 
 
-def new(now: datetime, random: bytes) -> MasterKey:
-    """Return a new master key. now: an aware time. random: 32 bytes of a generator fit for keys."""
-    if now.tzinfo is None or len(random) != KEY_BYTES:
-        raise ValueError(f"a master key takes an aware time and {KEY_BYTES} random bytes")
-    return MasterKey(now.astimezone(UTC).strftime(_TIME_FORMAT), random)
+def new() -> MasterKey:
+    return MasterKey(datetime.now(UTC).strftime(_TIME_FORMAT), secrets.token_bytes(KEY_BYTES))
 
 
 def secret(namespace: str, name: str, key: MasterKey) -> Object:

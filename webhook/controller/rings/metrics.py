@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Literal
 
 from webhook.controller.rings.gossip.roster import Silence
@@ -97,8 +96,8 @@ class ControllerMetrics:
         )
         self.silent = {why: silent.labels(why) for why in SILENCE}
         self.failures = exposition.counter("reconcile_failures", "Failed attempts to reconcile a ring.")
-        self._depth = exposition.gauge("queue_depth", "Rings that wait to be reconciled.")
-        self._silence = exposition.gauge(
+        self.depth = exposition.gauge("queue_depth", "Rings that wait to be reconciled.")
+        self.informer_silence = exposition.gauge(
             "informer_silence_seconds", "Seconds since the API server last sent anything on the quietest watch."
         )
 
@@ -106,14 +105,8 @@ class ControllerMetrics:
         """One request to the API server."""
         self.calls.labels(verb, resource, str(status)).inc()
 
-    def asked(self, silence: Silence | None) -> None:
-        """Count a question to a Supervisor. silence: why there was no answer."""
-        self.questions.labels(silence.value if silence else "answered").inc()
-
-    def watch(self, *, depth: Callable[[], float], silence: Callable[[], float]) -> None:
-        """Have these gauges ask when they are scraped."""
-        self._depth.set_function(depth)
-        self._silence.set_function(silence)
+    def probed(self, answer: object) -> None:
+        self.questions.labels(answer.value if isinstance(answer, Silence) else "answered").inc()
 
     def text(self) -> bytes:
         """Return the metrics in the exposition format of Prometheus."""

@@ -16,7 +16,8 @@ from typing import Any
 from webhook.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.annotations.options import CONFIG_GENERATION, PEERS, PREFIX
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.service import GOSSIP_PORT, HTTP_PORT, RING_LABEL
+from webhook.controller.rings.gossip.message import GOSSIP_PORT
+from webhook.controller.rings.service import HTTP_PORT, RING_LABEL
 from webhook.inject import record
 from webhook.inject.env import RING_KEY
 from webhook.inject.files import CONFIG_VOLUME

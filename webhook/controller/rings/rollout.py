@@ -26,7 +26,7 @@ import hashlib
 import json
 import math
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -35,18 +35,16 @@ _NEVER = -math.inf
 _NAMED = 3
 
 
-def generation(config_maps: Iterable[Mapping[str, Any]], secrets: Iterable[Mapping[str, Any]] = ()) -> str:
-    """Return 16 hexadecimal digits for the content that a pod mounts: name, data and binaryData of each object.
+def generation(kind: str, source: Mapping[str, Any]) -> str:
+    """Return 16 hexadecimal digits for the name and content of a ConfigMap or Secret.
 
-    The order of objects and keys, and other metadata, do not count. For a Secret, its uid is included: more people can
-    read pods than Secrets, and could guess a weak password from a plain hash. So a Secret that is created again has
-    another generation.
+    For a Secret, its uid is included: more people can read pods than Secrets, and could guess a weak password from a
+    plain hash. Pods store the result, so another format would send a wave over every ring.
     """
-    said = [[_name(m), m.get("data") or {}, m.get("binaryData") or {}] for m in config_maps]
-    hidden = [[_name(s), s.get("data") or {}, (s.get("metadata") or {}).get("uid") or ""] for s in secrets]
-    # Sorted by their text: nothing is ambiguous in JSON, and no two objects of a kind have one name.
-    texts = [sorted(json.dumps(one, sort_keys=True) for one in part) for part in (said, hidden)]
-    return hashlib.sha256(json.dumps(texts).encode()).hexdigest()[:GENERATION_LENGTH]
+    metadata, secret = source["metadata"], kind == "Secret"
+    more = metadata["uid"] if secret else source.get("binaryData") or {}
+    text = json.dumps([metadata["name"], source.get("data") or {}, more], sort_keys=True)
+    return hashlib.sha256(json.dumps([[], [text]] if secret else [[text], []]).encode()).hexdigest()[:GENERATION_LENGTH]
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,15 +68,14 @@ class Pace:
 class Pod:
     """A live member of the ring that mounts configuration.
 
-    generation: its annotation, None without one. wanted: `generation` of what it mounts, None while one of the objects
-    is not there; such a pod is left alone, as the kubelet does. running, ready: its Supervisor's container. leader:
-    topology leader. created: seconds, on any clock that is the same for all.
+    generation: its annotation, None without one. wanted: `generation` of what it mounts. running, ready: its
+    Supervisor's container. leader: topology leader. created: seconds, on any clock that is the same for all.
     """
 
     uid: str
     name: str
     generation: str | None
-    wanted: str | None
+    wanted: str
     running: bool
     ready: bool
     leader: bool
@@ -114,14 +111,12 @@ class Plan:
     """What to do now.
 
     patch: the pods to tell now, each its `wanted`, in this order. memory: for the next call. next_at: when to call
-    again though nothing has happened, later than now; None for never. holding: names of the pods that a wave waits for.
-    notes: sentences for an event.
+    again though nothing has happened, later than now; None for never. notes: sentences for an event.
     """
 
     patch: tuple[Pod, ...]
     memory: Memory
     next_at: float | None
-    holding: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
 
 
@@ -136,7 +131,7 @@ def plan(pods: Sequence[Pod], memory: Memory, now: float, pace: Pace) -> Plan:
     """
     sent = {p.uid: memory.sent[p.uid] for p in pods if p.uid in memory.sent}
     unseen = {p.uid for p in pods if p.uid in sent and _unseen(p, sent[p.uid], now, pace)}
-    stale = [p for p in pods if p.wanted not in (None, p.generation) and p.uid not in unseen]
+    stale = [p for p in pods if p.wanted != p.generation and p.uid not in unseen]
     waiting = [p for p in stale if p.running and p.generation is not None]
     at_once = [p for p in stale if not p.running or p.generation is None]
 
@@ -156,13 +151,12 @@ def plan(pods: Sequence[Pod], memory: Memory, now: float, pace: Pace) -> Plan:
         sent |= {p.uid: replace(sent[p.uid], watched=False) for p in overdue}
 
     told = [(p, False) for p in at_once] + [(p, p.ready) for p in wave]
-    new = {p.uid: Sent(p.wanted, now, watched) for p, watched in told if p.wanted is not None}
+    new = {p.uid: Sent(p.wanted, now, watched) for p, watched in told}
     seen_by = [sent[uid].at + pace.patience for uid in unseen] + [now + pace.patience] * bool(new)
     return Plan(
         patch=tuple(p for p, _ in told),
         memory=Memory(last_wave, _kept(sent, now, pace, all_of_it=bool(waiting)) | new),
         next_at=min([*seen_by, due] if len(waiting) > len(wave) else seen_by, default=None),
-        holding=tuple(p.name for p in holding) if waiting else (),
         notes=notes,
     )
 
@@ -216,7 +210,3 @@ def _notes(overdue: list[Pod], pace: Pace) -> tuple[str, ...]:
     more = f" and {len(overdue) - _NAMED} more" if len(overdue) > _NAMED else ""
     said = f"not ready, {pace.patience:g} s or more after their configuration changed: {names}{more}"
     return (f"{said}; the change goes on to the other pods of the ring",)
-
-
-def _name(source: Mapping[str, Any]) -> str:
-    return str((source.get("metadata") or {}).get("name") or "")

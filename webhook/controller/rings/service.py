@@ -21,6 +21,7 @@ from typing import Any
 from webhook.annotations.options import PREFIX
 from webhook.annotations.problems import shown
 from webhook.annotations.rings import Ring
+from webhook.controller.rings.gossip.message import GOSSIP_PORT
 
 Object = dict[str, Any]
 
@@ -38,7 +39,6 @@ RING_STATE = PREFIX + "ring-state"
 """Annotation of the Service: what the ring's Supervisors report (webhook/controller/rings/gossip/view.py)."""
 
 HEADLESS = "None"
-GOSSIP_PORT = 9638
 HTTP_PORT = 9631
 
 _IPV4 = "IPv4"
@@ -71,7 +71,7 @@ def labels(ring_label: str) -> dict[str, str]:
     return {MANAGED_BY[0]: MANAGED_BY[1], RING_LABEL: ring_label}
 
 
-def desired(ring: Ring, gossip_port: int = GOSSIP_PORT, http_port: int = HTTP_PORT) -> Object:
+def desired(ring: Ring) -> Object:
     """Return the Service to create. It selects pods of its own namespace only: a Service cannot do otherwise."""
     return {
         "apiVersion": "v1",
@@ -84,9 +84,9 @@ def desired(ring: Ring, gossip_port: int = GOSSIP_PORT, http_port: int = HTTP_PO
             "ipFamilies": [_IPV4],
             "selector": {RING_LABEL: ring.name},
             "ports": [
-                {"name": "hab-gossip-udp", "port": gossip_port, "protocol": "UDP"},
-                {"name": "hab-gossip-tcp", "port": gossip_port, "protocol": "TCP"},
-                {"name": "hab-http", "port": http_port, "protocol": "TCP"},
+                {"name": "hab-gossip-udp", "port": GOSSIP_PORT, "protocol": "UDP"},
+                {"name": "hab-gossip-tcp", "port": GOSSIP_PORT, "protocol": "TCP"},
+                {"name": "hab-http", "port": HTTP_PORT, "protocol": "TCP"},
             ],
         },
     }
@@ -127,14 +127,13 @@ def is_ours(service: Mapping[str, Any]) -> bool:
     return _labels(service).get(MANAGED_BY[0]) == MANAGED_BY[1] and ring_of(service) is not None
 
 
-def drift(service: Mapping[str, Any], wanted: Mapping[str, Any] | None = None) -> list[str]:
+def drift(service: Mapping[str, Any]) -> list[str]:
     """Return what was changed in a Service, one sentence a field; nothing when it does its job.
 
-    wanted: what `desired` says, by default for the ring that the Service is named after. What the API server fills in
-    and what has no effect on a headless Service is not looked at, nor are labels and annotations of others.
+    Ignore what the API server fills in, what has no effect on a headless Service, and labels and annotations of others.
     Raises ValueError for a name that no ring's Service has.
     """
-    wanted = _wanted(service, wanted)
+    wanted = _wanted(service)
     present, spec = _labels(service), service.get("spec") or {}
     found = []
     for name, value in wanted["metadata"]["labels"].items():
@@ -160,39 +159,34 @@ def needs_recreation(service: Mapping[str, Any]) -> bool:
     return bool((spec.get("clusterIP") or HEADLESS) != HEADLESS or families[0] != _IPV4)
 
 
-def repair(service: Mapping[str, Any], wanted: Mapping[str, Any] | None = None) -> Object | None:
+def repair(service: Mapping[str, Any]) -> Object | None:
     """Return the object to PUT in its place, with the same uid and resourceVersion; None when nothing has drifted.
 
-    Labels and annotations of others, owners and finalizers stay. Raises ValueError for a Service that is not ours and
-    for one that `needs_recreation`.
+    service: one that `is_ours`, unless it `needs_recreation`. Labels and annotations of others stay.
     """
-    if not is_ours(service):
-        raise ValueError(f"the Service {_where(service)} is not the controller's to repair; ask is_ours first")
-    if needs_recreation(service):
-        raise ValueError(f"the Service {_where(service)} cannot be repaired by an update; ask needs_recreation first")
-    wanted = _wanted(service, wanted)
-    if not drift(service, wanted):
+    wanted = _wanted(service)
+    if not drift(service):
         return None
-    mended: Object = {"apiVersion": "v1", "kind": "Service"} | copy.deepcopy(dict(service))
+    mended: Object = copy.deepcopy(dict(service))
     mended["metadata"]["labels"] = _labels(mended) | wanted["metadata"]["labels"]
     spec = {k: v for k, v in (mended.get("spec") or {}).items() if k not in ("externalName", *_UNWANTED)}
     ports = spec.get("ports") or []
     # clusterIPs repeats clusterIP; the API server refuses two that differ, and an ExternalName has had neither.
-    mended["spec"] = spec | copy.deepcopy(dict(wanted["spec"])) | {"clusterIPs": [HEADLESS]}
+    mended["spec"] = spec | wanted["spec"] | {"clusterIPs": [HEADLESS]}
     if not list(_port_drift(ports, wanted["spec"]["ports"])):
         mended["spec"]["ports"] = ports
     return mended
 
 
-def replacement(service: Mapping[str, Any], wanted: Mapping[str, Any] | None = None) -> Object:
+def replacement(service: Mapping[str, Any]) -> Object:
     """Return the object to create once one that `needs_recreation` is deleted. Raises ValueError as `drift` does.
 
     It is ours, with the labels and annotations of others, and with the revision of the ring's key.
     """
-    made: Object = copy.deepcopy(dict(_wanted(service, wanted)))
+    made = _wanted(service)
     made["metadata"]["labels"] = _labels(service) | made["metadata"]["labels"]
     if annotations := _annotations(service):
-        made["metadata"]["annotations"] = annotations | (made["metadata"].get("annotations") or {})
+        made["metadata"]["annotations"] = annotations
     return made
 
 
@@ -233,12 +227,12 @@ def _annotated(service: Mapping[str, Any], annotations: dict[str, str]) -> Objec
     return marked
 
 
-def _wanted(service: Mapping[str, Any], wanted: Mapping[str, Any] | None) -> Mapping[str, Any]:
-    if wanted is not None:
-        return wanted
+def _wanted(service: Mapping[str, Any]) -> Object:
     ring = ring_of(service)
     if ring is None:
-        raise ValueError(f"the Service {_where(service)} is no ring's: those are named {_NAME_PREFIX}<ring>")
+        raise ValueError(
+            f"the Service {service['metadata']['name']} is no ring's: those are named {_NAME_PREFIX}<ring>"
+        )
     return desired(ring)
 
 
@@ -284,7 +278,3 @@ def _labels(service: Mapping[str, Any]) -> dict[str, str]:
 
 def _annotations(service: Mapping[str, Any]) -> dict[str, str]:
     return dict(service["metadata"].get("annotations") or {})
-
-
-def _where(service: Mapping[str, Any]) -> str:
-    return f"{service['metadata'].get('namespace')}/{service['metadata'].get('name')}"

@@ -6,7 +6,7 @@ import pytest
 
 from tests.controller.rings.gossip.voices import voice
 from tests.controller.rings.members import NOW
-from webhook.controller.rings.gossip.heirs import heir
+from webhook.controller.rings.gossip.elections import heir
 from webhook.controller.rings.gossip.voices import Kind, Voice
 from webhook.controller.rings.pods import Owner
 

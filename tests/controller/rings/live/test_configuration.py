@@ -56,7 +56,7 @@ class Maps:
         return self._generation(ask(self._rings, "PUT", f"{self._path}/{name}", found))
 
     def _generation(self, found: Object) -> str:
-        return rollout.generation([], [found]) if self._kind == "Secret" else rollout.generation([found])
+        return rollout.generation(self._kind, found)
 
 
 def generations(rings: Installation, namespace: str, selector: str = "habitat.sh/service") -> list[str | None]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 from random import Random
 
 from tests.controller.rings.model.apiserver import SHARED, ApiServer, Event, epoch
@@ -11,8 +12,8 @@ from tests.controller.rings.model.labels import Labels
 from tests.controller.rings.model.line import Line
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.healer import Healer
-from webhook.controller.rings.picture import Picture
 from webhook.controller.rings.pods import Member
+from webhook.controller.rings.staleness import match_api_server
 from webhook.runtime.log import Log
 
 Policy = Callable[[Iterable[Member], float], dict[str, tuple[str, ...]]]
@@ -48,7 +49,7 @@ class Controller:
         self.clock, self.server, self.random, self.policy, self.skew = clock, server, random, policy, skew
         self.line = line
         self._labels = Labels(clock, server, random)
-        self._picture = Picture(server, Log("error"), SHARED)  # type: ignore[arg-type]
+        self._current = partial(match_api_server, server, Log("error"), SHARED)  # type: ignore[arg-type]
         self._healers: dict[Ring, Healer] = {}
         self._looks: dict[Ring, int] = {}  # of several that are planned the last one counts
         self.view: dict[str, Event] = {}
@@ -148,7 +149,7 @@ class Controller:
     def _heal(self, ring: Ring) -> float | None:
         if self.line is None:
             return None
-        healer = self._healers.setdefault(ring, Healer(self.line, current=self._picture.is_current))
+        healer = self._healers.setdefault(ring, Healer(self.line, current=self._current))
         look = healer.look(self._members(ring), epoch(self.clock.now + self.skew))
         self._labels.look(ring, (e.member for e in self.view.values() if e.member), look.standings)
         return look.again

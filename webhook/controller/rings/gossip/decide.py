@@ -42,17 +42,18 @@ def decide(
 ) -> list[Message]:
     """Return the messages that repair the ring.
 
-    buried: the members that were reported as departed within the last minute. relieved: see `heirs.heir`. led: by
+    buried: the members that were reported as departed within the last minute. relieved: see `elections.heir`. led: by
     service group, the member that led last. now: seconds since the epoch.
     """
     believed = {i: known for v in voices if v.belief for i, known in v.belief.members.items()}
-    replaced = _replaced(voices, believed)
-    gone = replaced | _ended(voices, believed, places)
+    live, addresses = {v.identity for v in voices}, {v.pod.address for v in voices}
+    replaced = {i for i, known in believed.items() if known.address in addresses} - live
+    gone = replaced | ({i for i, known in believed.items() if known.address in places.ended} - live)
     leaving = {i for i, known in believed.items() if known.address in places.leaving}
     elected = list(elections(voices, gone, leaving, places, relieved, led, now))
     # A leader's departure opens an election among those that follow it, so all have to be told of the next one first.
     told = {m.to.identity for m in elected if not m.patience}
-    followed = set() if told == {v.identity for v in voices} else {m.replaces for m in elected if not m.patience}
+    followed = set() if told == live else {m.replaces for m in elected if not m.patience}
     certain = gone if places.one_pod else replaced
     departures = _departures(voices, believed, gone - followed, certain, set(buried) - replaced)
     return [*_introductions(voices), *_lonely(voices, places), *elected, *departures]
@@ -103,17 +104,6 @@ def _introduction(to: Voice, about: Voice, known: Known | None) -> Message:
     incarnation = 0 if known is None else known.incarnation + 1
     rumor = MemberRumor(about.identity, about.pod.address, incarnation, Health.ALIVE)
     return Message(Kind.INTRODUCTION, to, rumor, about)
-
-
-def _replaced(voices: Sequence[Voice], believed: Mapping[str, Known]) -> set[str]:
-    """Return the members that have ended, because another one lives at their address."""
-    addresses = {v.pod.address for v in voices}
-    return {i for i, known in believed.items() if known.address in addresses} - {v.identity for v in voices}
-
-
-def _ended(voices: Sequence[Voice], believed: Mapping[str, Known], places: Places) -> set[str]:
-    """Return the members at whose address a container has ended."""
-    return {i for i, known in believed.items() if known.address in places.ended} - {v.identity for v in voices}
 
 
 def _departures(

@@ -3,7 +3,13 @@
 A member that hangs in an election, or has another result than the others, is told their result in its own term. If no
 member has a result, the live member with the most votes leads. If the container of a leader has ended, or its pod is
 being deleted, a ready member leads without an election, also where one has begun. A leader that is being deleted still
-works, so the group is never without one. heirs.py decides when a leader whose pod stays hands over.
+works, so the group is never without one. Nodes are not watched: to know of a drain a moment earlier would take the
+right to read all nodes. A leader whose pod stays hands over in two cases:
+
+1. **Rollout.** The first ready pod of the new template leads. Those of the old one go next, so that a rollout costs one
+   hand-over.
+2. **Ill health.** A leader that has not been Ready for the time in `habitat.sh/leader-unhealthy-after` hands over to a
+   member that is.
 
 If a `suitability` hook of the package chooses, or habitat.sh/leader-appointment is none, the members elect.
 """
@@ -15,9 +21,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from webhook.controller.rings.gossip.beliefs import Belief, Election
 from webhook.controller.rings.gossip.ends import Places
-from webhook.controller.rings.gossip.heirs import heir
 from webhook.controller.rings.gossip.message import ElectionRumor, Health
 from webhook.controller.rings.gossip.voices import CHOICE_SECONDS, SETTLE_SECONDS, Kind, Message, Voice, age, by_group
+from webhook.controller.rings.pods import Member
 
 
 def elections(
@@ -97,3 +103,36 @@ def _quorum(voice: Voice, gone: set[str], places: Places) -> bool:
     if listed and 2 * len(listed & {voice.pod.address, *alive}) <= len(listed):
         return False
     return 2 * len(alive) > len(staying) or (places.one_pod and not staying)
+
+
+def heir(leader: Voice, members: Collection[Voice], relieved: Collection[str], now: float) -> tuple[Voice, Kind] | None:
+    """Return who should lead, and why; None while the leader should stay.
+
+    members: of the group. relieved: members that were replaced lately because they were not healthy. They do not lead
+    again soon, so that leadership does not go round where leading itself makes a service ill.
+    """
+    ready = [v for v in members if v.pod.ready and v.identity != leader.identity and v.identity not in relieved]
+    newer = _newer(leader.pod, [v.pod for v in members])
+    if new := [v for v in ready if v.pod.workload == leader.pod.workload and v.pod.template in newer]:
+        return min(new, key=age), Kind.HANDOVER
+    if ready and _is_unhealthy(leader.pod, now):
+        return min(ready, key=age), Kind.RELIEF
+    return None
+
+
+def _newer(leader: Member, pods: Collection[Member]) -> set[str]:
+    """Return the templates of the leader's workload whose pods have all been created after the last one of its own.
+
+    An old template that gets another pod, since one was evicted during the rollout, is neither older nor newer.
+    """
+    created: dict[str, list[float]] = {}
+    for pod in pods:
+        if pod.workload == leader.workload:
+            created.setdefault(pod.template, []).append(pod.created)
+    last = max(created.get(leader.template, [leader.created]))
+    return {template for template, times in created.items() if min(times) > last}
+
+
+def _is_unhealthy(pod: Member, now: float) -> bool:
+    after, since = pod.unhealthy_after, pod.unready_since
+    return after is not None and since is not None and not pod.ready and now - since >= after

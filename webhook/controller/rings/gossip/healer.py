@@ -13,13 +13,12 @@ from typing import Any
 
 from webhook.controller.rings.gossip.answers import gather
 from webhook.controller.rings.gossip.beliefs import Belief, Speaker
-from webhook.controller.rings.gossip.crowd import Crowd
 from webhook.controller.rings.gossip.decide import decide
 from webhook.controller.rings.gossip.ends import Ends
 from webhook.controller.rings.gossip.message import ElectionRumor, MemberRumor
 from webhook.controller.rings.gossip.recent import Recent
 from webhook.controller.rings.gossip.roster import Line, Roster, Silence, is_in
-from webhook.controller.rings.gossip.standing import MOST_ASKED, Standing, electorate, standings
+from webhook.controller.rings.gossip.standing import MOST_ASKED, Crowd, Standing, electorate, standings
 from webhook.controller.rings.gossip.voices import SETTLE_SECONDS, Kind, Message, Voice, by_group
 from webhook.controller.rings.pods import Member
 

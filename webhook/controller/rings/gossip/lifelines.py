@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.message import GOSSIP_PORT
+from webhook.controller.rings.gossip.message import endpoint
 from webhook.controller.rings.gossip.push import connect
 from webhook.controller.rings.pods import Member
 
@@ -55,7 +55,6 @@ class Lifelines:
         self._thread = threading.Thread(target=self._watch, name="lifelines", daemon=True)
 
     def start(self) -> None:
-        """Start. Call this only once."""
         self._thread.start()
 
     def stop(self) -> None:
@@ -88,9 +87,8 @@ class Lifelines:
             new = new[: max(0, self._most - len(self._held))]
             self._tried |= dict.fromkeys(new, now)
         for lifeline in new:
-            address, _, port = wanted[lifeline].address.partition(":")
             with contextlib.suppress(OSError):  # then Kubernetes reports the end
-                connection = connect((address, int(port or GOSSIP_PORT)), timeout=_CONNECT_SECONDS)
+                connection = connect(endpoint(wanted[lifeline].address), timeout=_CONNECT_SECONDS)
                 connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
                 with self._lock:
                     self._held[lifeline] = connection

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 import orjson
 
 from webhook.controller.rings.gossip.beliefs import Belief, Speaker, belief, speaker, speaker_alone
-from webhook.controller.rings.gossip.message import GOSSIP_PORT, Rumor, frame
+from webhook.controller.rings.gossip.message import Rumor, endpoint, frame
 from webhook.controller.rings.gossip.push import push
 from webhook.controller.rings.gossip.roster import Silence
 from webhook.controller.rings.gossip.shares import Shares
@@ -46,10 +46,11 @@ class KeyUnknownError(Exception):
 
 
 class Network:
-    """A `healer.Line`. key: the key to speak with to a pod, None for none; raises KeyUnknownError."""
+    """A `Line`. key: a pod's ring key, None for none; raises KeyUnknownError. count: gets each probe's result."""
 
-    def __init__(self, key: Callable[[Member], bytes | None]) -> None:
+    def __init__(self, key: Callable[[Member], bytes | None], count: Callable[[object], None] = lambda _: None) -> None:
         self._key = key
+        self._count = count
         self._large = threading.BoundedSemaphore(_LARGE_ANSWERS)
         self._shares = Shares(_LARGE_OF_ONE_NAMESPACE)
         self._decoding = threading.Lock()  # decoded, a large answer takes ten times its memory: one at a time
@@ -58,15 +59,17 @@ class Network:
 
     def speaker(self, pod: Member) -> Speaker | Silence:
         answer = self._ask(pod, "/services", speaker) or self._ask(pod, "/census", speaker_alone)
+        self._count(answer or Silence.HIDDEN)
         return answer or Silence.HIDDEN
 
     def belief(self, pod: Member) -> Belief | Silence:
-        return self._ask(pod, "/butterfly", belief)
+        answer = self._ask(pod, "/butterfly", belief)
+        self._count(answer)
+        return answer
 
     def tell(self, pod: Member, rumor: Rumor) -> Silence | None:
-        address, _, port = pod.address.partition(":")
         try:
-            push((address, int(port or GOSSIP_PORT)), frame(rumor, self._key(pod)), timeout=CONNECT_SECONDS)
+            push(endpoint(pod.address), frame(rumor, self._key(pod)), timeout=CONNECT_SECONDS)
         except KeyUnknownError:
             return Silence.KEY
         except OSError:

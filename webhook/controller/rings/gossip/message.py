@@ -16,6 +16,12 @@ _FINISHED = 3
 _VARINT, _BYTES = 0, 2
 
 
+def endpoint(address: str) -> tuple[str, int]:
+    """Split an address that has ":port" unless gossip is on the usual one."""
+    host, _, port = address.partition(":")
+    return host, int(port or GOSSIP_PORT)
+
+
 class Health(IntEnum):
     """The state of a member. The worse one wins within an incarnation."""
 
@@ -27,7 +33,7 @@ class Health(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class MemberRumor:
-    """Say whether a member lives. at: its IP address, with ":port" unless gossip is on the usual one."""
+    """Say whether a member lives. at: see `endpoint`."""
 
     member: str
     at: str
@@ -36,8 +42,8 @@ class MemberRumor:
 
     def payload(self) -> bytes:
         """Return the protobuf message."""
-        address, _, port = self.at.partition(":")
-        ports = _number(4, int(port or GOSSIP_PORT)) + _number(5, int(port or GOSSIP_PORT))  # of UDP and of TCP
+        address, port = endpoint(self.at)
+        ports = _number(4, port) + _number(5, port)  # of UDP and of TCP
         member = _text(1, self.member) + _number(2, self.incarnation) + _text(3, address) + ports
         return _rumor(_MEMBER, self.member, 4, _bytes(1, member) + _number(2, self.health))
 
@@ -53,17 +59,9 @@ class ElectionRumor:
 
     def payload(self) -> bytes:
         """Return the protobuf message."""
-        election = b"".join(
-            (
-                _text(1, self.leader),
-                _text(2, self.group),
-                _number(3, self.term),
-                _number(4, 0),
-                _number(5, _FINISHED),
-                *(_text(6, vote) for vote in self.votes),
-            )
-        )
-        return _rumor(_ELECTION, self.leader, 8, election)
+        result = _text(1, self.leader) + _text(2, self.group) + _number(3, self.term) + _number(4, 0)
+        votes = b"".join(_text(6, vote) for vote in self.votes)
+        return _rumor(_ELECTION, self.leader, 8, result + _number(5, _FINISHED) + votes)
 
 
 Rumor = MemberRumor | ElectionRumor

@@ -44,25 +44,18 @@ class _Account:
     open: frozenset[Identified]
 
 
+@dataclass(eq=False)
 class Reports:
     """key: the ring key of a pod, as `Network` has it. changed: told of a ring whose state is another one now."""
 
-    def __init__(
-        self,
-        index: Index,
-        key: Callable[[Member], bytes | None],
-        *,
-        changed: Callable[[Ring], None],
-        tell: Tell,
-        metrics: ControllerMetrics,
-        log: Log,
-    ) -> None:
-        self._index = index
-        self._key = key
-        self._changed = changed
-        self._tell = tell
-        self._metrics = metrics
-        self._log = log
+    index: Index
+    key: Callable[[Member], bytes | None]
+    changed: Callable[[Ring], None]
+    tell: Tell
+    metrics: ControllerMetrics
+    log: Log
+
+    def __post_init__(self) -> None:
         self._accounts: dict[Ring, _Account] = {}
 
     def clear(self) -> None:
@@ -77,11 +70,11 @@ class Reports:
     def looked(self, ring: Ring, look: Look) -> None:
         """Take in what came of a look. One thread at a time has a ring."""
         for message in look.told:
-            self._metrics.messages[message.kind].inc()
+            self.metrics.messages[message.kind].inc()
         if look.told:
             kinds = Counter(str(m.kind) for m in look.told)
-            self._log("info", "ring told", ring=str(ring), members=len(look.voices), **kinds)
-        members = [m for m in self._index.members(ring) if m.injected]
+            self.log("info", "ring told", ring=str(ring), members=len(look.voices), **kinds)
+        members = [m for m in self.index.members(ring) if m.injected]
         if not members:
             self._accounts.pop(ring, None)
             return
@@ -97,7 +90,7 @@ class Reports:
         account = _Account(seen, to_text(seen), split, keyless)
         self._accounts[ring] = account
         if before is None or before.text != account.text:
-            self._changed(ring)
+            self.changed(ring)
 
     def _of_others(self, ring: Ring, strangers: AbstractSet[Identified]) -> set[Identified]:
         """Return which of these are Supervisors of other rings, as those have identified themselves."""
@@ -106,7 +99,7 @@ class Reports:
 
     def _locked(self, pod: Member) -> bool:
         try:
-            self._key(pod)
+            self.key(pod)
         except KeyUnknownError:
             return True
         return False
@@ -115,7 +108,7 @@ class Reports:
         """Return the split that the ring is in, and tell when one is over."""
         if seen.lost:
             if split is None:
-                self._metrics.splits.inc()
+                self.metrics.splits.inc()
                 return _Split(now, seen.lost)
             return _Split(split.since, max(split.lost, seen.lost, key=lambda names: names.count))
         if split is None or not seen.members:  # without members no Supervisor has answered
@@ -124,15 +117,15 @@ class Reports:
         if now - whole < _WHOLE_SECONDS:
             return replace(split, whole=whole)
         seconds = whole - split.since
-        self._metrics.heal_seconds.observe(seconds)
+        self.metrics.heal_seconds.observe(seconds)
         note = f"The ring {ring} was split, and is whole again after {seconds:.0f} seconds."
-        self._tell(ring, members, "Normal", "RingHealed", note)
+        self.tell(ring, members, "Normal", "RingHealed", note)
         return None
 
     def count(self) -> None:
         """Set the gauges."""
         every = [account.seen for account in list(self._accounts.values())]
-        self._metrics.split.set(sum(bool(seen.lost) for seen in every))
-        self._metrics.merged.set(sum(bool(seen.merged) for seen in every))
-        for why, gauge in self._metrics.silent.items():
+        self.metrics.split.set(sum(bool(seen.lost) for seen in every))
+        self.metrics.merged.set(sum(bool(seen.merged) for seen in every))
+        for why, gauge in self.metrics.silent.items():
             gauge.set(sum(why in seen.silent for seen in every))

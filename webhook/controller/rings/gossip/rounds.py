@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import CancelledError, Future, ThreadPoolExecutor
+from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.rings import Ring
@@ -44,6 +45,7 @@ _GATHER_SECONDS, _MEMBERS_A_SECOND = 0.05, 500
 """Containers that start or end together are dealt with together; more of them in a large ring, whose lists are long."""
 
 
+@dataclass(eq=False)
 class Rounds:
     """The looks at all rings, each by a `Healer`.
 
@@ -51,22 +53,14 @@ class Rounds:
     look.
     """
 
-    def __init__(
-        self,
-        line: Line,
-        members: Callable[[Ring], Iterable[Member]],
-        *,
-        allowed: Callable[[], bool],
-        current: Callable[[Sequence[Member]], bool],
-        looked: Callable[[Ring, Look], None],
-        log: Log,
-    ) -> None:
-        self._line = line
-        self._members = members
-        self._allowed = allowed
-        self._current = current
-        self._looked = looked
-        self._log = log
+    line: Line
+    members: Callable[[Ring], Iterable[Member]]
+    allowed: Callable[[], bool]
+    current: Callable[[Sequence[Member]], bool]
+    looked: Callable[[Ring, Look], None]
+    log: Log
+
+    def __post_init__(self) -> None:
         self._queue: WorkQueue[Ring] = WorkQueue()
         self._healers: dict[Ring, Healer] = {}
         self._sizes: dict[Ring, int] = {}
@@ -84,7 +78,6 @@ class Rounds:
             thread.start()
 
     def stop(self) -> None:
-        """Stop. Call this only once."""
         self._stopping.set()
         self._queue.shutdown()
         self._askers.shutdown(cancel_futures=True)
@@ -106,17 +99,14 @@ class Rounds:
         return _GATHER_SECONDS + self._sizes.get(ring, 0) / _MEMBERS_A_SECOND
 
     def _work(self) -> None:
-        while not self._stopping.is_set():
-            ring = self._queue.get(timeout=1.0)
-            if ring is None:
-                continue
+        while (ring := self._queue.get()) is not None:
             worker = self._workers.of(ring.namespace)
             if not worker.acquire(blocking=False):
                 self._queue.add_after(ring, _FULL_SECONDS)
                 self._queue.done(ring)
                 continue
             try:
-                if self._allowed():
+                if self.allowed():
                     self._look(ring)
                     self._queue.forget(ring)
                 else:  # a lease that is renewed late is back in a moment, without a new beginning
@@ -125,20 +115,20 @@ class Rounds:
                 return
             except Exception as error:  # noqa: BLE001 -- one ring's trouble must not end the worker of all
                 delay = self._queue.retry(ring)
-                self._log("error", "ring not healed", ring=str(ring), again_in=round(delay, 2), exception=trace(error))
+                self.log("error", "ring not healed", ring=str(ring), again_in=round(delay, 2), exception=trace(error))
             finally:
                 worker.release()
                 self._queue.done(ring)
 
     def _look(self, ring: Ring) -> None:
-        members = [m for m in self._members(ring) if m.injected]
+        members = [m for m in self.members(ring) if m.injected]
         healer, now = self._healers.get(ring), time.time()
         # If the clock was set back, the times that a healer waits for are too far away.
         if healer is None or now < healer.looked_at:
-            healer = self._healers[ring] = Healer(self._line, self._several, self._allowed, self._current)
+            healer = self._healers[ring] = Healer(self.line, self._several, self.allowed, self.current)
         connected, cut_off = self._lifelines.take(ring)
         look = healer.look(members, now, cut_off=cut_off, connected=connected)
-        self._looked(ring, look)
+        self.looked(ring, look)
         self._lifelines.hold(ring, members)
         if members:
             self._sizes[ring] = len(members)

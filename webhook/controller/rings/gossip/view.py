@@ -11,7 +11,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
-from types import MappingProxyType
 from typing import Any
 
 import orjson
@@ -62,12 +61,12 @@ class View:
     """
 
     members: int = 0
-    leaders: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
+    leaders: Mapping[str, str] = field(default_factory=dict)
     lost: Names = Names()
     unmet: Names = Names()
     merged: Names = Names()
     outside: Names = Names()
-    silent: Mapping[Silence, Names] = field(default_factory=lambda: MappingProxyType({}))
+    silent: Mapping[Silence, Names] = field(default_factory=dict)
 
     @property
     def whole(self) -> bool:

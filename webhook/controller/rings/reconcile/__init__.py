@@ -35,6 +35,7 @@ class Outcome:
     well: bool
 
 
+@dataclass(eq=False)
 class Reconciler:
     """Reconciles everything that belongs to a ring, the most urgent part first.
 
@@ -43,37 +44,26 @@ class Reconciler:
     before the peers, because a new pod gets both in one write.
     """
 
-    def __init__(
-        self,
-        index: Index,
-        *,
-        leaders: Leaders,
-        peers: Peers,
-        keys: Keys,
-        services: Services,
-        states: States,
-        configs: Configs,
-        events: Recorder,
-        log: Log,
-    ) -> None:
-        self._index = index
-        self._leaders = leaders
-        self._peers = peers
-        self._keys = keys
-        self._services = services
-        self._states = states
-        self._configs = configs
-        self._events = events
-        self._log = log
+    index: Index
+    leaders: Leaders
+    peers: Peers
+    keys: Keys
+    services: Services
+    states: States
+    configs: Configs
+    events: Recorder
+    log: Log
+
+    def __post_init__(self) -> None:
         self._failed: dict[Ring, dict[str, Failure]] = {}  # one worker at a time has a ring
 
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
-        self._configs.clear()
-        self._keys.clear()
-        self._leaders.clear()
-        self._services.clear()
-        self._states.clear()
+        self.configs.clear()
+        self.keys.clear()
+        self.leaders.clear()
+        self.services.clear()
+        self.states.clear()
         self._failed.clear()
 
     def look(self, ring: Ring) -> Outcome:
@@ -81,47 +71,47 @@ class Reconciler:
 
         Raises NotLeadingError.
         """
-        members = [m for m in self._index.members(ring) if m.injected]
+        members = [m for m in self.index.members(ring) if m.injected]
         present = [m for m in members if not m.gone]
         steps = Steps(self._failed.get(ring))
         if ring.name:
-            self._leaders.look(ring, members, steps)
+            self.leaders.look(ring, members, steps)
         wanted: dict[str, str] = {}
-        known = steps.run("configurations", lambda: wanted.update(self._configs.wanted(present)))
+        known = steps.run("configurations", lambda: wanted.update(self.configs.wanted(present)))
         well = True
         if not ring.name:
             self._refused(present)
         elif present:
-            batch = self._peers.look([m for m in present if m.managed], wanted)
+            batch = self.peers.look([m for m in present if m.managed], wanted)
             well = batch.well
             if batch.more:
                 steps.times.append(0.0)
             self._guard(ring, present, steps)
-            steps.run("state", lambda: self._states.look(ring, present))
+            steps.run("state", lambda: self.states.look(ring, present))
             self._stranded(ring, present)
             # A pod that is to have its first peers gets its generation with them, in one write.
             told = {m.uid for m in present if m.address}
-            now = self._index.members(ring)
+            now = self.index.members(ring)
             present = [m for m in now if m.injected and (m.uid in told or m.generation or not m.managed)]
         else:
-            self._keys.forget(ring)
-            self._states.forget(ring)
+            self.keys.forget(ring)
+            self.states.forget(ring)
             steps.run("empty", lambda: self._empty(ring))
         if known:  # otherwise a wave that waits for its pods would be forgotten
-            steps.run("rollout", lambda: self._configs.look(ring, present, wanted))
+            steps.run("rollout", lambda: self.configs.look(ring, present, wanted))
         if steps.failed:
             self._failed[ring] = steps.failed
         else:
             self._failed.pop(ring, None)
         missed = [e for e in steps.errors if not namespace_goes(e)]
         if steps.errors and not missed:
-            self._log("debug", "no such namespace, or not for long", ring=str(ring), error=str(steps.errors[0]))
+            self.log("debug", "no such namespace, or not for long", ring=str(ring), error=str(steps.errors[0]))
         return Outcome(min(steps.times, default=None), next(iter(missed), None), well)
 
     def _empty(self, ring: Ring) -> float | None:
         """Delete the Service, unless it says which key the ring has: the Secret stays, and cannot be read."""
-        found = self._services.of(ring)
-        return None if found and service.key_revision(found) else self._services.empty(ring)
+        found = self.services.of(ring)
+        return None if found and service.key_revision(found) else self.services.empty(ring)
 
     def _guard(self, ring: Ring, present: Sequence[Member], steps: Steps) -> None:
         """Reconcile the key, and the Service, which records that there is a key."""
@@ -130,16 +120,14 @@ class Reconciler:
         def note(revision: str | None) -> bool:
             """Return whether the Service names the key, or cannot do so."""
             before = len(steps.errors)
-            steps.run("service", lambda: self._services.needed(ring, owners, revision))
+            steps.run("service", lambda: self.services.needed(ring, owners, revision))
             # If a quota forbids the Service, or another program has taken its name, the ring still needs its key.
-            if self._services.is_foreign(ring) or any(error.status == 403 for error in steps.errors[before:]):
+            if self.services.is_foreign(ring) or any(error.status == 403 for error in steps.errors[before:]):
                 return True
-            found = self._services.of(ring)
+            found = self.services.of(ring)
             return found is not None and service.key_revision(found) is not None
 
-        key = self._keys.look(ring, present, self._services.of(ring), steps, note)
-        if key.made and key.revision:
-            self._keys.tell_made(ring, present, key.revision)
+        self.keys.look(ring, present, self.services.of(ring), steps, note)
 
     def _stranded(self, ring: Ring, members: Sequence[Member]) -> None:
         """Write an Event on the owners of pods with discovery dns that cannot start."""
@@ -147,7 +135,7 @@ class Reconciler:
             "These pods have discovery dns, and cannot start because there is no ring to join. They start when the "
             f"ring {ring} has a ready pod with discovery managed in namespace {ring.namespace}."
         )
-        tell_owners(self._events, stranded(ring, members), "Warning", "NothingToJoin", note)
+        tell_owners(self.events, stranded(ring, members), "Warning", "NothingToJoin", note)
 
     def _refused(self, members: Sequence[Member]) -> None:
         """Write an Event on the owners of pods that name a ring of another namespace that is not shared."""
@@ -158,4 +146,4 @@ class Reconciler:
                 "Name a ring of this namespace, or ask the platform team to add the ring to rings.shared in the Helm "
                 "values."
             )
-            tell_owners(self._events, [m for m in strangers if m.label == label], "Warning", "RingNotShared", note)
+            tell_owners(self.events, [m for m in strangers if m.label == label], "Warning", "RingNotShared", note)

@@ -11,7 +11,7 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings import rollout
 from webhook.controller.rings.pods import Member
 from webhook.controller.rings.reconcile.tell import Tell
-from webhook.controller.rings.reconcile.writes import DONE, Change, Writer, Written
+from webhook.controller.rings.reconcile.writes import DONE, Change, Writer
 from webhook.kube.client import ApiError, Client
 
 
@@ -33,29 +33,19 @@ _WAVE_SECONDS = 1.0
 wave."""
 
 _LEAST_SECONDS = 0.05
-_RESOURCES = {"ConfigMap": "configmaps", "Secret": "secrets"}
 
 
+@dataclass(eq=False)
 class Configs:
-    """config_maps, secrets: what there is; secrets None when they are not watched. tell: an event for the ring."""
+    """versions: by kind; without "Secret" unless those are watched."""
 
-    def __init__(
-        self,
-        client: Client,
-        writer: Writer,
-        *,
-        config_maps: Versions,
-        secrets: Versions | None,
-        pace: rollout.Pace,
-        tell: Tell,
-    ) -> None:
-        self._client = client
-        self._writer = writer
-        self._versions: dict[str, Versions] = {"ConfigMap": config_maps}
-        if secrets is not None:
-            self._versions["Secret"] = secrets
-        self._pace = pace
-        self._tell = tell
+    client: Client
+    writer: Writer
+    versions: Mapping[str, Versions]
+    pace: rollout.Pace
+    tell: Tell
+
+    def __post_init__(self) -> None:
         self._lock = threading.Lock()
         self._generations: dict[tuple[str, str], tuple[str, str]] = {}  # (kind, key) -> (resourceVersion, generation)
         self._memories: dict[Ring, rollout.Memory] = {}
@@ -65,7 +55,7 @@ class Configs:
         found = {}
         for m in members:
             kind, name = ("ConfigMap", m.config_map) if m.config_map else ("Secret", m.config_secret)
-            if name and not m.gone and kind in self._versions:
+            if name and not m.gone and kind in self.versions:
                 generation = self._generation(kind, m.namespace, name)
                 if generation:
                     found[m.uid] = generation
@@ -104,13 +94,13 @@ class Configs:
             for m in by_uid.values()
         ]
         now = time.monotonic()
-        plan = rollout.plan(pods, self._memories.get(ring, rollout.Memory()), now, self._pace)
+        plan = rollout.plan(pods, self._memories.get(ring, rollout.Memory()), now, self.pace)
         memory, failed = plan.memory, False
         for note in plan.notes:
-            self._tell(ring, [], "Warning", "ConfigurationStalls", note[:1].upper() + note[1:] + ".")
+            self.tell(ring, [], "Warning", "ConfigurationStalls", note[:1].upper() + note[1:] + ".")
         if plan.patch:
             changes = [Change(by_uid[p.uid], generation=p.wanted) for p in plan.patch]
-            batch = self._writer.write(changes, _nothing, seconds=_WAVE_SECONDS)
+            batch = self.writer.write(changes, seconds=_WAVE_SECONDS)  # `rollout` waits for the watch
             begun = {w.change.member.uid for w in batch.results if w.result in DONE}
             for change in changes:
                 if change.member.uid not in begun:
@@ -124,7 +114,7 @@ class Configs:
     def _generation(self, kind: str, namespace: str, name: str) -> str | None:
         """None when there is no such object. Read again only when its resourceVersion has changed."""
         key = f"{namespace}/{name}"
-        found = self._versions[kind].get(key)
+        found = self.versions[kind].get(key)
         if found is None:
             return None
         with self._lock:
@@ -132,17 +122,12 @@ class Configs:
         if known and known[0] == found.version:
             return known[1]
         try:
-            content = self._client.get(f"/api/v1/namespaces/{namespace}/{_RESOURCES[kind]}/{name}")
+            content = self.client.get(f"/api/v1/namespaces/{namespace}/{kind.lower()}s/{name}")
         except ApiError as error:
             if error.status != 404:
                 raise
             return None
-        parts = ([content], []) if kind == "ConfigMap" else ([], [content])
-        generation = rollout.generation(*parts)
+        generation = rollout.generation(kind, content)
         with self._lock:
             self._generations[kind, key] = (content["metadata"]["resourceVersion"], generation)
         return generation
-
-
-def _nothing(written: Written) -> None:
-    """Do nothing with an answer: `rollout` waits until the watch shows it."""

@@ -49,6 +49,7 @@ class Given:
     made: bool = False
 
 
+@dataclass(eq=False)
 class Keys:
     """The managed keys of all rings.
 
@@ -56,24 +57,15 @@ class Keys:
     which it is looked anew whether a key is there. adopted: names of the rings whose Secrets may be read.
     """
 
-    def __init__(
-        self,
-        client: Client,
-        master: Master,
-        *,
-        check: float,
-        allowed: Callable[[], bool],
-        metrics: ControllerMetrics,
-        tell: Tell,
-        adopted: Collection[str] = (),
-    ) -> None:
-        self._client = client
-        self._master = master
-        self._check = check
-        self._allowed = allowed
-        self._metrics = metrics
-        self._tell = tell
-        self._adopted = adopted
+    client: Client
+    master: Master
+    check: float
+    allowed: Callable[[], bool]
+    metrics: ControllerMetrics
+    tell: Tell
+    adopted: Collection[str] = ()
+
+    def __post_init__(self) -> None:
         self._lock = threading.Lock()  # rings are looked at by several threads
         self._looked: dict[Ring, dict[str, float]] = {}  # ring -> namespace -> when its Secret was last looked for
         self._revisions: dict[Ring, str] = {}  # of the keys in force, also while the Service that says so is made anew
@@ -82,10 +74,10 @@ class Keys:
 
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
-        self._master.clear()
+        self.master.clear()
         with self._lock:
             self._looked, self._revisions, self._known, self._missing = {}, {}, {}, set()
-            self._metrics.keys_missing.set(0)
+            self.metrics.keys_missing.set(0)
 
     def material(self, member: Member) -> bytes | None:
         """Return the 32 bytes of a pod's managed ring key, None if it is unknown.
@@ -116,9 +108,9 @@ class Keys:
         noted = service.key_revision(found) if found else None
         given = Given(noted or self._revisions.get(ring))
         bare = [m for m in members if m.started and not m.gone and not m.keyed]
-        if bare and users:
-            everybody = [*bare, *(m for pods in users.values() for m in pods)]
-            self._tell(ring, everybody, "Warning", "KeysDiffer", keys.differ(ring))
+        keyed = [m for pods in users.values() for m in pods]
+        if bare and keyed:
+            self.tell(ring, bare + keyed, "Warning", "KeysDiffer", keys.differ(ring))
         # Pods of other namespaces must not keep its key from being made.
         if users and given.revision is None and not any(m.namespace == ring.namespace for m in bare):
             steps.run("key", partial(self._choose, ring, users.get(ring.namespace, ()), given))
@@ -131,6 +123,8 @@ class Keys:
             self._revisions[ring] = given.revision
             for namespace, pods in users.items():
                 self._step(ring, namespace, steps, partial(self._have, ring, namespace, pods, given))
+        if given.made:
+            self.tell(ring, keyed, "Normal", "RingKeyCreated", f"The ring {ring} has its key, {given.revision}.")
         return given
 
     def _choose(self, ring: Ring, users: Sequence[Member], given: Given) -> None:
@@ -140,7 +134,7 @@ class Keys:
 
         users: only those of the ring's own namespace. Anyone can create Secrets and pods in the others.
         """
-        master = self._master.current()
+        master = self.master.current()
         began = min((m.running_since for m in users if m.running_since), default=math.inf)
         other = began < master.since - _SKEW_SECONDS or self._exists(ring, ring.namespace)
         given.revision = keys.earlier(ring) if other else master.key_of(ring).revision
@@ -149,18 +143,13 @@ class Keys:
     def _step(self, ring: Ring, namespace: str, steps: Steps, step: Callable[[], None]) -> None:
         """Look for the key in a namespace, unless that was done lately."""
         looked = self._looked.get(ring, {}).get(namespace)
-        pace = self._check * max(1.0, len(self._looked) / _MANY)
+        pace = self.check * max(1.0, len(self._looked) / _MANY)
         waits = 0.0 if looked is None else looked + pace - time.monotonic()
         if waits <= 0 and steps.run(f"key in {namespace}", step):
             self._looked.setdefault(ring, {})[namespace] = time.monotonic()
             waits = pace
         if waits > 0:
             steps.times.append(waits)
-
-    def tell_made(self, ring: Ring, members: Sequence[Member], revision: str) -> None:
-        """Say that the ring has a key now."""
-        users = [m for pods in self._users(ring, members).values() for m in pods]
-        self._tell(ring, users, "Normal", "RingKeyCreated", f"The ring {ring} has its key, {revision}.")
 
     def _users(self, ring: Ring, members: Sequence[Member]) -> dict[str, list[Member]]:
         """Return the pods that use the managed key, by namespace."""
@@ -175,29 +164,25 @@ class Keys:
         key = self._key(ring, given.revision)
         if key:
             self._known[ring] = key  # also if a full quota hides whether the Secret exists
-        if self._exists(ring, namespace):
+        if exists := self._exists(ring, namespace):
             if key and given.chosen and namespace != ring.namespace:
-                self._tell(ring, users, "Warning", "KeysDiffer", keys.foreign(ring, namespace))
+                self.tell(ring, users, "Warning", "KeysDiffer", keys.foreign(ring, namespace))
         elif key:
             given.made |= self._create(namespace, keys.secret(ring, namespace, key))
         else:
-            self._lost(ring, namespace, users, keys.lost(ring, namespace, str(given.revision)))
-            return
-        self._found((ring, namespace))
+            self.tell(ring, users, "Warning", "RingKeyMissing", keys.lost(ring, namespace, str(given.revision)))
+        self._count(ring, namespace, missing=not (exists or key))
 
     def _key(self, ring: Ring, revision: str | None) -> RingKey | None:
         """Return the ring's key: the derived one, or that of version 0.1.0 or of an earlier master key."""
-        derived = self._master.current().key_of(ring)
+        derived = self.master.current().key_of(ring)
         if derived.revision == revision:
             return derived
-        if ring in self._known or ring.name not in self._adopted:
+        if ring in self._known or ring.name not in self.adopted:
             return self._known.get(ring)
+        path = path_to("/api/v1/namespaces", ring.namespace, "secrets", ring.key_secret_in(ring.namespace))
         try:
-            return keys.read(
-                self._client.get(
-                    path_to("/api/v1/namespaces", ring.namespace, "secrets", ring.key_secret_in(ring.namespace))
-                )
-            )
+            return keys.read(self.client.get(path))
         except ApiError as error:
             if error.status not in (403, 404):
                 raise
@@ -209,11 +194,11 @@ class Keys:
 
     def _create(self, namespace: str, body: dict[str, Any], *, dry_run: bool = False) -> bool:
         """Return False when there is one already."""
-        if not self._allowed():
+        if not self.allowed():
             raise NotLeadingError
         result: Result = "ok"
         try:
-            self._client.create(f"/api/v1/namespaces/{namespace}/secrets", body, dry_run=dry_run)
+            self.client.create(f"/api/v1/namespaces/{namespace}/secrets", body, dry_run=dry_run)
         except ApiError as error:
             result = "conflict" if error.reason == "AlreadyExists" else "error"
             if error.reason != "AlreadyExists":
@@ -221,26 +206,20 @@ class Keys:
             return False
         finally:
             if not dry_run:
-                self._metrics.writes["secret", result].inc()
+                self.metrics.writes["secret", result].inc()
         return True
 
-    def _found(self, place: tuple[Ring, str]) -> None:
+    def _count(self, ring: Ring, namespace: str, *, missing: bool) -> None:
         with self._lock:
-            self._missing.discard(place)
-            self._metrics.keys_missing.set(len(self._missing))
-
-    def _lost(self, ring: Ring, namespace: str, users: Sequence[Member], note: str) -> None:
-        with self._lock:
-            self._missing.add((ring, namespace))
-            self._metrics.keys_missing.set(len(self._missing))
-        self._tell(ring, users, "Warning", "RingKeyMissing", note)
+            (self._missing.add if missing else self._missing.discard)((ring, namespace))
+            self.metrics.keys_missing.set(len(self._missing))
 
     def forget(self, ring: Ring, *, but: Collection[str] = ()) -> None:
         """No pod takes the ring's key from us any more, except in these namespaces."""
         gone = [namespace for namespace in self._looked.get(ring, {}) if namespace not in but]
         for namespace in gone:
             del self._looked[ring][namespace]
-            self._found((ring, namespace))
+            self._count(ring, namespace, missing=False)
         if not but:
             for remembered in (self._looked, self._revisions, self._known):
                 remembered.pop(ring, None)

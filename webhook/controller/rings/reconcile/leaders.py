@@ -10,23 +10,10 @@ from typing import Any
 from uuid import uuid4
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings import service
+from webhook.controller.rings import leaders, service
 from webhook.controller.rings.gossip.standing import Standing
 from webhook.controller.rings.index import Index
-from webhook.controller.rings.leaders import (
-    LEADS,
-    Claim,
-    Mark,
-    Read,
-    Step,
-    Write,
-    claims_text,
-    label,
-    read_claims,
-    unlabelled,
-    waits,
-    withdrawn,
-)
+from webhook.controller.rings.leaders import LEADS, Claim, Mark, Read, Step, Write, unlabelled, withdrawn
 from webhook.controller.rings.metrics import ControllerMetrics, Result
 from webhook.controller.rings.pods import LEADER_MANAGER, Member, groups, member, short_name
 from webhook.controller.rings.reconcile.services import Services
@@ -53,29 +40,20 @@ class _Vacancy:
     ended: bool = False
 
 
+@dataclass(eq=False)
 class Leaders:
     """follows: whether the controller knows who leads; if not, no pod has the label. ask: has a ring asked soon."""
 
-    def __init__(
-        self,
-        client: Client,
-        services: Services,
-        index: Index,
-        *,
-        follows: bool,
-        ask: Callable[[Ring], None],
-        allowed: Callable[[], bool],
-        metrics: ControllerMetrics,
-        tell: Tell,
-    ) -> None:
-        self._client = client
-        self._services = services
-        self._index = index
-        self._follows = follows
-        self._ask = ask
-        self._allowed = allowed
-        self._metrics = metrics
-        self._tell = tell
+    client: Client
+    services: Services
+    index: Index
+    follows: bool
+    ask: Callable[[Ring], None]
+    allowed: Callable[[], bool]
+    metrics: ControllerMetrics
+    tell: Tell
+
+    def __post_init__(self) -> None:
         self._said: dict[Ring, tuple[float, Mapping[str, Standing]]] = {}
         self._vacant: dict[Ring, dict[str, _Vacancy]] = {}
 
@@ -94,7 +72,7 @@ class Leaders:
 
     def count(self) -> None:
         """Set the gauge."""
-        self._metrics.leaderless.set(sum(map(len, list(self._vacant.values()))))
+        self.metrics.leaderless.set(sum(map(len, list(self._vacant.values()))))
 
     def look(self, ring: Ring, members: Sequence[Member], steps: Steps) -> None:
         """Set and remove the label, in one step for each group: in a shared ring, they belong to different tenants.
@@ -119,17 +97,17 @@ class Leaders:
         pods, standing = found[group], standings.get(group, _UNKNOWN)
         labelled = self._withdraw(pods, standing, vacant)
         leader = unlabelled(pods, standing)
-        apart = self._index.apart_from(leader) if leader else []
-        if labelled or (leader and waits(leader, pods, apart)):
+        apart = self.index.apart_from(leader) if leader else []
+        if labelled or (leader and leaders.waits(leader, pods, apart)):
             vacant.pop(group, None)
         elif leader is None:
             if standing is not _UNKNOWN:
                 vacant.setdefault(group, _Vacancy(time.monotonic()))
-        elif self._services.of(ring) is None:
+        elif self.services.of(ring) is None:
             return _NO_SERVICE_SECONDS
         elif time.monotonic() - at > FRESH_SECONDS:
-            self._ask(ring)
-        elif self._carry_out(ring, label(self._latest(leader), uuid4().hex, found, apart)):
+            self.ask(ring)
+        elif self._carry_out(ring, leaders.label(self._latest(leader), uuid4().hex, found, apart)):
             self._elected(ring, leader, standing, vacant.pop(group, None))
         else:
             return _AGAIN_SECONDS
@@ -137,7 +115,7 @@ class Leaders:
 
     def _withdraw(self, pods: Sequence[Member], standing: Standing, vacant: dict[str, _Vacancy]) -> list[Member]:
         """Remove the label from all pods that may not have it, and return those that keep it."""
-        if not self._follows:
+        if not self.follows:
             standing = Standing(refuted=frozenset(pod.uid for pod in pods))
         labelled = {pod.uid: pod for pod in pods if pod.mark == LEADS}
         for mark in withdrawn(pods, standing):
@@ -145,27 +123,27 @@ class Leaders:
             if pod := labelled.pop(mark.uid, None):
                 ended = pod.running_since is None or pod.uid in standing.ended
                 vacant.setdefault(pod.service, _Vacancy(time.monotonic(), pod, ended))
-                for other in {one.ring for one in self._index.apart_from(pod) if one.ring}:
-                    self._ask(other)  # its leader has waited for the label
+                for other in {one.ring for one in self.index.apart_from(pod) if one.ring}:
+                    self.ask(other)  # its leader has waited for the label
         return list(labelled.values())
 
     def _elected(self, ring: Ring, leader: Member, standing: Standing, vacancy: _Vacancy | None) -> None:
         name = short_name(leader, ring.namespace)
         if vacancy is None or vacancy.former is None:
-            self._tell(ring, [leader], "Normal", "LeaderElected", f"{name} leads {leader.service}.")
+            self.tell(ring, [leader], "Normal", "LeaderElected", f"{name} leads {leader.service}.")
             return
         seconds = time.monotonic() - vacancy.since
-        self._metrics.leaderless_seconds.observe(seconds)
+        self.metrics.leaderless_seconds.observe(seconds)
         # After a quick restart, a pod can lose the label before its crash is known.
         ended = vacancy.ended or vacancy.former.uid in standing.ended
         former = short_name(vacancy.former, ring.namespace) + _why(vacancy.former, ended=ended)
         note = f"{name} leads {leader.service} after {former}. The group had no leader for {seconds:.1f} seconds."
-        self._tell(ring, [leader], "Normal", "LeaderElected" if ended else "LeaderHandedOver", note)
+        self.tell(ring, [leader], "Normal", "LeaderElected" if ended else "LeaderHandedOver", note)
 
     def _latest(self, pod: Member) -> Member:
         """Return the pod with its current version. The one of the watch is old after updates that rings ignore."""
         path = f"/api/v1/namespaces/{pod.namespace}/pods"
-        pages = self._client.list(path, fields=f"metadata.name={pod.name}", metadata_only=True)
+        pages = self.client.list(path, fields=f"metadata.name={pod.name}", metadata_only=True)
         versions = (int(raw["metadata"]["resourceVersion"]) for page, _ in pages for raw in page)
         return replace(pod, version=next(versions, pod.version))
 
@@ -181,34 +159,34 @@ class Leaders:
             except StopIteration as end:
                 return bool(end.value)
             if isinstance(step, Read):
-                found = self._services.read(ring) or {}
+                found = self.services.read(ring) or {}
                 ours = bool(found) and service.is_ours(found)
-                said = read_claims(service.leader_claims(found)) if ours else {}
+                said = leaders.read_claims(service.leader_claims(found)) if ours else {}
                 # Anyone who may change the Service could name a pod of another namespace.
-                claims = {group: claim for group, claim in said.items() if self._index.admits(ring, claim.namespace)}
+                claims = {group: claim for group, claim in said.items() if self.index.admits(ring, claim.namespace)}
                 answer = claims if ours else None
             elif isinstance(step, Write):
                 kept = {group: claim for group, claim in claims.items() if group not in step.ended}
-                text = claims_text(kept | {step.group: step.claim})
-                answer = self._services.replace(ring, service.with_leader_claims(found, text))
+                text = leaders.claims_text(kept | {step.group: step.claim})
+                answer = self.services.replace(ring, service.with_leader_claims(found, text))
             else:
                 answer = self._mark(step)
 
     def _mark(self, mark: Mark) -> bool:
         """Change a pod's label. Return False for a pod that is another one by now, or gone."""
-        if not self._allowed():
+        if not self.allowed():
             raise NotLeadingError
         path = f"/api/v1/namespaces/{mark.namespace}/pods/{mark.name}"
         result: Result = "ok"
         try:
-            answer = self._client.patch(path, mark.operations(), manager=LEADER_MANAGER)
-            self._index.answered(member(answer))
+            answer = self.client.patch(path, mark.operations(), manager=LEADER_MANAGER)
+            self.index.answered(member(answer))
         except ApiError as error:
             result = {404: "gone", 422: "conflict"}.get(error.status, "error")  # type: ignore[assignment]
             if result == "error":
                 raise
         finally:
-            self._metrics.writes["leader", result].inc()
+            self.metrics.writes["leader", result].inc()
         return result == "ok"
 
 

@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import math
-import secrets
 import threading
 import time
 from collections.abc import Callable
-from datetime import UTC, datetime
 
 from webhook.controller.rings import masterkey
-from webhook.controller.rings.keys import KEY_BYTES
 from webhook.controller.rings.masterkey import MasterKey
 from webhook.kube.client import ApiError, Client
 from webhook.kube.election import NotLeadingError
@@ -18,10 +15,7 @@ from webhook.kube.errors import NO_ANSWER
 
 
 class Master:
-    """The master key, made when it is missing.
-
-    check: seconds after which it is read again. allowed: asked before each write.
-    """
+    """The master key, made when it is missing. check: seconds after which it is read again."""
 
     def __init__(self, client: Client, namespace: str, name: str, *, check: float, allowed: Callable[[], bool]) -> None:
         self._client = client
@@ -61,7 +55,7 @@ class Master:
         """Create the Secret: with the key that was in it, if this process still knows it."""
         if not self._allowed():
             raise NotLeadingError
-        made = self._known or masterkey.new(datetime.now(UTC), secrets.token_bytes(KEY_BYTES))
+        made = self._known or masterkey.new()
         # AlreadyExists: another controller was faster. The step fails, and reads that one when it is tried again.
         self._client.create(self._collection, masterkey.secret(self._namespace, self._name, made))
         return made

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 
 from webhook.controller.rings import membership
 from webhook.controller.rings.index import Index
@@ -14,17 +15,14 @@ from webhook.controller.rings.reconcile.writes import DONE, Batch, Change, Write
 from webhook.runtime.log import Log
 
 
+@dataclass(eq=False)
 class Peers:
-    """Keeps the peer lists of all rings up to date."""
+    writer: Writer
+    index: Index
+    metrics: ControllerMetrics
+    log: Log
 
-    def __init__(
-        self, writer: Writer, index: Index, metrics: ControllerMetrics, log: Log, clock: Callable[[], float] = time.time
-    ) -> None:
-        self._writer = writer
-        self._index = index
-        self._metrics = metrics
-        self._log = log
-        self._clock = clock
+    def __post_init__(self) -> None:
         self._lock = threading.Lock()
         self._seen: dict[str, float] = {}  # uid -> when its address came up, until its first list is written
         self._failing: set[str] = set()  # uids whose last write has failed
@@ -50,7 +48,7 @@ class Peers:
         in the same write. Raises NotLeadingError.
         """
         live = [m for m in members if m.live]
-        lists = membership.plan(live, self._clock())
+        lists = membership.plan(live, time.time())
         if len(live) == 1:
             self.forget(live[0].uid)  # there are no peers to wait for
         if not lists:
@@ -62,16 +60,16 @@ class Peers:
             (m for m in live if m.uid in lists), key=lambda m: (m.uid in failing, membership.seeded(m, addresses))
         )
         changes = [Change(m, lists[m.uid], wanted.get(m.uid) if m.generation is None else None) for m in todo]
-        batch = self._writer.write(changes, self._written)
+        batch = self.writer.write(changes, self._written)
         written = sum(w.result == "ok" for w in batch.results)
         if written:
-            self._log("info", "peers written", ring=str(live[0].ring), lists=written, members=len(live))
+            self.log("info", "peers written", ring=str(live[0].ring), lists=written, members=len(live))
         return batch
 
     def _written(self, written: Written) -> None:
         if written.member is not None:
             # What the answer says, before the watch does: the next plan must not repeat the write.
-            self._index.answered(written.member)
+            self.index.answered(written.member)
         before = written.change.member
         with self._lock:
             if written.result not in DONE:
@@ -81,4 +79,4 @@ class Peers:
             since = self._seen.pop(before.uid, None)
         # A standby has also noted addresses of pods that got their peers from another controller.
         if since is not None and written.result == "ok" and before.peers is None:
-            self._metrics.peers_seconds.observe(time.monotonic() - since)
+            self.metrics.peers_seconds.observe(time.monotonic() - since)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.rings import Ring
@@ -15,34 +16,26 @@ from webhook.controller.rings.reconcile.steps import namespace_goes
 from webhook.kube.client import ApiError, Client
 from webhook.kube.election import NotLeadingError
 from webhook.kube.events import EventType, Recorder
+from webhook.runtime.findings import clauses
 
 MANAGER = "habitat-webhook-controller"
 FOREIGN_SECONDS = 60.0
 LAG_SECONDS = 1.0
 """Within which the watch shows what was made just now."""
 
-_NAMED = 3
 
-
+@dataclass(eq=False)
 class Services:
     """store: "namespace/name" -> the Services with our label. allowed: asked before each write."""
 
-    def __init__(
-        self,
-        client: Client,
-        store: Mapping[str, dict[str, Any]],
-        *,
-        linger: float,
-        allowed: Callable[[], bool],
-        metrics: ControllerMetrics,
-        events: Recorder,
-    ) -> None:
-        self._client = client
-        self._store = store
-        self._linger = linger
-        self._allowed = allowed
-        self._metrics = metrics
-        self._events = events
+    client: Client
+    store: Mapping[str, dict[str, Any]]
+    linger: float
+    allowed: Callable[[], bool]
+    metrics: ControllerMetrics
+    events: Recorder
+
+    def __post_init__(self) -> None:
         self._empty_since: dict[Ring, float] = {}
         self._made: dict[Ring, tuple[float, dict[str, Any]]] = {}  # until the watch shows it
         self._lock = threading.Lock()  # rings are looked at by several threads
@@ -52,15 +45,15 @@ class Services:
         """Forget everything, because leadership begins or ends."""
         with self._lock:
             self._empty_since, self._made, self._foreign = {}, {}, {}
-            self._metrics.foreign.set(0)
+            self.metrics.foreign.set(0)
 
     def rings(self) -> list[Ring]:
         """Those that have a Service of ours, with or without members."""
-        return [ring for found in self._store.values() if (ring := service.ring_of(found)) is not None]
+        return [ring for found in self.store.values() if (ring := service.ring_of(found)) is not None]
 
     def of(self, ring: Ring) -> dict[str, Any] | None:
         """Return the ring's Service as last seen, None when there is none of ours."""
-        found = self._store.get(f"{ring.namespace}/{ring.service}")
+        found = self.store.get(f"{ring.namespace}/{ring.service}")
         at, made = self._made.get(ring, (-LAG_SECONDS, None))
         if found is not None or time.monotonic() - at > LAG_SECONDS:
             self._made.pop(ring, None)
@@ -90,23 +83,19 @@ class Services:
         found = self.read(ring)
         if found is None or not service.is_ours(found):
             return LAG_SECONDS
+        reasons = service.drift(found)
         if service.needs_recreation(found):
-            reasons = service.drift(found)
-            self._write(lambda: self._client.delete(_path(ring), uid=found["metadata"]["uid"]))
-            made = self._write(lambda: self._client.create(_collection(ring), service.replacement(found)))
-            self._say(made, "Warning", "ServiceRecreated", f"Deleted and created again, because {_list(reasons)}.")
+            self._write(lambda: self.client.delete(_path(ring), uid=found["metadata"]["uid"]))
+            made = self._write(lambda: self.client.create(_collection(ring), service.replacement(found)))
+            self._say(made, "Warning", "ServiceRecreated", f"Deleted and created again, because {clauses(reasons)}.")
             return None
         mended = service.repair(found)
-        reasons = service.drift(found)
         if revision and service.key_revision(found) is None:
             mended = service.with_key_revision(mended or found, revision)
-        if mended is not None:
-            body = {"apiVersion": "v1", "kind": "Service"} | mended
-            made = self._write(lambda: self._client.replace(_path(ring), body, manager=MANAGER))
-            if made is None:
-                return LAG_SECONDS
-            if reasons:
-                self._say(made, "Warning", "ServiceRepaired", f"Repaired, because {_list(reasons)}.")
+        if mended is not None and not self.replace(ring, mended):
+            return LAG_SECONDS
+        if reasons:
+            self._say(found, "Warning", "ServiceRepaired", f"Repaired, because {clauses(reasons)}.")
         return None
 
     def empty(self, ring: Ring) -> float | None:
@@ -116,10 +105,10 @@ class Services:
         if found is None or found["metadata"].get("deletionTimestamp"):
             self._empty_since.pop(ring, None)
             return None
-        left = self._empty_since.setdefault(ring, time.monotonic()) + self._linger - time.monotonic()
+        left = self._empty_since.setdefault(ring, time.monotonic()) + self.linger - time.monotonic()
         if left > 0:
             return left
-        self._write(lambda: self._client.delete(_path(ring), uid=found["metadata"]["uid"]))
+        self._write(lambda: self.client.delete(_path(ring), uid=found["metadata"]["uid"]))
         self._empty_since.pop(ring, None)
         return None
 
@@ -137,14 +126,14 @@ class Services:
     def replace(self, ring: Ring, changed: Mapping[str, Any]) -> bool:
         """Return whether the Service was written; not if it has changed since it was read. Raises as `note`."""
         body = {"apiVersion": "v1", "kind": "Service"} | dict(changed)
-        return self._write(lambda: self._client.replace(_path(ring), body, manager=MANAGER)) is not None
+        return self._write(lambda: self.client.replace(_path(ring), body, manager=MANAGER)) is not None
 
     def _create(self, ring: Ring, owners: Iterable[Owner], revision: str | None) -> float | None:
         wanted = service.desired(ring)
         if revision:
             wanted = service.with_key_revision(wanted, revision)
         try:
-            made = self._write(lambda: self._client.create(_collection(ring), wanted, manager=MANAGER))
+            made = self._write(lambda: self.client.create(_collection(ring), wanted, manager=MANAGER))
         except ApiError as error:
             if error.reason != "AlreadyExists":
                 raise
@@ -161,7 +150,7 @@ class Services:
             return LAG_SECONDS
         with self._lock:
             self._foreign[ring] = time.monotonic()
-            self._metrics.foreign.set(len(self._foreign))
+            self.metrics.foreign.set(len(self._foreign))
         label = f"{service.MANAGED_BY[0]}={service.MANAGED_BY[1]}"
         note = (
             f"The ring {ring} needs a Service named {ring.service}, but another program created this one: it lacks "
@@ -170,44 +159,42 @@ class Services:
         )
         self._say(found, "Warning", "ForeignService", note)
         for owner in owners:
-            self._events.event(owner.reference(ring.namespace), "Warning", "ForeignService", note)
+            self.events.event(owner.reference(ring.namespace), "Warning", "ForeignService", note)
         return FOREIGN_SECONDS
 
     def read(self, ring: Ring) -> dict[str, Any] | None:
         """Return the whole Service; the store has only what tells whether it is right."""
-        pages = self._client.list(_collection(ring), fields=f"metadata.name={ring.service}")
+        pages = self.client.list(_collection(ring), fields=f"metadata.name={ring.service}")
         return next((found for page, _ in pages for found in page), None)
 
     def _not_foreign(self, ring: Ring) -> None:
         with self._lock:
             self._foreign.pop(ring, None)
-            self._metrics.foreign.set(len(self._foreign))
+            self.metrics.foreign.set(len(self._foreign))
 
     def _say(self, found: Mapping[str, Any] | None, kind: EventType, reason: str, note: str) -> None:
         if found:
             metadata = found["metadata"]
             about = {"apiVersion": "v1", "kind": "Service"} | {k: metadata[k] for k in ("namespace", "name", "uid")}
-            self._events.event(about, kind, reason, note)
+            self.events.event(about, kind, reason, note)
 
     def say(self, ring: Ring, kind: EventType, reason: str, note: str) -> None:
         """Write an event about the ring on its Service, if that is there."""
         self._say(self.of(ring), kind, reason, note)
 
     def _write(self, call: Callable[[], Any]) -> Any:
-        if not self._allowed():
+        if not self.allowed():
             raise NotLeadingError
         result: Result = "ok"
         try:
             return call()
         except ApiError as error:
             result = "conflict" if error.status == 409 else "gone" if namespace_goes(error) else "error"
-            if result == "gone":
-                raise
-            if error.status == 404 or (error.status == 409 and error.reason == "Conflict"):
+            if result != "gone" and (error.status == 404 or (error.status, error.reason) == (409, "Conflict")):
                 return None  # another one by now: the watch will tell, and we look again
             raise
         finally:
-            self._metrics.writes["service", result].inc()
+            self.metrics.writes["service", result].inc()
 
 
 def _collection(ring: Ring) -> str:
@@ -216,8 +203,3 @@ def _collection(ring: Ring) -> str:
 
 def _path(ring: Ring) -> str:
     return f"{_collection(ring)}/{ring.service}"
-
-
-def _list(sentences: list[str]) -> str:
-    more = f"; and {len(sentences) - _NAMED} more" if len(sentences) > _NAMED else ""
-    return "; ".join(sentences[:_NAMED]) + more

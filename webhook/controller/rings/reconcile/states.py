@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
@@ -23,13 +24,15 @@ _NOT_SAID = {Code.SPLIT, Code.NOT_JOINED, Code.ELECTION_OPEN}
 """The controller mends these by itself."""
 
 
+@dataclass(eq=False)
 class States:
     """state: of a ring, as `view.to_text` has it; "" for none, None while it is not known."""
 
-    def __init__(self, services: Services, state: Callable[[Ring], str | None], tell: Tell) -> None:
-        self._services = services
-        self._state = state
-        self._tell = tell
+    services: Services
+    state: Callable[[Ring], str | None]
+    tell: Tell
+
+    def __post_init__(self) -> None:
         self._differs: dict[Ring, float] = {}  # since when, monotonic
 
     def clear(self) -> None:
@@ -42,7 +45,7 @@ class States:
 
     def look(self, ring: Ring, members: Sequence[Member]) -> float | None:
         """Write the state if it has changed. Return the seconds until that is due. Raises ApiError, NotLeadingError."""
-        found, state = self._services.of(ring), self._state(ring)
+        found, state = self.services.of(ring), self.state(ring)
         if found is None or state is None or service.ring_state(found) == state:
             self._differs.pop(ring, None)
             return None
@@ -50,7 +53,7 @@ class States:
         if left > 0:
             return left
         self._differs.pop(ring, None)
-        before = self._services.note(ring, state)
+        before = self.services.note(ring, state)
         if before is not None:
             self._say(ring, members, from_text(before) or View(), from_text(state) or View())
         return None
@@ -61,4 +64,4 @@ class States:
             if finding.kind not in known:
                 kind: EventType = "Warning" if finding.kind.severity is Severity.ERROR else "Normal"
                 note = f"Ring {ring}: {finding.message}. {finding.kind.meaning} {finding.advice}"
-                self._tell(ring, members, kind, finding.kind.code, note)
+                self.tell(ring, members, kind, finding.kind.code, note)

@@ -11,7 +11,7 @@ from typing import Any
 
 from webhook.annotations.options import CONFIG_GENERATION, PEERS
 from webhook.controller.rings.metrics import ControllerMetrics, Kind, Result
-from webhook.controller.rings.pods import PEERS_MANAGER, UNKNOWN, Member, member
+from webhook.controller.rings.pods import PEERS_MANAGER, UNKNOWN, Member, full_name, member
 from webhook.kube.client import ApiError, Client
 from webhook.kube.election import NotLeadingError
 from webhook.runtime.log import Log
@@ -52,7 +52,7 @@ class Change:
         operations: list[dict[str, Any]] = [{"op": "test", "path": "/metadata/uid", "value": before.uid}]
         for name, value, old in said:
             if value is not None:
-                path = "/metadata/annotations/" + name.replace("~", "~0").replace("/", "~1")
+                path = "/metadata/annotations/" + name.replace("/", "~1")
                 if old != UNKNOWN:
                     operations.append({"op": "test", "path": path, "value": old})
                 operations.append({"op": "add", "path": path, "value": value})
@@ -89,6 +89,7 @@ class Batch:
 DONE: tuple[Result, ...] = ("ok", "gone")
 
 
+@dataclass(eq=False)
 class Writer:
     """Carries out changes of pods. allowed: asked before each one.
 
@@ -96,29 +97,26 @@ class Writer:
     with that many, so that none waits for the slow writes of another.
     """
 
-    def __init__(
-        self,
-        client: Client,
-        *,
-        workers: int,
-        rings: int,
-        allowed: Callable[[], bool],
-        metrics: ControllerMetrics,
-        log: Log,
-    ) -> None:
-        self._workers = workers
-        self._client = client
-        self._allowed = allowed
-        self._metrics = metrics
-        self._log = log
-        self._pool = ThreadPoolExecutor(workers * rings, thread_name_prefix="write")
+    client: Client
+    workers: int
+    rings: int
+    allowed: Callable[[], bool]
+    metrics: ControllerMetrics
+    log: Log
+
+    def __post_init__(self) -> None:
+        self._pool = ThreadPoolExecutor(self.workers * self.rings, thread_name_prefix="write")
 
     def stop(self) -> None:
         """Let what is under way end, and begin nothing any more."""
         self._pool.shutdown(wait=True, cancel_futures=True)
 
     def write(
-        self, changes: Iterable[Change], done: Callable[[Written], None], *, seconds: float = WRITE_SECONDS
+        self,
+        changes: Iterable[Change],
+        done: Callable[[Written], None] = lambda _: None,
+        *,
+        seconds: float = WRITE_SECONDS,
     ) -> Batch:
         """In this order; `done` is called with each as it ends, on any thread. Raises NotLeadingError.
 
@@ -126,7 +124,7 @@ class Writer:
         """
         todo = deque(changes)
         until = time.monotonic() + seconds
-        if not self._allowed():
+        if not self.allowed():
             raise NotLeadingError
 
         def lane(_: int) -> list[Written]:
@@ -137,28 +135,24 @@ class Writer:
                 except IndexError:
                     break
                 results.append(self._one(change))
-                self._metrics.writes[change.kind, results[-1].result].inc()
+                self.metrics.writes[change.kind, results[-1].result].inc()
                 done(results[-1])
             return results
 
-        lanes = range(min(self._workers, len(todo)))
+        lanes = range(min(self.workers, len(todo)))
         found = map(lane, lanes) if len(lanes) == 1 else self._pool.map(lane, lanes)
         return Batch([written for results in found for written in results], len(todo))
 
     def _one(self, change: Change) -> Written:
-        if not self._allowed():
+        if not self.allowed():
             raise NotLeadingError
         manager = CONFIG_MANAGER if change.peers is None else PEERS_MANAGER
         try:
-            answer = self._client.patch(change.member.path, change.operations(), manager=manager)
+            answer = self.client.patch(change.member.path, change.operations(), manager=manager)
         except ApiError as error:
-            return Written(change, self._refused(change, error))
+            if error.status == 404:
+                return Written(change, "gone")
+            conflict, pod = error.status in _CONFLICT, full_name(change.member)
+            self.log("debug" if conflict else "warning", "pod not written", pod=pod, kind=change.kind, error=str(error))
+            return Written(change, "conflict" if conflict else "error")
         return Written(change, "ok", member(answer))
-
-    def _refused(self, change: Change, error: ApiError) -> Result:
-        if error.status == 404:
-            return "gone"
-        level, result = ("debug", "conflict") if error.status in _CONFLICT else ("warning", "error")
-        pod = f"{change.member.namespace}/{change.member.name}"
-        self._log(level, "pod not written", pod=pod, kind=change.kind, error=str(error))
-        return "conflict" if result == "conflict" else "error"

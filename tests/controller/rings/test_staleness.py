@@ -12,8 +12,8 @@ from tests.controller.rings.model.apiserver import SHARED, ApiServer, Stored
 from tests.controller.rings.model.clock import Clock
 from tests.controller.rings.model.world import RINGS
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.picture import Picture
 from webhook.controller.rings.pods import member
+from webhook.controller.rings.staleness import match_api_server
 from webhook.kube.client import ApiError
 from webhook.runtime.log import Log
 
@@ -31,7 +31,7 @@ class Refusing(ApiServer):
 def confirms(server: ApiServer, now: Iterable[Stored], *seen: Stored, shared: frozenset[str] = SHARED) -> bool:
     for each in now:
         server.create(each)
-    return Picture(server, Log("error"), shared).is_current([member(each.json()) for each in seen])  # type: ignore[arg-type]
+    return match_api_server(server, Log("error"), shared, [member(each.json()) for each in seen])  # type: ignore[arg-type]
 
 
 ONE, TWO = pod(1), pod(2)
