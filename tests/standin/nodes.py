@@ -14,14 +14,14 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any
 
+from tests.controller.rings.model.kubelet import FILE_SECONDS
 from tests.kubelet.api import KubeletClient
 from tests.kubelet.nodes import Nodes
 from tests.kubelet.pod import now
 from tests.standin.addresses import LoopbackAddresses
 from tests.standin.network import Network
 from tests.standin.pod import SupervisorPod
-from tests.standin.ports import WAYS, Way
-from tests.standin.process import Process, Reachable
+from tests.standin.process import Process
 from tests.support.supervisor import Exit, Foreign, Image, Running, World, probe_passes, start
 from webhook.annotations.options import PEERS
 
@@ -38,11 +38,8 @@ SECRET_SECONDS = 10.0
 BACK_OFF_SECONDS = (1.0, 10.0, 20.0, 40.0, 80.0, 160.0, 300.0)
 """From the end of a container to its next start."""
 
-GATEWAY, GOSSIP = "simulated.network/gateway", "simulated.network/gossip"
-"""Annotations of a pod: "closed" or "dropped", as by a NetworkPolicy that does not let the controller in."""
-
-FILE_SECONDS = (0.005, 0.17)
-"""From an annotation to its file (docs/notes/supervisor.md#kubelet)."""
+BLOCKED = "simulated.network/blocked"
+"""Annotation of a pod: connections to its gateway time out, as behind a NetworkPolicy."""
 
 
 class SupervisorNodes(Nodes[SupervisorPod]):
@@ -123,10 +120,8 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         pod.is_now({"running": {"startedAt": now()}}, ready=isinstance(line, Foreign))
         if isinstance(line, Foreign):
             return await asyncio.Future()  # until the pod ends
-        reachable = Reachable(_way(pod, GATEWAY), _way(pod, GOSSIP))
-        process = Process(
-            self.network, pod.address, line, hostname=pod.name, file=lambda: pod.file, reachable=reachable
-        )
+        blocked = BLOCKED in pod.annotations
+        process = Process(self.network, pod.address, line, hostname=pod.name, file=lambda: pod.file, blocked=blocked)
         pod.process = process
         try:
             return await self._probe(pod, process, line)
@@ -176,9 +171,3 @@ class SupervisorNodes(Nodes[SupervisorPod]):
 def _process(pod: SupervisorPod) -> Process:
     assert pod.process is not None, f"the Supervisor of {pod.name} has never run"
     return pod.process
-
-
-def _way(pod: SupervisorPod, port: str) -> Way:
-    way = pod.annotations.get(port, "open")
-    assert way in WAYS, f"{pod.name}: {port} is {way}; allowed: {', '.join(WAYS)}"
-    return way

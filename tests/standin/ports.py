@@ -6,14 +6,9 @@ import asyncio
 import contextlib
 import socket
 from collections.abc import Awaitable, Callable
-from typing import Literal, get_args
 
 from tests.kubelet.loop import Loop
 
-Way = Literal["open", "closed", "dropped"]
-"""closed: connections are refused. dropped: they get no answer and time out, as behind most NetworkPolicies."""
-
-WAYS: tuple[Way, ...] = get_args(Way)
 Conversation = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
 

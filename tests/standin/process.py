@@ -5,15 +5,13 @@ from __future__ import annotations
 import asyncio
 import json
 from base64 import b64decode
-from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass
 from typing import Any
 from uuid import uuid4
 
 from tests.controller.rings.model.supervisor import START_SECONDS, Supervisor
 from tests.standin.network import Network
-from tests.standin.ports import DroppedPort, Port, Way
+from tests.standin.ports import DroppedPort, Port
 from tests.standin.zmtp import frames
 from tests.support.supervisor import Request, Running, answer
 from tests.support.supervisor.gateway import State
@@ -21,17 +19,6 @@ from tests.support.supervisor.gateway import State
 GATEWAY, GOSSIP = 9631, 9638
 KILLED = 137
 REASONS = {200: "OK", 401: "Unauthorized", 404: "Not Found", 500: "Internal Server Error", 503: "Service Unavailable"}
-
-
-@dataclass(frozen=True, slots=True)
-class Reachable:
-    """What a NetworkPolicy leaves of a pod's ports, for everybody but the other stand-ins."""
-
-    gateway: Way = "open"
-    gossip: Way = "open"
-
-
-EVERYTHING = Reachable()
 
 
 def material(key: str) -> bytes:
@@ -43,27 +30,15 @@ class Process:
     """Runs from its construction, on the loop's thread, until `ended` has its exit code.
 
     line: the parsed command line, with the variables. hostname: the pod's name. file: reads the peers file as it is
-    mounted now.
+    mounted now. blocked: connections to its gateway time out.
     """
 
     def __init__(
-        self,
-        network: Network,
-        address: str,
-        line: Running,
-        *,
-        hostname: str = "",
-        file: Callable[[], str | None] | None = None,
-        reachable: Reachable = EVERYTHING,
+        self, network: Network, address: str, line: Running, *, hostname: str, file: Callable[[], str], blocked: bool
     ) -> None:
         loop = asyncio.get_running_loop()
         self.ended: asyncio.Future[int] = loop.create_future()
         self.address = address
-        self.asked: Counter[str] = Counter()
-        """Requests to the gateway, by path."""
-        self.opened = False
-        self.ill = False
-        """Whether the health check of its service fails."""
         self._line = line
         key = line.flags["ring-key"]
         self.supervisor = Supervisor(
@@ -80,14 +55,8 @@ class Process:
             leads=line.flags["topology"] == "leader",
             exited=self._end,
         )
-        self._ports = [
-            DroppedPort(address, number) if way == "dropped" else Port(network.loop, address, number, talk)
-            for way, number, talk in (
-                (reachable.gateway, GATEWAY, self._gateway),
-                (reachable.gossip, GOSSIP, self._gossip),
-            )
-            if way != "closed"
-        ]
+        gateway = DroppedPort(address, GATEWAY) if blocked else Port(network.loop, address, GATEWAY, self._gateway)
+        self._ports = [gateway, Port(network.loop, address, GOSSIP, self._gossip)]
         network.attach(self.supervisor)
         network.clock.after(START_SECONDS, self._open)
 
@@ -95,7 +64,6 @@ class Process:
         if not self.ended.done():
             for port in self._ports:
                 port.open()
-            self.opened = True
 
     # -- its end ------------------------------------------------------------------------------------------------------
     def kill(self) -> None:
@@ -120,7 +88,7 @@ class Process:
         """The service's health, as the gateway has it."""
         if not self.supervisor.listening:
             return "starting"
-        return "unknown" if not self.supervisor.healthy else "critical" if self.ill else "ok"
+        return "ok" if self.supervisor.healthy else "unknown"
 
     async def _gossip(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         async for frame in frames(reader, writer):
@@ -130,7 +98,6 @@ class Process:
         """One request, as most clients of a gateway make it."""
         head = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
         method, path, _ = head[0].split(" ")
-        self.asked[path] += 1
         headers = {name.title(): value for name, _, value in (line.partition(": ") for line in head[1:])}
         status = answer(self._line, Request(path, GATEWAY, method=method, headers=headers), self.state)
         if status is None:  # it does not listen yet

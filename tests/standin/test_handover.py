@@ -6,8 +6,10 @@ import os
 import signal
 
 from tests.standin import trials
+from tests.standin.conftest import LONG_LEASE
 from tests.standin.trials import Ring
 from tests.support.controller import ControllerProcess
+from webhook.inject.membership import LEADER_LABEL
 
 
 def messages(controller: ControllerProcess) -> float:
@@ -18,19 +20,20 @@ def test_leader_that_dies_while_its_controller_is_suspended_is_replaced_by_the_n
     ring: Ring, healer: ControllerProcess
 ) -> None:
     rings = ring.rings
-    with rings.controller("second", "--gossip=managed") as second:
+    with rings.controller("second", "--gossip=managed", *LONG_LEASE) as second:
         rings.wait("the second to be ready", lambda: second.get("/readyz")[0] == 200)
         assert ring.start(3, topology="leader").well
         assert messages(second) == 0, "the one that stands by says nothing"
+        led = f"{LEADER_LABEL}=true"
+        rings.wait("the first to finish its work", lambda: rings.pods(ring.namespace, led))
         said = messages(healer)
         os.kill(healer.pid, signal.SIGSTOP)
         try:
             assert trials.leader_killed(ring).well
-            assert second.leads
+            rings.wait("the second to repair the ring", lambda: messages(second), seconds=trials.PATIENCE)
         finally:
             os.kill(healer.pid, signal.SIGCONT)
         rings.wait("the first to see that it leads no more", lambda: not healer.leads)
         assert ring.settle(3).problems == ()
-        assert messages(second) > 0
         assert messages(healer) == said
     rings.wait("the first to lead again", lambda: healer.leads)

@@ -20,7 +20,7 @@ _LOOK_SECONDS = 0.1
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """seconds: until all was well, or until patience ended. problems: what was still wrong then."""
+    """seconds: until all was well, or until the timeout. problems: what was still wrong then."""
 
     seconds: float
     problems: tuple[str, ...]
@@ -42,13 +42,13 @@ class Ring:
     def pods(self) -> list[SupervisorPod]:
         return self.nodes.pods(self.namespace, self.name)
 
-    def start(self, replicas: int, *, patience: float = PATIENCE, **annotations: str) -> Outcome:
+    def start(self, replicas: int, **annotations: str) -> Outcome:
         """Create the Deployment, each in a ring of its own name; annotations: such as topology="leader"."""
         self.rings.deploy(self.namespace, self.name, replicas, ring=self.name, **annotations)
-        return self.settle(replicas, patience=patience)
+        return self.settle(replicas)
 
     def settle(
-        self, replicas: int, *, patience: float = PATIENCE, new: Callable[[SupervisorPod], bool] = bool
+        self, replicas: int, *, timeout: float = PATIENCE, new: Callable[[SupervisorPod], bool] = bool
     ) -> Outcome:
         """Wait until the ring is whole. new: which pods may be in it."""
 
@@ -59,13 +59,13 @@ class Ring:
                 return [f"{self.name}: {len(pods)} pods, {len(chosen)} of them new, instead of {replicas}"]
             return self.nodes.call(problems, pods)
 
-        return wait(look, patience)
+        return wait(look, timeout)
 
 
-def wait(look: Callable[[], list[str]], patience: float) -> Outcome:
+def wait(look: Callable[[], list[str]], timeout: float = PATIENCE) -> Outcome:
     """Look until there are no problems."""
     began = time.monotonic()
-    while (found := look()) and time.monotonic() - began < patience:
+    while (found := look()) and time.monotonic() - began < timeout:
         time.sleep(_LOOK_SECONDS)
     return Outcome(time.monotonic() - began, tuple(found))
 
@@ -87,33 +87,33 @@ def strangers(ring: Ring, others: Ring) -> list[str]:
     return ring.nodes.call(look)
 
 
-def partition(ring: Ring, *, seconds: float = 60.0, patience: float = PATIENCE) -> Outcome:
-    """Cut a ring in two halves for a while. The outcome's time begins when the network is whole again."""
+def partition(ring: Ring) -> Outcome:
+    """Cut a ring in two halves for a minute. The outcome's time begins when the network is whole again."""
     pods = ring.pods()
     half = len(pods) // 2
     with ring.nodes.cut(pods[:half], pods[half:]):
-        time.sleep(seconds)
-    return ring.settle(len(pods), patience=patience)
+        time.sleep(60)
+    return ring.settle(len(pods))
 
 
-def rolling_restart(ring: Ring, *, patience: float = PATIENCE) -> Outcome:
+def rolling_restart(ring: Ring) -> Outcome:
     """Replace all pods, as `kubectl rollout restart` does."""
     size, mark = len(ring.pods()), {"example.com/restarted": uuid4().hex}
     ring.rings.change(ring.namespace, ring.name, {"metadata": {"annotations": mark}})
-    return ring.settle(size, patience=patience, new=lambda pod: mark.items() <= pod.annotations.items())
+    return ring.settle(size, new=lambda pod: mark.items() <= pod.annotations.items())
 
 
-def scale_after_reelection(ring: Ring, replicas: int, *, patience: float = PATIENCE) -> Outcome:
+def scale_after_reelection(ring: Ring, replicas: int) -> Outcome:
     """Kill the leader, wait for the next, and add pods. The outcome's time begins when they are asked for."""
     size = len(ring.pods())
     ring.nodes.kill(leader(ring))
-    healed = ring.settle(size, patience=patience)
+    healed = ring.settle(size)
     assert healed.well, healed
     ring.rings.scale(ring.namespace, ring.name, replicas)
-    return ring.settle(replicas, patience=patience)
+    return ring.settle(replicas)
 
 
-def leader_killed(ring: Ring, *, patience: float = PATIENCE) -> Outcome:
+def leader_killed(ring: Ring) -> Outcome:
     """End the leader by SIGKILL. The outcome's time ends when the others follow one of them."""
     killed = leader(ring)
     ended = killed.process
@@ -124,38 +124,33 @@ def leader_killed(ring: Ring, *, patience: float = PATIENCE) -> Outcome:
         return leaderless(left, *again)
 
     ring.nodes.kill(killed)
-    return wait(lambda: ring.nodes.call(look), patience)
+    return wait(lambda: ring.nodes.call(look))
 
 
-def arrival(ring: Ring, *, patience: float = PATIENCE) -> Outcome:
+def arrival(ring: Ring) -> Outcome:
     """Add a pod. The outcome's time begins when that has its address."""
     before = ring.pods()
     ring.rings.scale(ring.namespace, ring.name, len(before) + 1)
-    come = wait(lambda: [] if any(p.address for p in ring.pods() if p not in before) else ["no pod comes"], patience)
+    come = wait(lambda: [] if any(p.address for p in ring.pods() if p not in before) else ["no pod comes"])
     assert come.well, come
-    return ring.settle(len(before) + 1, patience=patience)
+    return ring.settle(len(before) + 1)
 
 
 def leader(ring: Ring) -> SupervisorPod:
-    """The pod that its group has elected."""
-    pods = ring.pods()
-    found = ring.nodes.call(elected, pods)
-    assert found, f"{ring.name} has no leader"
-    return found
+    """Wait for the elected pod: a container that comes back can open the election for a second."""
+    return ring.rings.wait("a leader", lambda: ring.nodes.call(elected, ring.pods()), seconds=PATIENCE)
 
 
-def reboot(rings: Sequence[Ring], *, patience: float = PATIENCE) -> Outcome:
+def reboot(rings: Sequence[Ring]) -> Outcome:
     """Restart all nodes that run pods of some rings. These come back under each other's addresses."""
     sizes = [len(ring.pods()) for ring in rings]
     rings[0].nodes.reboot(*{pod.node for ring in rings for pod in ring.pods()})
 
     def look() -> list[str]:
         met = [found for one in rings for other in rings if one is not other for found in strangers(one, other)]
-        return met + [
-            p for ring, size in zip(rings, sizes, strict=True) for p in ring.settle(size, patience=0).problems
-        ]
+        return met + [p for ring, size in zip(rings, sizes, strict=True) for p in ring.settle(size, timeout=0).problems]
 
-    return wait(look, patience)
+    return wait(look)
 
 
 def at_once(trial: Callable[[Ring], Outcome], rings: Sequence[Ring]) -> list[Outcome]:

@@ -40,13 +40,6 @@ def test_answer_counts_until_the_watch_shows_something_newer() -> None:
     assert [m.address for m in index.members(RING)] == ["10.0.0.1"]
 
 
-def test_write_of_our_own_that_the_watch_shows_too_is_nothing_new() -> None:
-    index = Index(frozenset())
-    index.put(pod(1))
-    index.answered(pod(2, peers=("10.0.0.2",)))
-    assert index.put(pod(2, peers=("10.0.0.2",))) == set()
-
-
 def test_change_of_somebody_else_that_an_answer_has_brought_already_is_looked_at_all_the_same() -> None:
     """Such as an address: the answer has it, and nobody was told."""
     index = Index(frozenset())

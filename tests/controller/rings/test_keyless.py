@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import io
 import threading
-import time
-from collections.abc import Callable
 from typing import Any, cast
 
 import pytest
 
 from tests.controller.rings.secret_store import user
+from tests.controlplane.client import wait_for
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
 from webhook.controller.rings.keyless import KeylessRings, runs_without_key
@@ -71,13 +70,6 @@ class Api:
         return body
 
 
-def wait_for(holds: Callable[[], bool]) -> None:
-    end = time.monotonic() + 20
-    while not holds():
-        assert time.monotonic() < end
-        time.sleep(0.01)
-
-
 @pytest.mark.parametrize("errors", [[], [ApiError(404, "NotFound", "no"), ApiError(500, "", "no")]])
 def test_list_is_written_when_leadership_begins_and_when_it_changes(errors: list[ApiError]) -> None:
     """Also an empty one: new webhook pods wait for it."""
@@ -92,10 +84,10 @@ def test_list_is_written_when_leadership_begins_and_when_it_changes(errors: list
         made.put(RING, listed=True)
         leading.set()
         made.begin([])
-        wait_for(lambda: api.written == [frozenset()])
+        wait_for("the list", lambda: api.written == [frozenset()])
         made.put(RING, listed=False)
         made.put(RING, listed=True)
-        wait_for(lambda: api.written == [frozenset(), {"shared.infra"}])
+        wait_for("the list", lambda: api.written == [frozenset(), {"shared.infra"}])
     finally:
         made.stop()
         thread.join()

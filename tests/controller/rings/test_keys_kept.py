@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import copy
+import sys
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 from unittest.mock import Mock
@@ -177,19 +179,6 @@ def test_controller_knows_the_keys_that_it_derives_and_no_others() -> None:
     assert keys.material(ours) is None
 
 
-def test_key_that_an_earlier_version_made_is_not_taken_for_ours_when_the_service_does_not_name_it() -> None:
-    """0.1.0 noted no key on a Service made anew: that of a ring which was empty for five minutes, say."""
-    server = Secrets({OWN: {"data": {}}})
-    keys, _ = keeper(server)
-    pods = [user(RING, running_since=1_700_000_000.0), user(RING, "shop")]
-    given = keys.look(RING, pods, None, Steps())
-    assert GUEST not in server.held, "its pods would have another key than the rest of the ring"
-    del server.held[OWN]
-    keys.look(RING, pods, marked(given.revision) if given.revision else None, Steps())
-    assert OWN not in server.held, "new pods would have another key than those that run"
-    assert keys.material(user(RING)) is None
-
-
 @pytest.mark.parametrize("lost", ["the master key", "the note of 0.1.0"])
 def test_secret_that_is_there_before_any_key_was_noted_holds_an_unknown_key(lost: str) -> None:
     """The ring was scaled to 0, so that no pod tells how old its key is."""
@@ -209,6 +198,13 @@ def test_secret_that_is_there_before_any_key_was_noted_holds_an_unknown_key(lost
     assert server.held.pop(OWN) == before
     keys.look(RING, [user(RING)], marked(given.revision), Steps())
     assert OWN not in server.held
+
+
+def test_ring_that_is_older_than_the_master_key_gets_no_derived_key() -> None:
+    """0.1.0 noted no key on a Service that it created again."""
+    server = Secrets()
+    keeper(server)[0].look(RING, [user(RING, running_since=1_700_000_000.0), user(RING, "shop")], None, Steps())
+    assert server.held.keys() == {MASTER}
 
 
 def test_service_names_the_key_before_any_secret_is_made() -> None:
@@ -288,3 +284,18 @@ def test_no_secret_is_made_while_the_service_does_not_name_the_key(
     services = Mock(of=lambda _: found, needed=lambda *_: 1.0, is_foreign=lambda _: foreign)
     reconciler(server, services)._guard(RING, [user(RING)], Steps())
     assert (OWN in server.held) == made
+
+
+def test_missing_keys_are_counted_right_while_threads_reconcile_other_rings(request: pytest.FixtureRequest) -> None:
+    request.addfinalizer(partial(sys.setswitchinterval, sys.getswitchinterval()))
+    sys.setswitchinterval(1e-6)
+    keys, metrics = keeper(Secrets())
+
+    def run(number: int) -> None:
+        ring = Ring("shop", f"ring-{number}")
+        for _ in range(30):
+            keys.look(ring, [user(ring)] if number % 3 else [], marked("not-derived"), Steps())
+
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(run, range(30)))
+    assert b"ring_keys_missing 20.0" in metrics.text()

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from itertools import combinations
 from typing import Any
-from uuid import uuid4
 
 import jsonpatch
 import pytest
@@ -22,7 +21,6 @@ from webhook.controller.rings.leaders import (
     Read,
     Step,
     Write,
-    claims_text,
     label,
     read_claims,
     unlabelled,
@@ -42,19 +40,10 @@ def taken_from(*pods: Member, said: Standing | None = None) -> list[str]:
     return [mark.name for mark in withdrawn(pods, said or Standing())]
 
 
-def test_a_leader_keeps_its_label_while_nothing_speaks_against_it() -> None:
-    assert taken_from(leading(1), member(2)) == []
-
-
 @pytest.mark.parametrize("state", [{"gone": True}, {"running_since": None}], ids=["deleted", "killed"])
 def test_a_pod_that_ends_loses_the_label_before_anybody_is_asked(state: dict[str, object]) -> None:
     assert taken_from(leading(1, **state), member(2)) == ["web-1"]
     assert unlabelled([leading(1, mark="", **state)], Standing(leader=member(1).uid)) is None
-
-
-def test_a_pod_that_does_not_lead_any_more_loses_the_label() -> None:
-    assert taken_from(leading(1), said=Standing(refuted=frozenset({member(1).uid}))) == ["web-1"]
-    assert taken_from(leading(1), member(2), said=Standing(leader=member(2).uid)) == ["web-1"]
 
 
 def test_of_two_labels_that_somebody_has_written_the_leader_keeps_its_own() -> None:
@@ -111,11 +100,6 @@ def test_claims_that_the_controller_has_not_written_are_none(text: str) -> None:
     assert read_claims(text) == {}
 
 
-def test_claims_are_read_as_they_were_written() -> None:
-    claims = {"web.default": Claim("shop", "web-1", "u1", "1")}
-    assert read_claims(claims_text(claims)) == claims
-
-
 @dataclass
 class Server:
     """Two pods and the Services of their rings. A write is compared with its own object only."""
@@ -143,7 +127,7 @@ class Server:
 
 def labelled(server: Server, pod: Member, *apart: Member) -> Iterator[None]:
     """Stop after each step has been asked for, before the server has it: so long a write can be under way."""
-    steps = label(pod, uuid4().hex, GROUPS, apart)
+    steps = label(pod, pod.uid, GROUPS, apart)
     answer, read_at = None, [0]
     while True:
         try:

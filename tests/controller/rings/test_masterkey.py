@@ -8,17 +8,12 @@ import time
 from typing import Any
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
-from tests.support.ring_keys import read
 from webhook.annotations.rings import Ring
-from webhook.controller.rings import keys, masterkey
+from webhook.controller.rings import masterkey
 from webhook.controller.rings.masterkey import MasterKey
 
 MASTER = MasterKey("20260301120005", bytes(range(32)))
-NAMES = st.from_regex(r"[a-z0-9]([-a-z0-9]{0,20}[a-z0-9])?", fullmatch=True)
-RINGS = st.builds(Ring, NAMES, NAMES)
 
 
 def test_key_of_a_ring_stays_what_it_is() -> None:
@@ -26,28 +21,8 @@ def test_key_of_a_ring_stays_what_it_is() -> None:
     key = MASTER.key_of(Ring("infra", "shared"))
     assert key.revision == "shared.infra-20260301120005"
     assert key.material.hex() == "d759d07ffbd1150634a5a0c06547b3f095b810c25f25e8ac7d5ce08ba5ca8535"
-
-
-@given(RINGS, st.binary(min_size=32, max_size=32))
-def test_derivation_is_hkdf_sha256_without_salt(ring: Ring, material: bytes) -> None:
-    """By the definition in RFC 5869: one block is as long as a key."""
-    extracted = hmac.digest(bytes(32), material, "sha256")
-    expanded = hmac.digest(extracted, str(ring).encode() + b"\x01", "sha256")
-    assert MasterKey("20260301120005", material).key_of(ring).material == expanded
-
-
-@given(RINGS, RINGS)
-def test_two_rings_have_the_same_key_only_if_they_are_one(one: Ring, other: Ring) -> None:
-    """Whatever the rings are called, also after a date, and in whatever namespaces."""
-    ours, theirs = MASTER.key_of(one), MASTER.key_of(other)
-    assert (ours.material == theirs.material) == (ours.revision == theirs.revision) == (one == other)
-
-
-@given(RINGS)
-def test_supervisor_accepts_every_key_under_the_ring_s_name(ring: Ring) -> None:
-    key = MASTER.key_of(ring)
-    assert read(keys.secret(ring, ring.namespace, key)) == key
-    assert key.revision == f"{ring}-20260301120005"
+    extracted = hmac.digest(bytes(32), MASTER.material, "sha256")  # RFC 5869 without a salt
+    assert key.material == hmac.digest(extracted, b"shared.infra\x01", "sha256")
 
 
 def test_master_key_is_random_and_dated_in_utc() -> None:

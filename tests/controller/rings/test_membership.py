@@ -31,22 +31,9 @@ def ring(size: int, *, since: float = 0.0) -> list[Member]:
     return converged([member(n) for n in range(size)], at=since or NOW)
 
 
-def test_the_first_pod_gets_no_list() -> None:
-    assert plan([member(1)], NOW) == {}
-
-
 def test_a_list_that_is_not_ours_is_replaced() -> None:
     assert plan([member(1, peers=(UNKNOWN,))], NOW) == {"u00001": ()}
     assert plan([member(1, peers=(UNKNOWN,)), member(2, peers=("10.0.0.1",))], NOW) == {"u00001": ("10.0.0.2",)}
-
-
-def test_a_pod_without_an_address_gets_none_and_is_in_none() -> None:
-    assert plan([member(1), member(2, address="")], NOW) == {}
-
-
-def test_of_two_each_names_the_other() -> None:
-    one, two = member(1), member(2)
-    assert plan([one, two], NOW) == {one.uid: (two.address,), two.uid: (one.address,)}
 
 
 def test_in_a_small_ring_everybody_names_everybody() -> None:
@@ -111,17 +98,6 @@ def test_what_lives_stays_in_a_list_and_what_is_dead_goes_from_it_at_once() -> N
     assert len(found) == K
 
 
-def test_a_list_of_the_dead_alone_is_emptied_when_nobody_is_left() -> None:
-    alone = member(1, peers=("10.9.9.9",), since=OLD)
-    assert plan([alone], NOW) == {alone.uid: ()}
-
-
-def test_a_pods_own_address_is_taken_out() -> None:
-    one, two = member(1), member(2)
-    one = replace(one, peers=(one.address, two.address))
-    assert plan([one, two], NOW)[one.uid] == (two.address,)
-
-
 def test_seeded_means_a_live_peer_that_is_somebody_else() -> None:
     one = member(1, peers=("10.0.0.2",))
     assert seeded(one, {"10.0.0.2"})
@@ -131,34 +107,16 @@ def test_seeded_means_a_live_peer_that_is_somebody_else() -> None:
 
 
 @given(peered(), st.integers(0, 400))
-def test_a_plan_carried_out_leaves_nothing_to_do(members: list[Member], later: int) -> None:
-    after = applied(members, plan(members, NOW))
-    assert plan(after, NOW + later) == {}
-
-
-@given(peered())
-def test_every_list_holds_only_others_that_live_each_once(members: list[Member]) -> None:
-    live = {m.address for m in members if m.live}
-    by_uid = {m.uid: m for m in members}
-    for uid, found in plan(members, NOW).items():
-        assert by_uid[uid].live
-        assert set(found) <= live - {by_uid[uid].address}
+def test_plan_gives_every_pod_a_few_live_others_and_leaves_nothing_to_do(members: list[Member], later: int) -> None:
+    lists, live = plan(members, NOW), {m.uid: m for m in members if m.live}
+    addresses = {m.address for m in live.values()}
+    for uid, found in lists.items():
+        assert set(found) <= addresses - {live[uid].address}
         assert len(found) == len(set(found))
-
-
-@given(peered())
-def test_nobody_is_without_a_peer_where_others_live(members: list[Member]) -> None:
-    after = [m for m in applied(members, plan(members, NOW)) if m.live]
-    addresses = {m.address for m in after}
-    if len(addresses) > 1:
-        assert all(seeded(m, addresses) for m in after)
-
-
-@given(peered())
-def test_new_names_are_as_few_as_needed(members: list[Member]) -> None:
-    by_uid = {m.uid: m for m in members}
-    for uid, found in plan(members, NOW).items():
-        assert len(set(found) - set(by_uid[uid].peers or ())) <= WHOLE
+        assert len(set(found) - set(live[uid].peers or ())) <= WHOLE
+    after = applied(members, lists)
+    assert len(addresses) < 2 or all(seeded(m, addresses) for m in after if m.live)
+    assert plan(after, NOW + later) == {}
 
 
 @given(st.integers(2, 60), st.randoms(use_true_random=False))

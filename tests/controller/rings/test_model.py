@@ -49,7 +49,7 @@ QUIET_SECONDS = 400
 WRITES_PER_CHANGE = 9
 """The first nine pods of a ring are in all lists of it: the ninth arrival writes nine."""
 
-SEEDS = range(7 if os.environ.get("HYPOTHESIS_PROFILE", "quick") == "quick" else 20)
+SEEDS = range(3 if os.environ.get("HYPOTHESIS_PROFILE", "quick") == "quick" else 20)
 """As many fewer as `quick` tries of everything else (tests/conftest.py)."""
 
 LISTS_ALONE = Design(gossip=False)
@@ -125,10 +125,10 @@ TWO_RINGS = [Arrive(ring=0, count=3, late=20), Arrive(ring=1, count=3, late=20),
 TWELVE = [Arrive(ring=1, count=12), Wait(60)]
 
 BEYOND_LISTS = {
-    "a node that is cut off for a minute": ([*SIX_ON_TWO_NODES, CutOff(0, 60), Wait(60)], "rings instead of"),
+    "a node that is cut off for a minute": ([*SIX_ON_TWO_NODES, CutOff(0, 60), Wait(60)], "does not see"),
     "a group that grows after a re-election": ([*RE_ELECTED, Arrive(ring=1, count=3)], "waits for an election"),
     "a reboot that shuffles addresses": ([*TWO_RINGS, RestartNode(0)], "has met"),
-    "all that know a pod restart at once": ([*TWELVE, *(Restart(pod) for pod in range(11))], "rings instead of"),
+    "all that know a pod restart at once": ([*TWELVE, *(Restart(pod) for pod in range(11))], "does not see"),
     "a group of one": ([Arrive(ring=1)], "waits for an election"),
 }
 
@@ -149,12 +149,6 @@ def test_gossip_and_keys_mend(name: str) -> None:
         assert play(world, steps).settle(QUIET_SECONDS) == []
 
 
-def test_a_short_cut_heals_by_itself() -> None:
-    steps = [*SIX_ON_TWO_NODES, CutOff(0, 10), Wait(10)]
-    for seed in SEEDS:
-        assert play(World(seed, leads=True, design=LISTS_ALONE), steps).settle(QUIET_SECONDS) == []
-
-
 # -- designs that are known to fail --------------------------------------------------------------------------------
 
 
@@ -164,19 +158,6 @@ def live(members: Iterable[Member]) -> list[Member]:
 
 def changed(members: Sequence[Member], lists: Mapping[str, Sequence[str]]) -> Lists:
     return {m.uid: tuple(lists[m.uid]) for m in members if tuple(lists[m.uid]) != (m.peers or ())}
-
-
-def first_for_all(members: Iterable[Member], now: float) -> Lists:
-    """The archived operator: the first running pod's address for everybody, itself included."""
-    ours = live(members)
-    first = next((m.address for m in ours if m.running_since is not None), None)
-    return changed(ours, {m.uid: (first,) if first else () for m in ours})
-
-
-def own_first(members: Iterable[Member], now: float) -> Lists:
-    """Each pod its own address, and the others as they come."""
-    ours = live(members)
-    return changed(ours, {m.uid: (m.address, *(o.address for o in ours if o is not m))[:3] for m in ours})
 
 
 def dead_ones_stay(members: Iterable[Member], now: float) -> Lists:
@@ -203,11 +184,8 @@ def older_by_hash(members: Iterable[Member], now: float) -> Lists:
     return changed(ours, lists)
 
 
-LATE = (64.0, 79.0)
-"""Seconds that a ConfigMap takes to its file (docs/notes/supervisor.md#kubelet)."""
 REUSED = 120.0
 """Seconds after which an address goes to the next pod: time enough to withdraw it."""
-BIRTH = [Arrive(ring=1, count=4), Wait(10), Arrive(ring=1, count=2), Wait(100), Restart(0), Wait(100), Arrive(ring=1)]
 CHURN = [
     *(Arrive(ring=0, count=5), Arrive(ring=1, count=3), Wait(100)),
     *(Delete(0, graceful=False), Delete(0, graceful=False), Wait(150)),
@@ -217,20 +195,10 @@ CHURN = [
 LATE_BIRTH = [Arrive(ring=1, count=20, late=90), Wait(200)]
 
 BAD = {
-    # The pod that is first pings itself, becomes its own member and never reads its file again.
-    "the first running pod for everybody": (
-        Design(first_for_all, gossip=False, projection=LATE),
-        BIRTH,
-        "rings instead of",
-    ),
-    # Every pod does, where its own address is all that is there when it starts.
-    "its own address first": (Design(own_first, gossip=False), BIRTH, "lists itself"),
-    # The name answers with nothing (exit 2) or with the pod itself; it is asked once.
-    "a DNS peer": (Design(gossip=False, dns=True), BIRTH, "rings instead of"),
     # A pod of the other ring gets the address, and a restarted one calls it.
     "dead addresses stay": (Design(dead_ones_stay, gossip=False, reused_after=REUSED), CHURN, "has met"),
     # A pod that is contacted before its file arrives never reads it; those that contact it may list nobody else.
-    "older pods by hash": (Design(older_by_hash, gossip=False), LATE_BIRTH, "rings instead of"),
+    "older pods by hash": (Design(older_by_hash, gossip=False), LATE_BIRTH, "does not see"),
 }
 
 

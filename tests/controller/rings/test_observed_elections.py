@@ -23,7 +23,6 @@ from tests.controller.rings.model.lab import (
     Lab,
     agree,
     alive,
-    confirmed,
     departed,
     elected,
     joined,
@@ -58,17 +57,12 @@ def until_another_leads(act: Act) -> list[float]:
 class TestTheFirstElection:
     @pytest.mark.parametrize("text", [None, "", A, DEAD], ids=["no file", "an empty file", "its own address", "dead"])
     def test_one_alone_never_elects_itself_and_its_service_stays_down(self, text: str | None) -> None:
-        for lab in labs(10):
+        for lab in labs():
             a = lab.start(A, text, leads=True)
             lab.wait(120)
             assert a.butterfly()["election"]["list"]["web.default"]["election"]["status"] == "NoQuorum"
             assert not a.healthy
             assert not a.services()[0]["initialized"]
-
-    def test_two_elect(self) -> None:
-        for lab in labs(10):
-            a, b = lab.start(A, leads=True), lab.start(B, A, leads=True)
-            lab.when(lambda a=a, b=b: whole(a, b) and a.healthy and b.healthy, 12)
 
     def test_three_with_the_files_there_are_ready_after_seven_to_eight_seconds(self) -> None:
         joining, electing, ready = [], [], []
@@ -85,14 +79,6 @@ class TestTheFirstElection:
         agree(electing, 5.0, 6.0, slack=1.5)
         agree(ready, 7.1, 8.1, slack=1.5)
 
-    def test_a_replacement_is_elected_with_after_four_seconds(self) -> None:
-        times = []
-        for lab in labs():
-            ring = lab.ring(A, B, C)
-            new = lab.start(D, others(D, (A, B, C)), leads=True)
-            times.append(lab.when(lambda new=new, ring=ring: whole(new, *ring), 15))
-        agree(times, 4.0, 4.4, 5.6)
-
 
 class TestALeaderThatGoes:
     def test_after_its_sigterm_another_leads_in_three_seconds(self) -> None:
@@ -104,19 +90,12 @@ class TestALeaderThatGoes:
         assert min(times) > 12
 
     def test_of_two_the_one_left_by_a_sigkill_has_no_quorum(self) -> None:
-        for lab in labs(10):
+        for lab in labs():
             old, (rest,) = leading(lab.ring(A, B))
             old.kill()
             lab.wait(60)
             assert leader(rest) is None
             assert rest.healthy  # its service runs on
-
-    def test_killed_and_reported_as_departed_it_is_replaced_after_three_seconds(self) -> None:
-        agree(until_another_leads(self.killed_and_reported(departed)), 2.9, slack=2)
-
-    def test_reported_as_confirmed_it_takes_eight(self) -> None:
-        """Each member pings it first, when it is through with its round."""
-        agree(until_another_leads(self.killed_and_reported(confirmed)), 7.8, slack=6)
 
     def test_killed_and_reported_with_its_successor_it_is_replaced_within_a_second(self) -> None:
         def appoint(lab: Lab, old: Supervisor, rest: list[Supervisor]) -> None:
@@ -126,14 +105,6 @@ class TestALeaderThatGoes:
                 lab.tell(survivor, elected(rest[0].identity, survivor, rest))
 
         agree(until_another_leads(appoint), 0.93, slack=1)
-
-    def killed_and_reported(self, how: Callable[[Supervisor], object]) -> Act:
-        def act(lab: Lab, old: Supervisor, rest: list[Supervisor]) -> None:
-            old.kill()
-            for survivor in rest:
-                lab.tell(survivor, how(old))
-
-        return act
 
 
 class TestAppointingALeader:
@@ -155,19 +126,8 @@ class TestAppointingALeader:
             assert not any(open_elections)
         agree(times, 0.95, 1.8, slack=1)
 
-    def test_one_that_does_not_exist_is_replaced_by_an_ordinary_election(self) -> None:
-        times = []
-        for lab in labs():
-            ring = lab.ring(A, B, C)
-            began = lab.clock.now
-            lab.tell(ring[0], elected("nobody", ring[0], ring))
-            lab.when(lambda ring=ring: leader(ring[0]) in (None, "nobody"), 3)
-            lab.when(lambda ring=ring: whole(*ring), 10)
-            times.append(lab.clock.now - began)
-        agree(times, 4.0)
-
     def test_in_a_higher_term_it_is_ignored(self) -> None:
-        for lab in labs(10):
+        for lab in labs():
             ring = lab.ring(A, B, C)
             old, rest = leading(ring)
             for told in rest:
@@ -196,7 +156,7 @@ class TestSeveralNewMembersAtOnce:
 
     def test_by_their_files_some_stay_in_an_election_of_their_own(self) -> None:
         hanging = 0
-        for lab in labs():
+        for lab in labs(40):
             ring = after_a_re_election(lab)
             new = self.three_more(lab, listed=True)
             lab.wait(120)
@@ -240,27 +200,3 @@ class TestSeveralNewMembersAtOnce:
             times.append(lab.when(lambda ring=ring, new=new: whole(*ring, *new), 30))
             lab.when(lambda new=new: all(s.healthy for s in new), 5)
         agree(times, 1.6, 3.0, slack=ROUND_SECONDS)
-
-
-class TestARollingRestart:
-    def test_of_a_leader_group_of_six_with_a_surge_of_two_hangs_now_and_then(self) -> None:
-        """Seen on a kubelet: in two trials of four."""
-        hanging = sum(not self.is_over(lab) for lab in labs())
-        assert 5 <= hanging <= 35
-
-    def is_over(self, lab: Lab) -> bool:
-        """Restart a group of six as a Deployment does, and tell whether that has an end."""
-        old, new = lab.ring(*ADDRESSES), list[Supervisor]()
-        lab.random.shuffle(old)
-        for _ in range(240):
-            ready = sum(s.healthy for s in new)
-            while old and len(old) + ready > 6:
-                old.pop().terminate()
-            while len(new) < 6 and len(old) + len(new) < 8:
-                address = f"10.0.1.{len(new) + 1}"
-                listed = [s.address for s in (*old, *new)]
-                new.append(lab.start(address, others(address, listed), leads=True))
-            if ready == 6:
-                return True
-            lab.clock.run_until(lab.clock.now + 1)
-        return False

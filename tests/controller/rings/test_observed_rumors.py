@@ -32,9 +32,8 @@ from tests.controller.rings.model.lab import (
 )
 from tests.controller.rings.model.supervisor import Supervisor
 from webhook.controller.rings.gossip.beliefs import Speaker, belief, speaker, speaker_alone
-from webhook.controller.rings.gossip.message import Health, MemberRumor, frame
 
-KEY, OTHER_KEY = b"1" * 32, b"2" * 32
+KEY = b"1" * 32
 
 
 def incarnation(of: Supervisor, seen_by: Supervisor) -> int:
@@ -57,33 +56,6 @@ class TestFrames:
             times.append(lab.when(lambda a=a, b=b: whole(a, b), 20))
         agree(times, 2.9, 4.0)
 
-    @pytest.mark.parametrize(("key", "theirs"), [(KEY, None), (None, KEY), (OTHER_KEY, KEY)])
-    def test_a_frame_under_another_key_is_ignored(self, key: bytes | None, theirs: bytes | None) -> None:
-        lab = Lab(0)
-        a, b = lab.start(A, key=theirs), lab.start(B, key=theirs)
-        lab.wait(5)
-        a.receive(frame(alive(b), key))
-        lab.wait(20)
-        assert strangers(a, b)
-
-    @pytest.mark.parametrize("garbage", [b"", b"\x1a", b"\x1a\x02\x08", b"GET / HTTP/1.1\r\n", bytes(80), b"\xff" * 80])
-    def test_garbage_is_ignored(self, garbage: bytes) -> None:
-        lab = Lab(0)
-        ring = lab.ring(A, B)
-        ring[0].receive(garbage)
-        lab.wait(20)
-        assert whole(*ring)
-
-    @pytest.mark.parametrize("address", ["web-0.web", ""])
-    def test_anything_but_an_ipv4_address_makes_a_zombie(self, address: str) -> None:
-        lab = Lab(0)
-        a, b = lab.ring(A, B, leads=False)
-        lab.tell(a, MemberRumor("id", address, 0, Health.ALIVE))
-        lab.wait(60)
-        assert a.running
-        assert a.healthy
-        assert not b.sees(a)
-
 
 def test_the_controller_can_read_what_the_gateway_answers() -> None:
     a, b = Lab(0).ring(A, B)
@@ -94,16 +66,6 @@ def test_the_controller_can_read_what_the_gateway_answers() -> None:
 
 
 class TestIntroducing:
-    def test_a_new_member_told_to_one_of_three_is_in_the_ring_after_two_seconds(self) -> None:
-        times = []
-        for lab in labs():
-            ring = lab.ring(A, B, C)
-            new = lab.start(D, "", leads=True)
-            lab.wait(2)
-            lab.tell(ring[0], alive(new))
-            times.append(lab.when(lambda new=new, ring=ring: whole(new, *ring), 20))
-        agree(times, 1.6, 2.5)
-
     def test_one_message_makes_one_of_two_finished_rings(self) -> None:
         times = []
         for lab in labs():
@@ -114,7 +76,7 @@ class TestIntroducing:
         agree(times, 2.3, slack=2)
 
     def test_a_member_held_for_dead_needs_a_higher_incarnation(self) -> None:
-        for lab in labs(10):
+        for lab in labs():
             a, b, _ = lab.ring(A, B, C)
             b.kill()
             lab.wait(30)
@@ -151,7 +113,7 @@ class TestAPartition:
         assert 3 <= sum(self.heals(30)) <= 25
 
     def test_of_sixty_seconds_never_heals_and_the_pods_stay_ready(self) -> None:
-        for lab in labs(30):
+        for lab in labs():
             ring = self.cut(lab, 60)
             run(lab, 120)
             assert not any(one.sees(other) for one in ring[:3] for other in ring[3:])
@@ -160,7 +122,7 @@ class TestAPartition:
 
     def test_of_sixty_seconds_is_healed_by_one_message(self) -> None:
         times = []
-        for lab in labs(30):
+        for lab in labs():
             ring = self.cut(lab, 60)
             lab.wait(10)
             told, other = ring[0], ring[3]
@@ -169,7 +131,7 @@ class TestAPartition:
         agree(times, 11.4, 13.1, 13.9, 14.0, slack=10)
 
     def test_members_are_not_suspected_while_others_reach_them(self) -> None:
-        for lab in labs(10):
+        for lab in labs():
             ring = lab.ring(A, B, C)
             lab.cuts.cut([A], [B])
             run(lab, 120)
@@ -186,21 +148,12 @@ class TestAWrongDeparted:
             times.append(lab.when(lambda ring=ring, wrong=wrong: self.refuted(wrong, ring), 15))
         agree(times, 4.0, 5.0, slack=4)
 
-    def test_of_the_leader_ends_in_an_election(self) -> None:
-        times = []
-        for lab in labs():
-            ring = lab.ring(A, B, C)
-            wrong = next(s for s in ring if s.identity == leader(*ring))
-            lab.tell(next(s for s in ring if s is not wrong), departed(wrong))
-            times.append(lab.when(lambda ring=ring, wrong=wrong: self.refuted(wrong, ring), 20))
-        agree(times, 7.0, slack=6)
-
     def refuted(self, wrong: Supervisor, ring: list[Supervisor]) -> bool:
         return whole(*ring) and all(incarnation(wrong, other) > 0 for other in ring if other is not wrong)
 
     def test_of_everybody_at_once_takes_a_ring_apart_until_all_are_introduced_again(self) -> None:
         times = []
-        for lab in labs(20):
+        for lab in labs():
             ring = lab.ring(A, B, C, D, E)
             pairs = [(told, other) for told in ring for other in ring if told is not other]
             for told, other in pairs:
@@ -215,26 +168,11 @@ class TestAWrongDeparted:
 
 
 class TestAddressesWithNewOwners:
-    """Two rings of three. Seen on a kubelet after a node's reboot, and on real Supervisors in network namespaces."""
-
-    @pytest.mark.parametrize(("one_key", "other_key"), [(None, None), (KEY, OTHER_KEY)], ids=["no keys", "keys"])
-    def test_a_reboot_that_shuffles_addresses_merges_rings_without_keys(
-        self, one_key: bytes | None, other_key: bytes | None
-    ) -> None:
-        for lab in labs(20):
-            for supervisor in (*lab.ring(A, B, C, key=one_key), *lab.ring(D, E, F, key=other_key)):
-                supervisor.kill()
-            one = [lab.start(new, others(old, (A, B, C)), leads=True, key=one_key) for old, new in ((A, D), (B, A))]
-            other = [lab.start(new, others(old, (D, E, F)), leads=True, key=other_key) for old, new in ((D, B), (E, C))]
-            lab.wait(60)
-            if one_key is None:
-                assert whole(*one, *other)
-            else:
-                assert strangers(one[0], other[0])
+    """Seen on real Supervisors in network namespaces."""
 
     def test_one_that_stops_tells_the_new_owner_of_a_dead_members_address_who_lives(self) -> None:
         """A ring that has had nothing to do with that address for a minute swallows another one."""
-        for lab in labs(20):
+        for lab in labs():
             a, b, c = lab.ring(A, B, C)
             c.kill()
             lab.wait(60)

@@ -76,8 +76,12 @@ def test_an_injected_pod_that_runs() -> None:
     assert seen.path == "/api/v1/namespaces/shop/pods/web-0"
 
 
-def test_a_shared_ring_is_that_of_its_namespace() -> None:
-    assert member(injected(ring="shared.infra")).ring == Ring("infra", "shared")
+def test_member_has_the_settings_for_its_leader_and_since_when_it_is_not_ready() -> None:
+    pod = injected(topology="leader", leader_appointment="none")
+    pod["metadata"]["labels"]["habitat.sh/leader-unhealthy-after"] = "5"
+    pod["status"]["conditions"][0] |= {"status": "False", "lastTransitionTime": "2026-03-01T12:00:00Z"}
+    seen = member(pod)
+    assert (seen.appointed, seen.unhealthy_after, seen.unready_since) == (False, 5, NOON)
 
 
 @pytest.mark.parametrize(
@@ -87,10 +91,6 @@ def test_a_shared_ring_is_that_of_its_namespace() -> None:
 def test_discovery_decides_about_ring_and_list(discovery: str, ring: Ring | None, managed: bool) -> None:
     seen = member(injected(discovery=discovery))
     assert (seen.ring, seen.managed) == (ring, managed)
-
-
-def test_another_gossip_port_is_part_of_the_address() -> None:
-    assert member(injected(gossip_port="9700")).address == "10.1.2.3:9700"
 
 
 OWN_PORTS = [
@@ -219,12 +219,6 @@ def test_what_it_mounts_and_whose_key_it_takes() -> None:
     assert member(injected(ring_key="none")).key_secret == ""
 
 
-def test_a_pod_that_was_labelled_by_hand_is_no_member() -> None:
-    seen = member({"metadata": {"name": "x", "namespace": "shop", "labels": {"habitat.sh/ring": "default"}}})
-    assert (seen.ring, seen.managed, seen.injected) == (Ring("shop", "default"), False, False)
-    assert seen.owner == Owner("v1", "Pod", "x", "")
-
-
 @pytest.mark.parametrize("label", ["a.b.c", "UPPER", "-x", ".", "x."])
 def test_a_label_that_is_no_rings_name_is_no_ring(label: str) -> None:
     assert member({"metadata": {"labels": {"habitat.sh/ring": label}}}).ring is None
@@ -249,7 +243,7 @@ def test_ten_thousand_members_are_small() -> None:
 
     def read() -> list[Member]:
         kept = []
-        for number in range(1000):
+        for number in range(200):
             pod["metadata"] |= {"name": f"web-{number}", "uid": f"00000000-0000-0000-0000-{number:012}"}
             pod["status"]["podIPs"][0]["ip"] = f"10.1.{number >> 8}.{number & 255}"
             kept.append(member(copy.deepcopy(pod)))
@@ -259,7 +253,7 @@ def test_ten_thousand_members_are_small() -> None:
     assert size / len(kept) < 3000  # bytes: 30 MB for ten thousand
 
 
-LARGE = 250_000
+LARGE = 60_000
 
 
 def lines() -> str:

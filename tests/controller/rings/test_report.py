@@ -9,7 +9,7 @@ import pytest
 from tests.controller.rings.reporting import DEFAULT, A, B, C, D, codes, couple, finding, only, report
 from tests.support.ring_pods import a_member, injected_pod, labelled_pod, stored
 from webhook.controller.rings.findings import Code
-from webhook.controller.rings.pods import member
+from webhook.controller.rings.pods import Member, member
 from webhook.diagnosis.findings import has_errors
 from webhook.diagnosis.rings.report import Presence, Scope, Seeded, State
 from webhook.runtime.findings import listed
@@ -38,12 +38,6 @@ def test_ring_whose_pods_name_each_other_has_no_findings() -> None:
     ]
 
 
-def test_first_pod_alone_is_seeded_without_a_list() -> None:
-    found = report(a_member("a", A))
-    assert codes(found) == []
-    assert only(found).pods[0].seeded is Seeded.FIRST
-
-
 @pytest.mark.parametrize("list_of_b", [[A], []], ids=["listed", "not listed"])
 def test_pod_that_only_lists_others_connects_as_well_as_one_that_is_listed(list_of_b: list[str]) -> None:
     """Whoever is asked knows who asks; so C, which names A, is connected with both."""
@@ -51,30 +45,19 @@ def test_pod_that_only_lists_others_connects_as_well_as_one_that_is_listed(list_
     assert Code.ISLANDS.code not in codes(report(*members))
 
 
-def test_pod_without_an_address_is_neither_seeded_nor_wrong() -> None:
-    found = report(*couple(), a_member("c", running=False))
-    assert codes(found) == []
-    pod = only(found).pods[2]
-    assert (pod.state, pod.seeded) == (State.STARTING, Seeded.NONE)
-
-
-def test_pod_that_goes_counts_for_nothing() -> None:
-    found = report(*couple(), a_member("c", C, peers=[D], going=True))
-    assert codes(found) == []
-    pod = only(found).pods[2]
-    assert (pod.state, pod.seeded) == (State.GOING, Seeded.NONE)
-
-
-def test_pod_whose_container_has_run_before_is_restarting() -> None:
-    found = report(a_member("a", A, running=False, started=True))
-    assert only(found).pods[0].state is State.RESTARTING
-
-
-def test_pod_with_discovery_dns_belongs_to_the_ring_and_needs_no_list() -> None:
-    found = report(*couple(), a_member("c", C, discovery="dns"))
-    assert codes(found) == []
-    assert only(found).pods[2].seeded is Seeded.NONE
-    assert len(only(found).graph.nodes) == 2
+@pytest.mark.parametrize(
+    ("pods", "state", "seeded"),
+    [
+        ([a_member("a", A)], State.RUNNING, Seeded.FIRST),
+        ([a_member("a", A, running=False, started=True)], State.RESTARTING, Seeded.FIRST),
+        ([*couple(), a_member("c", running=False)], State.STARTING, Seeded.NONE),
+        ([*couple(), a_member("c", C, peers=[D], going=True)], State.GOING, Seeded.NONE),
+        ([*couple(), a_member("c", C, discovery="dns")], State.RUNNING, Seeded.NONE),
+    ],
+)
+def test_report_has_no_finding_for_a_pod_that_needs_no_list(pods: list[Member], state: State, seeded: Seeded) -> None:
+    found = report(*pods)
+    assert (codes(found), only(found).pods[-1].state, only(found).pods[-1].seeded) == ([], state, seeded)
 
 
 def test_pods_with_discovery_dns_are_stranded_until_a_managed_one_is_ready() -> None:
@@ -123,30 +106,13 @@ def test_label_that_is_no_ring_s_name_is_found() -> None:
         assert found.rings == ()
 
 
-def test_different_generations_of_one_configuration_are_a_note() -> None:
-    found = report(
-        a_member("a", A, peers=[B], config_map="web", generation="aaaa"),
-        a_member("b", B, peers=[A], config_map="web", generation="bbbb"),
-    )
-    one = finding(found, Code.ROLLOUT)
-    assert one.message == "2 versions of the ConfigMap web (aaaa: a, bbbb: b)"
+def test_report_notes_different_generations_of_the_same_configuration_only() -> None:
+    a, b = couple(config_map="web", generation="aaaa")
+    found = report(a, replace(b, generation="bbbb"))
+    assert finding(found, Code.ROLLOUT).message == "2 versions of the ConfigMap web (aaaa: a, bbbb: b)"
     assert not has_errors(found.every_finding)
-
-
-def test_different_configurations_have_different_generations() -> None:
-    found = report(
-        a_member("a", A, peers=[B], config_map="one", generation="aaaa"),
-        a_member("b", B, peers=[A], config_map="two", generation="bbbb"),
-    )
-    assert codes(found) == []
-
-
-def test_pod_that_was_not_told_of_a_generation_yet_is_no_rollout() -> None:
-    found = report(
-        a_member("a", A, peers=[B], config_secret="web", generation="aaaa"),
-        a_member("b", B, peers=[A], config_secret="web"),
-    )
-    assert codes(found) == []
+    assert codes(report(a, replace(b, config_map="other", generation="bbbb"))) == []
+    assert codes(report(a, replace(b, generation=None))) == []
 
 
 def test_rings_are_in_order_and_what_is_in_none_comes_last() -> None:

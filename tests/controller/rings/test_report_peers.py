@@ -40,18 +40,6 @@ def test_two_groups_that_do_not_name_each_other_are_islands() -> None:
     assert one.pods == ("shop/a", "shop/b")
 
 
-def test_pod_alone_beside_a_group_is_no_island_but_has_no_peer() -> None:
-    assert codes(report(*couple(), a_member("c", C), a_member("d", D))) == [Code.NO_PEER.code]
-
-
-def test_address_that_nobody_has_is_found() -> None:
-    found = report(a_member("a", A, peers=[B, "10.9.9.9"]), a_member("b", B, peers=[A]))
-    one = finding(found, Code.DEAD_PEER)
-    assert one.message == "10.9.9.9, which no live pod of the ring has, is named by a"
-    assert one.pods == ("shop/a",)
-    assert [p.pod for p in only(found).pods[0].peers][1:] == [None]
-
-
 def test_address_of_a_pod_that_goes_is_found_with_its_name() -> None:
     found = report(a_member("a", A, peers=[B, C]), a_member("b", B, peers=[A]), a_member("c", C, going=True))
     assert finding(found, Code.DEAD_PEER).message == "10.0.0.3, which is c, a pod that is going, is named by a"

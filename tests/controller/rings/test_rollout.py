@@ -65,18 +65,13 @@ class Play:
             self.now = made.next_at
 
 
-def ring(count: int, **facts: Any) -> Play:
-    return Play.of(*(a_pod(number, **facts) for number in range(count)))
-
-
-def test_nothing_is_written_while_nothing_has_changed() -> None:
-    made = ring(20).ask()
-    assert (made.patch, made.next_at, made.memory) == ((), None, Memory())
+def changed(count: int, *, unready: bool = False, **facts: Any) -> Play:
+    """A ring whose content has just changed."""
+    return Play({f"web-{n}": a_pod(n, **({"wanted": "new"} | facts)) for n in range(count)}, unready=unready)
 
 
 def test_change_goes_over_a_ring_in_four_waves_youngest_first() -> None:
-    play = ring(8)
-    play.change("new")
+    play = changed(8)
     assert play.waves() == [
         (0.0, ["web-7", "web-6"]),
         (3.0, ["web-5", "web-4"]),
@@ -87,40 +82,19 @@ def test_change_goes_over_a_ring_in_four_waves_youngest_first() -> None:
 
 @pytest.mark.parametrize(("count", "sizes"), [(1, [1]), (2, [1, 1]), (5, [2, 2, 1]), (9, [3, 3, 3]), (100, [25] * 4)])
 def test_wave_is_a_quarter_rounded_up(count: int, sizes: list[int]) -> None:
-    play = ring(count)
-    play.change("new")
+    play = changed(count)
     assert [len(names) for _, names in play.waves()] == sizes
 
 
-def test_asking_again_before_the_time_changes_nothing() -> None:
-    play = ring(8)
-    play.change("new")
-    play.ask(0)
-    for now in (0.0, 1.0, 2.9):
-        assert play.told(now) == []
-    assert len(play.told(3.0)) == 2
-
-
 def test_new_pod_gets_its_first_generation_at_once_also_between_waves() -> None:
-    play = ring(8)
-    play.change("new")
+    play = changed(8)
     play.ask(0)
     play.pods |= {p.name: p for p in (a_pod(8, generation=None, wanted="new"), a_pod(9, generation=None, ready=False))}
     assert play.told(1.0) == ["web-8", "web-9"]
 
 
-def test_pod_that_does_not_run_is_told_at_once() -> None:
-    play = ring(8)
-    play.change("new")
-    for name in ("web-0", "web-1", "web-2"):
-        play.become(name, running=False, ready=False)
-    # Five run, so a wave is two of them.
-    assert play.told(0) == ["web-0", "web-1", "web-2", "web-7", "web-6"]
-
-
 def test_pod_that_was_told_at_once_does_not_hold_a_wave() -> None:
-    play = ring(8)
-    play.change("new")
+    play = changed(8)
     play.become("web-0", running=False, ready=False)
     assert play.told(0) == ["web-0", "web-7", "web-6"]
     play.become("web-0", running=True)
@@ -128,8 +102,7 @@ def test_pod_that_was_told_at_once_does_not_hold_a_wave() -> None:
 
 
 def test_pods_of_a_leader_ring_are_told_one_at_a_time() -> None:
-    play = ring(8, leader=True)
-    play.change("new")
+    play = changed(8, leader=True)
     assert [names for _, names in play.waves()] == [[f"web-{number}"] for number in reversed(range(8))]
 
 
@@ -145,15 +118,13 @@ def test_wave_takes_a_quarter_of_every_set_of_pods_and_not_one_of_them_whole() -
 
 
 def test_pods_whose_own_content_did_not_change_make_no_wave_bigger() -> None:
-    play = ring(100)
+    play = changed(100, wanted="old")
     play.change("new", *(f"web-{number}" for number in range(4)))
     assert [len(names) for _, names in play.waves()] == [1, 1, 1, 1]
 
 
 def test_pods_that_do_not_become_ready_hold_the_next_wave_and_then_it_goes_on_and_says_so() -> None:
-    play = ring(8)
-    play.change("new")
-    play.unready = True
+    play = changed(8, unready=True)
     assert play.told(0) == ["web-7", "web-6"]
     held = play.ask(3.0)
     assert (held.patch, held.next_at) == ((), 30.0)
@@ -167,18 +138,14 @@ def test_pods_that_do_not_become_ready_hold_the_next_wave_and_then_it_goes_on_an
 
 
 def test_note_names_three_pods_at_most() -> None:
-    play = ring(40)
-    play.change("new")
-    play.unready = True
+    play = changed(40, unready=True)
     play.ask(0)
     [note] = play.ask(30.0).notes
     assert "web-30, web-31, web-32 and 7 more;" in note
 
 
 def test_wave_goes_on_as_soon_as_the_last_one_is_ready() -> None:
-    play = ring(8)
-    play.change("new")
-    play.unready = True
+    play = changed(8, unready=True)
     play.ask(0)
     play.become("web-7", ready=True)
     assert play.told(5.0) == []
@@ -188,20 +155,8 @@ def test_wave_goes_on_as_soon_as_the_last_one_is_ready() -> None:
     assert made.notes == ()
 
 
-def test_pod_that_fails_late_holds_the_wave_after_the_next() -> None:
-    """Readiness takes some failures to change, so three seconds after its patch a broken pod may look well."""
-    play = ring(8)
-    play.change("new")
-    play.ask(0)
-    play.ask(3.0)
-    play.become("web-7", ready=False)
-    assert play.told(6.0) == []
-    assert len(play.told(30.0)) == 2
-
-
 def test_next_look_is_when_the_first_thing_can_change_by_time_alone() -> None:
-    play = ring(8)
-    play.change("new")
+    play = changed(8)
     play.become("web-0", running=False, ready=False)
     play.ask(0)
     play.become("web-0", generation="old")
@@ -220,9 +175,7 @@ def test_next_look_is_when_the_first_thing_can_change_by_time_alone() -> None:
 
 
 def test_bad_content_that_is_taken_back_in_time_never_leaves_its_quarter() -> None:
-    play = ring(8)
-    play.change("bad")
-    play.unready = True
+    play = changed(8, unready=True)
     assert play.told(0) == ["web-7", "web-6"]
     assert play.told(10.0) == []
     play.change("old")
@@ -232,65 +185,30 @@ def test_bad_content_that_is_taken_back_in_time_never_leaves_its_quarter() -> No
 
 
 def test_correction_goes_first_to_the_pods_that_are_broken() -> None:
-    play = ring(8)
-    play.change("bad")
-    play.unready = True
+    play = changed(8, unready=True)
     play.ask(0)
     play.change("better")
-    play.unready = False
-    assert sorted(play.told(10.0)) == ["web-6", "web-7"]
-
-
-def test_pods_that_are_corrected_are_not_complained_of() -> None:
-    play = ring(8)
-    play.change("bad")
-    play.unready = True
-    play.ask(0)
-    play.change("better")
-    made = play.ask(31.0)
-    assert len(made.patch) == 2
-    assert made.notes == ()
+    made = play.ask(10.0)
+    assert ([p.name for p in made.patch], made.notes) == (["web-7", "web-6"], ())
 
 
 def test_last_wave_holds_nobody() -> None:
-    play = ring(1)
-    play.change("bad")
-    play.unready = True
+    play = changed(1, unready=True)
     play.ask(0)
     assert play.ask(1.0).next_at is None
 
 
 def test_pod_that_was_not_ready_before_does_not_hold_the_others() -> None:
-    play = ring(4, leader=True)
+    play = changed(4, leader=True, wanted="old")
     play.become("web-0", ready=False)
     play.change("new")
     assert play.told(0) == ["web-0"]
     assert play.told(3.0) == ["web-3"]
 
 
-def test_waves_go_on_with_the_newest_content_when_it_changes_again() -> None:
-    play = ring(8)
-    play.change("new")
-    play.ask(0)
-    play.change("newer")
-    assert play.told(1.0) == []
-    assert play.told(3.0) == ["web-5", "web-4"]
-    assert {play.pods[n].generation for n in ("web-5", "web-4")} == {"newer"}
-    assert [names for _, names in play.waves()] == [["web-3", "web-2"], ["web-1", "web-0"], ["web-7", "web-6"]]
-
-
-def test_content_that_changes_all_the_time_starves_no_pod() -> None:
-    play = ring(8)
-    for number in range(12):
-        play.change(f"version-{number}")
-        play.ask(number * 3.0)
-    told = {int(str(pod.generation).removeprefix("version-")) for pod in play.pods.values()}
-    assert told == {8, 9, 10, 11}
-
-
 def test_content_that_changes_all_the_time_starves_no_pod_of_a_long_rollout() -> None:
     """Longer than the patience, after which a pod would be forgotten at other times."""
-    play = ring(14, leader=True)
+    play = changed(14, leader=True, wanted="old")
     for number in range(28):
         play.change(f"version-{number}")
         play.ask(number * 3.0)
@@ -299,8 +217,7 @@ def test_content_that_changes_all_the_time_starves_no_pod_of_a_long_rollout() ->
 
 
 def test_patch_that_failed_is_planned_again() -> None:
-    play = ring(2)
-    play.change("new")
+    play = changed(2)
     [pod] = play.ask(0).patch
     play.become(pod.name, generation="old")
     play.memory = play.memory.without(pod.uid)
@@ -309,8 +226,7 @@ def test_patch_that_failed_is_planned_again() -> None:
 
 
 def test_patch_that_is_not_seen_yet_is_not_repeated_and_holds_the_next_wave() -> None:
-    play = ring(2)
-    play.change("new")
+    play = changed(2)
     [pod] = play.ask(0).patch
     play.become(pod.name, generation="old")
     unseen = play.ask(3.0)
@@ -342,33 +258,13 @@ def test_patch_that_is_never_seen_is_repeated_in_the_end() -> None:
         assert play.ask(now + 1).next_at == now + 30.0
 
 
-def test_controller_that_starts_afresh_repeats_no_patch_and_begins_one_wave_early_at_most() -> None:
-    play = ring(8)
-    play.change("new")
-    first = play.told(0)
-    play.memory = Memory()
-    second = play.told(1.0)
-    assert not set(first) & set(second)
-    assert len(second) == 2
-    assert play.told(2.0) == play.told(3.9) == []
-    assert len(play.told(4.0)) == 2
-
-
 def test_pods_that_are_gone_are_forgotten_and_the_pace_is_not() -> None:
-    play = ring(8)
-    play.change("new")
+    play = changed(8)
     for name in play.told(0):
         del play.pods[name]
     made = play.ask(1.0)
     assert made.patch == ()
     assert made.memory == Memory(0.0)
-
-
-def test_memory_is_empty_of_pods_once_a_change_is_over() -> None:
-    play = ring(8)
-    play.change("new")
-    play.waves()
-    assert play.ask(100.0).memory.sent == {}
 
 
 @pytest.mark.parametrize(

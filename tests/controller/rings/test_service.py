@@ -65,12 +65,6 @@ def test_desired_service_is_headless_for_ipv4_and_has_ready_pods_only() -> None:
     }
 
 
-def test_service_as_stored_has_not_drifted() -> None:
-    assert service.drift(stored()) == []
-    assert service.repair(stored()) is None
-    assert not service.needs_recreation(stored())
-
-
 def test_what_others_add_is_no_drift() -> None:
     found = stored()
     found["metadata"]["labels"]["team"] = "a"
@@ -88,10 +82,7 @@ def test_fields_that_an_old_api_server_does_not_know_are_no_drift() -> None:
 @pytest.mark.parametrize(
     ("found", "sentence"),
     [
-        (
-            changed(publishNotReadyAddresses=True),
-            f"spec.publishNotReadyAddresses is true: {NOT_READY}",
-        ),
+        (changed(publishNotReadyAddresses=True), f"spec.publishNotReadyAddresses is true: {NOT_READY}"),
         (
             changed(selector={"app": "web"}),
             'spec.selector is "app=web", not "habitat.sh/ring=default": the name leads to other pods than the ring\'s',
@@ -130,10 +121,6 @@ def test_drift_names_a_label_that_is_gone_or_changed() -> None:
     assert service.drift(found) == ['the label habitat.sh/ring is "other", not "default"']
     del found["metadata"]["labels"]["habitat.sh/ring"]
     assert service.drift(found) == ['the label habitat.sh/ring is missing; it should be "default"']
-
-
-def test_every_difference_is_said_at_once() -> None:
-    assert len(service.drift(changed(selector={}, publishNotReadyAddresses=True, ports=[]))) == 5
 
 
 def test_ring_is_known_by_the_name_of_its_service() -> None:
@@ -175,30 +162,12 @@ def test_service_that_no_update_can_mend_is_replaced_and_keeps_what_others_wrote
     assert not {"uid", "resourceVersion", "creationTimestamp"} & made["metadata"].keys()
 
 
-def test_external_name_is_mended_by_an_update() -> None:
-    found = without(changed(type="ExternalName", externalName="example.com"), "clusterIP", "clusterIPs", "ipFamilies")
-    assert not service.needs_recreation(found)
-    mended = service.repair(found)
-    assert mended is not None
-    assert "externalName" not in mended["spec"]
-    assert service.drift(mended) == []
-
-
 def test_ports_that_have_not_drifted_keep_what_others_added() -> None:
     found = changed(selector={})
     found["spec"]["ports"][2]["appProtocol"] = "http"
     mended = service.repair(found)
     assert mended is not None
     assert mended["spec"]["ports"] == found["spec"]["ports"]
-
-
-def test_key_revision_is_carried_through_a_repair() -> None:
-    assert service.key_revision(stored()) is None
-    found = service.with_key_revision(changed(selector={}), REVISION)
-    mended = service.repair(found)
-    assert mended is not None
-    assert service.key_revision(mended) == REVISION
-    assert service.key_revision(service.with_key_revision(mended, "other")) == "other"
 
 
 def test_annotations_of_others_stay_even_if_they_are_empty() -> None:

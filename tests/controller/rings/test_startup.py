@@ -48,6 +48,7 @@ def test_log_of_a_real_supervisor_is_understood(file: Path) -> None:
     head, log = observed(file)
     found = read(log)
     assert (f"{found.cause.code}: {found.what}" if found else "nothing") == head["means"]
+    assert not any(secret in head["means"] for secret in SECRETS)
 
 
 def test_every_sentence_that_names_a_cause_was_observed_but_those_read_in_the_source() -> None:
@@ -61,12 +62,6 @@ def test_every_sentence_that_names_a_cause_was_observed_but_those_read_in_the_so
 
 
 READ_IN_THE_SOURCE = ("satisfies the", "is the leader")
-
-
-@pytest.mark.parametrize("file", OBSERVED, ids=lambda file: file.stem)
-def test_finding_repeats_neither_keys_nor_configuration_nor_output(file: Path) -> None:
-    found = read(observed(file)[1])
-    assert found is None or not any(secret in found.what for secret in SECRETS)
 
 
 def test_what_a_service_prints_is_no_sentence_of_the_supervisor() -> None:

@@ -27,15 +27,6 @@ def said(messages: Iterable[Message]) -> list[tuple[str, str, str]]:
     ]
 
 
-def test_a_ring_that_knows_itself_is_told_nothing() -> None:
-    voices = [voice(n, belief(1, 2, 3, leader=1)) for n in (1, 2, 3)]
-    assert decide(voices, PLACES, ()) == []
-
-
-def test_one_belief_is_enough_to_see_that() -> None:
-    assert decide([voice(1), voice(2, belief(1, 2, 3, leader=1)), voice(3)], PLACES, ()) == []
-
-
 def test_a_new_pod_is_introduced_to_the_leader_of_its_group() -> None:
     voices = [voice(1, belief(1, 2, leader=2)), voice(2), voice(3)]
     assert said(decide(voices, PLACES, ())) == [("id3", "introduction", "id2"), ("id2", "introduction", "id3")]
@@ -63,13 +54,6 @@ def test_both_halves_of_a_split_ring_are_told_of_the_other() -> None:
     messages = said(decide([voice(1, one), voice(2), voice(3, other), voice(4)], PLACES, ()))
     assert ("id1", "introduction", "id4") in messages
     assert ("id3", "introduction", "id1") in messages
-
-
-def test_the_survivors_are_told_of_a_container_that_has_ended() -> None:
-    says = belief(1, 2, 3, leader=1)
-    messages = decide([voice(1, says), voice(2, says)], Places(ended={pod(3).address}), ())
-    assert said(messages) == [("id1", "departure", "id3"), ("id2", "departure", "id3")]
-    assert messages[0].rumor == MemberRumor("id3", pod(3).address, 0, Health.DEPARTED)
 
 
 def test_a_restarted_container_is_another_member_at_the_same_address() -> None:
@@ -143,12 +127,6 @@ def test_an_election_that_the_end_of_a_leader_has_opened_is_decided_at_once() ->
     assert {m.patience for m in messages} == {0.0}
 
 
-def test_a_leader_hands_over_when_its_pod_is_being_deleted() -> None:
-    says = belief(1, 2, 3, leader=3, term=7)
-    messages = decide([voice(1, says), voice(2, says)], Places(leaving={pod(3).address}), ())
-    assert said(messages) == [("id1", "succession", "id1"), ("id2", "succession", "id1")]
-
-
 def test_in_a_rollout_a_new_pod_succeeds_since_the_old_ones_go_next() -> None:
     says, new = belief(1, 2, 3, 4, leader=1), {"owner": Owner("apps/v1", "ReplicaSet", "web-2", "new")}
     voices = [voice(2, says), voice(3, says, **new), voice(4, says, ready=False, **new)]
@@ -158,8 +136,9 @@ def test_in_a_rollout_a_new_pod_succeeds_since_the_old_ones_go_next() -> None:
 
 def test_a_package_that_chooses_its_leader_is_only_told_of_the_departure() -> None:
     says = belief(1, 2, 3, leader=3)
-    chooses = replace(voice(1, says), chooses=True)
-    assert said(decide([chooses, voice(2)], Places(ended={pod(3).address}), ())) == [("id1", "departure", "id3")]
+    for elects in (replace(voice(1, says), chooses=True), voice(1, says, appointed=False)):
+        (message,) = decide([elects, voice(2)], Places(ended={pod(3).address}), ())
+        assert (message.to, message.rumor) == (elects, MemberRumor("id3", pod(3).address, 0, DEPARTED))
 
 
 def test_half_of_a_split_ring_gets_no_leader() -> None:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 
 import pytest
 
-from tests.controller.rings.gossip.voices import GROUP, pod
+from tests.controller.rings.gossip.voices import GROUP, Scripted, pod
 from tests.controller.rings.gossip.voices import belief as belief_of
 from tests.controller.rings.members import NOW
 from tests.controller.rings.model.lab import STEP, A, B, C, D, Lab, leader
@@ -100,19 +100,7 @@ def test_a_pod_without_a_ring_costs_no_question(ring: Ring) -> None:
 
 
 def test_leader_of_a_very_large_group_is_certain_after_a_few_looks() -> None:
-    says = belief_of(1, 2, 3, leader=1)
-
-    class Crowd:
-        def speaker(self, there: Member) -> Speaker | Silence:
-            return Speaker(f"id{int(there.uid[1:])}")
-
-        def belief(self, _: Member) -> Belief | Silence:
-            return says
-
-        def tell(self, _there: Member, _rumor: Rumor) -> Silence | None:
-            return None
-
-    healer, pods = Healer(Crowd()), [pod(n, hostname="") for n in range(1, 301)]
+    healer, pods = Healer(Scripted(belief_of(1, 2, 3, leader=1))), [pod(n, hostname="") for n in range(1, 301)]
     looks = [healer.look(pods, NOW + n).standings[GROUP].leader for n in range(6)]
     assert looks[0] == ""
     assert looks[-1] == pod(1).uid
@@ -122,21 +110,15 @@ def test_members_that_hundreds_of_pods_invent_are_not_kept() -> None:
     """A tenant can label all of its pods as leaders. The controller took 550 MB for a look at 300."""
     asked: list[str] = []
 
-    class Inventive:
-        def speaker(self, there: Member) -> Speaker | Silence:
-            return Speaker(f"id{int(there.uid[1:])}")
-
+    class Inventive(Scripted):
         def belief(self, there: Member) -> Belief | Silence:
             asked.append(there.uid)
             says = belief_of(1, 2, 3, leader=1)
             names = (f"{there.uid}-{n}" for n in range(0 if there.uid.endswith("1") else 5000))
             return replace(says, members=says.members | dict.fromkeys(names, says.members["id1"]))  # type: ignore[operator]
 
-        def tell(self, _there: Member, _rumor: Rumor) -> Silence | None:
-            return None
-
     pods = [pod(n, hostname="", mark="true") for n in range(1, 101)]
-    look = Healer(Inventive()).look(pods, NOW)
+    look = Healer(Inventive(belief_of())).look(pods, NOW)
     kept = {v.pod.uid: len(v.belief.members) for v in look.voices if v.belief}
     assert len(asked) <= 2 * MOST_ASKED
     assert 0 < sum(kept.values()) <= MOST_LINES
@@ -246,11 +228,12 @@ def test_a_leader_that_still_answers_goes_on_to_lead_though_its_pod_seems_gone(r
     assert not any(ring.look().told for _ in range(4))
 
 
-def test_an_address_that_has_gone_to_another_ring_is_not_introduced(ring: Ring) -> None:
+@pytest.mark.parametrize("hostname", ["another-pod", ""], ids=["another host", "no host in its first second"])
+def test_an_address_that_has_gone_to_another_ring_is_not_introduced(ring: Ring, hostname: str) -> None:
     """The controller has not heard yet that pod 4 has another address, and a pod of another ring has this one."""
     ring.lab.start(D)
     ring.lab.wait(2)
-    ring.lab.listening[D].hostname = "somebody"
+    ring.lab.listening[D].hostname = hostname
     ring.pods[D] = pod(4, address=D, hostname="web-4")
     assert not any(ring.look().told for _ in range(5))
 
@@ -270,15 +253,6 @@ def test_what_a_ring_is_told_does_not_show_what_has_an_address_that_one_of_its_p
     ring.line.speaker = lambda there: says if there.address == C else ask(there)  # type: ignore[method-assign]
     told = [message.rumor for _ in range(3) for message in ring.look().told if message.kind is Kind.DEPARTURE]
     assert gone.identity in {rumor.member for rumor in told}  # type: ignore[union-attr]
-
-
-def test_a_supervisor_that_does_not_say_its_host_yet_is_not_introduced_to_a_ring_without_a_key(ring: Ring) -> None:
-    """For its first second it has a member id alone, and after a node's reboot it may be that of another ring."""
-    ring.lab.start(D)
-    ring.lab.wait(2)
-    ring.lab.listening[D].hostname = ""
-    ring.pods[D] = pod(4, address=D, hostname="web-4")
-    assert not any(ring.look().told for _ in range(5))
 
 
 def test_what_has_changed_since_it_was_asked_is_not_said(ring: Ring) -> None:
@@ -327,3 +301,24 @@ def test_dead_member_that_another_one_knows_at_an_unknown_address_is_reported(ri
     ring.pods[C] = replace(ring.pods[C], running_since=None)
     told = [message for _ in range(3) for message in ring.look().told]
     assert {m.to.pod.address for m in told if m.kind is Kind.DEPARTURE} == {B}
+
+
+def test_healer_neither_reports_nor_replaces_a_restarted_leader_that_it_cannot_reach() -> None:
+    line = Scripted(belief_of(1, 2, 3, leader=3))
+    healer = Healer(line)
+    healer.look([pod(1), pod(2), pod(3)], NOW)
+    line.blocked = {pod(3).uid}
+    for seconds in range(1, 30):
+        healer.look([pod(1), pod(2), pod(3, running_since=NOW)], NOW + seconds)
+    assert line.sent == []
+
+
+def test_healer_finds_a_whole_ring_blocked_within_two_rounds() -> None:
+    line, pods = Scripted(belief_of(*range(6))), [pod(n, leader=False) for n in range(6)]
+    healer = Healer(line)
+    for seconds in range(3):
+        healer.look(pods, NOW + seconds)
+    line.blocked = {one.uid for one in pods}
+    first, second = healer.look(pods, NOW + 15), healer.look(pods, NOW + 17)
+    assert (len(first.silent), len(second.silent)) == (1, 6)
+    assert first.again is not None

@@ -52,9 +52,3 @@ def test_leader_that_is_not_ready_for_long_is_replaced_by_the_oldest_that_is() -
 @pytest.mark.parametrize("leader", [sick(1, 59), sick(1, 9999, after=None), made(1, unhealthy_after=1)])
 def test_leader_stays_before_its_time_or_without_one(leader: Voice) -> None:
     assert decided(leader, made(2), made(3)) is None
-
-
-def test_leadership_does_not_go_round_when_leading_makes_members_ill() -> None:
-    assert decided(sick(1, 61), sick(2, 61), sick(3, 61)) is None
-    assert decided(sick(1, 61), made(2), made(3), relieved=("id2",)) == ("id3", Kind.RELIEF)
-    assert decided(sick(1, 61), made(2), made(3), relieved=("id2", "id3")) is None

@@ -25,6 +25,7 @@ from webhook.controller.rings.pods import Member
 
 NETWORK = Network(lambda _: None)
 SERVICES = [{"sys": {"member_id": "id1", "hostname": "web-1"}, "hooks": {"suitability": None}}]
+MANY = dict.fromkeys(range(5001))
 
 FIELDS = ("member", "members", "health", "id1", "address", "gossip_port", "incarnation", "election", "list", "term")
 FIELDS += ("member_id", "status", "sys", "hostname", "hooks", "suitability", "local_member_id")
@@ -65,11 +66,6 @@ def http(status: int, body: bytes, path: str = "/") -> Callable[[socket.socket],
     return answer
 
 
-def test_a_supervisor_says_who_it_is() -> None:
-    with answering(http(200, json.dumps(SERVICES).encode(), "/services")) as there:
-        assert NETWORK.speaker(there) == Speaker("id1", "web-1")
-
-
 @pytest.mark.parametrize(
     ("answer", "silence"),
     [
@@ -103,24 +99,14 @@ def test_an_answer_without_an_end_is_cut(monkeypatch: pytest.MonkeyPatch) -> Non
         assert NETWORK.belief(there) is Silence.HIDDEN
 
 
-def test_an_answer_of_a_million_small_values_is_not_decoded() -> None:
-    """It would take the controller 80 MB; one of 16 MiB took it 500."""
-    with answering(http(200, b'{"member":[' + b"[]," * 1_000_000 + b"[]]}")) as there:
-        assert NETWORK.belief(there) is Silence.HIDDEN
-
-
-def test_an_answer_of_many_short_members_is_not_kept() -> None:
-    """Eight such lists took the controller 200 MB and four seconds a look."""
-    names = [f"id{n}" for n in range(80_000)]
-    said = {"members": {name: {"address": "1"} for name in names}, "health": dict.fromkeys(names, "Alive")}
-    with answering(http(200, json.dumps({"member": said}, separators=(",", ":")).encode())) as there:
-        assert NETWORK.belief(there) is Silence.HIDDEN
-
-
-def test_an_answer_of_many_short_elections_is_not_kept() -> None:
-    elections = {f"g{n}": {"election": {"member_id": "id1"}} for n in range(80_000)}
-    body = json.dumps({"election": {"list": elections}}, separators=(",", ":")).encode()
-    with answering(http(200, body)) as there:
+@pytest.mark.parametrize(
+    "answer",
+    [{"member": [0] * line.ANSWER_VALUES}, {"member": {"members": MANY}}, {"election": {"list": MANY}}],
+    ids=["values", "members", "elections"],
+)
+def test_answer_with_too_many_entries_is_refused(answer: object) -> None:
+    """Such answers took the controller up to 500 MB."""
+    with answering(http(200, json.dumps(answer).encode())) as there:
         assert NETWORK.belief(there) is Silence.HIDDEN
 
 

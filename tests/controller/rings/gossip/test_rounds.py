@@ -17,6 +17,7 @@ from webhook.controller.rings.gossip.beliefs import Belief, Speaker
 from webhook.controller.rings.gossip.message import Rumor
 from webhook.controller.rings.gossip.roster import Line, Silence
 from webhook.controller.rings.gossip.rounds import WORKERS, Rounds
+from webhook.controller.rings.gossip.shares import Shares
 from webhook.controller.rings.pods import Member
 from webhook.runtime.log import Log
 
@@ -126,3 +127,12 @@ def test_ring_is_looked_at_while_more_pods_of_another_namespace_answer_slowly_th
         time.sleep(0.5)
         rounds.look_at(OURS)
         assert looked.wait(10.0)
+
+
+def test_namespaces_that_use_nothing_are_forgotten() -> None:
+    """They come and go for months."""
+    shares = Shares(1)
+    for number in range(100):
+        with shares.of(f"review-{number}"):
+            pass
+    assert len(shares._of) == 0

@@ -79,6 +79,12 @@ def test_change_of_a_moment_is_never_written(place: Place) -> None:
     assert place.services.writes == 0
 
 
+def test_event_about_a_gateway_token_is_no_warning(place: Place) -> None:
+    for _ in range(2):
+        place.look(View(silent={Silence.TOKEN: Names(1, ("web-0",))}), after=10)
+    assert [event[:2] for event in place.events] == [("Normal", "GatewayGuarded")]
+
+
 def test_event_tells_once_what_to_allow(place: Place) -> None:
     for seen in (View(2), BLOCKED, View(1, silent=BLOCKED.silent)):
         place.look(seen, after=10)

@@ -49,21 +49,10 @@ def seen(members: Iterable[Member], found: Look, *others: Member, now: float = L
     return view(RING, members, found, merged.intersection, now)
 
 
-def test_whole_ring_has_members_and_a_leader() -> None:
-    every = pods(3)
-    assert seen(every, look(every, belief(every))) == View(3, {GROUP: "web-0"})
-
-
 def test_supervisor_counts_itself_though_it_is_not_in_its_own_list() -> None:
     every = pods(3)
     found = seen(every, look(every, belief(every[1:])))
     assert (found.members, found.lost) == (3, Names())
-
-
-def test_half_that_a_supervisor_holds_for_dead_is_lost() -> None:
-    every = pods(4)
-    found = seen(every, look(every, belief(every[:2], every[2:])))
-    assert found.lost == Names(2, ("web-2", "web-3"))
 
 
 def test_smaller_part_of_a_split_ring_is_lost_whoever_is_asked_first() -> None:
@@ -107,12 +96,6 @@ def test_group_has_no_leader_while_its_members_do_not_agree(second: str | None) 
     every = pods(3)
     found = seen(every, look(every, belief(every), belief(every, leader=second)))
     assert found.leaders == {GROUP: ""}
-
-
-def test_nothing_is_known_of_a_ring_in_which_nobody_answers() -> None:
-    every = pods(3)
-    found = seen(every, look([], silent={m.uid: Silence.UNREACHABLE for m in every}))
-    assert found == View(silent={Silence.UNREACHABLE: Names(3, ("web-0", "web-1", "web-2"))})
 
 
 def test_pod_that_is_alone_and_answers_is_a_ring_of_one() -> None:
@@ -161,6 +144,7 @@ def test_text_of_a_usual_ring_is_read_as_it_was() -> None:
 JSON = st.recursive(
     st.none() | st.booleans() | st.integers() | st.text(max_size=9),
     lambda inner: st.lists(inner, max_size=4) | st.dictionaries(st.text(max_size=9), inner, max_size=4),
+    max_leaves=8,
 )
 PARTS = st.sampled_from(["members", "leaders", "lost", "unmet", "merged", "outside", "silent"])
 

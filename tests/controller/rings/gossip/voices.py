@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from tests.controller.rings.members import NOW, member
-from webhook.controller.rings.gossip.beliefs import Belief, Election, Known
-from webhook.controller.rings.gossip.message import Health
+from webhook.controller.rings.gossip.beliefs import Belief, Election, Known, Speaker
+from webhook.controller.rings.gossip.message import Health, Rumor
+from webhook.controller.rings.gossip.roster import Silence
 from webhook.controller.rings.gossip.voices import Voice
 from webhook.controller.rings.pods import Member
 
@@ -34,3 +35,21 @@ def belief(
 
 def voice(number: int, says: Belief | None = None, **fields: object) -> Voice:
     return Voice(pod(number, **fields), f"id{number}", belief=says)
+
+
+class Scripted:
+    """Reaches Supervisors that all report the same. blocked: pods that do not answer."""
+
+    def __init__(self, reports: Belief) -> None:
+        self.reports = reports
+        self.blocked: set[str] = set()
+        self.sent: list[Rumor] = []
+
+    def speaker(self, there: Member) -> Speaker | Silence:
+        return Silence.UNREACHABLE if there.uid in self.blocked else Speaker(f"id{int(there.uid[1:])}")
+
+    def belief(self, there: Member) -> Belief | Silence:
+        return Silence.UNREACHABLE if there.uid in self.blocked else self.reports
+
+    def tell(self, _: Member, rumor: Rumor) -> None:
+        self.sent.append(rumor)

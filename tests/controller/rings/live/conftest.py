@@ -13,8 +13,10 @@ from pathlib import Path
 import pytest
 
 from tests.controller.rings.live.installation import Installation, installed
+from tests.controller.rings.live.observing import Leader, leading
 from tests.support.controller import ControllerProcess
 from tests.support.lookback import LookBack
+from webhook.kube.client import Client
 
 _look_back = LookBack(Path(__file__).parent / "test_rights.py")
 pytest_collection_modifyitems, pytest_deselected = _look_back.order, _look_back.deselected
@@ -42,29 +44,18 @@ def namespace(rings: Installation) -> Iterator[str]:
 @pytest.fixture
 def controller(rings: Installation) -> Iterator[ControllerProcess]:
     """A controller of the test's own that leads, for tests that do something to it or read all of its metrics."""
-    with _leading(rings) as process:
+    with leading(rings) as process:
         yield process
 
 
 @pytest.fixture(scope="module")
-def leader(rings: Installation) -> Iterator[ControllerProcess]:
-    """A controller for all tests of a file, none of which starts another."""
-    with _leading(rings) as process:
-        yield process
+def leader(rings: Installation, request: pytest.FixtureRequest) -> Iterator[Leader]:
+    """A controller for all tests of a file, with the file's FLAGS."""
+    with contextlib.ExitStack() as stack:
+        yield Leader(rings, stack, *getattr(request.module, "FLAGS", ()))
 
 
-@contextlib.contextmanager
-def _leading(rings: Installation) -> Iterator[ControllerProcess]:
-    """At the end it has ended as asked, and has nothing to be ashamed of in its log."""
-    with rings.controller() as process:
-        rings.wait("the controller to lead", lambda: process.leads)
-        yield process
-        assert process.stop() == 0
-        assert quiet(process) == []
-
-
-def quiet(process: ControllerProcess, *expected: str) -> list[dict[str, object]]:
-    """The log's lines of level error, without those that begin with one of these messages."""
-    return [
-        line for line in process.lines() if line["level"] == "error" and not line["message"].startswith(expected)
-    ]  # fmt: skip
+@pytest.fixture
+def admin(rings: Installation) -> Iterator[Client]:
+    with contextlib.closing(Client.connect(rings.cluster.kubeconfig)) as made:
+        yield made

@@ -138,27 +138,12 @@ class Installation:
 
     def patches(self, namespace: str) -> Counter[str]:
         """Pod -> how many patches of it have succeeded."""
-        return Counter(c.name for c in self._patches(namespace) if c.code == 200)
-
-    def unanswered(self, namespace: str) -> int:
-        """How many patches of pods may have succeeded or not: their caller was killed before it had an answer, which
-        the API server logs as a timeout, also when it has stored the change.
-        """
-        return sum(c.code >= 500 for c in self._patches(namespace))
-
-    def _patches(self, namespace: str) -> list[audit.Call]:
-        return [c for c in self.done() if (c.verb, c.resource, c.namespace) == ("patch", "pods", namespace)]
+        wanted = ("patch", "pods", namespace, 200)
+        return Counter(c.name for c in self.done() if (c.verb, c.resource, c.namespace, c.code) == wanted)
 
     def deploy(self, namespace: str, name: str, replicas: int, **annotations: str) -> None:
         """A plain Deployment of an annotated pod; `ring="x"` is the annotation habitat.sh/ring (ring_key: ring-key)."""
         self.cluster.apply(json.dumps(deployment(namespace, name, replicas, **annotations)))
-
-    def stateful(self, namespace: str, name: str, replicas: int, *, at_once: bool = True, **annotations: str) -> None:
-        """As `deploy`, a StatefulSet. at_once: no pod waits for the one before it."""
-        body = deployment(namespace, name, replicas, **annotations)
-        body["kind"] = "StatefulSet"
-        body["spec"] |= {"serviceName": name, "podManagementPolicy": "Parallel" if at_once else "OrderedReady"}
-        self.cluster.apply(json.dumps(body))
 
     def change(self, namespace: str, name: str, template: Mapping[str, Any]) -> None:
         """A merge patch of a Deployment's pod template, which begins a rolling update."""
@@ -194,6 +179,11 @@ def deployment(namespace: str, name: str, replicas: int, **annotations: str) -> 
             },
         },
     }
+
+
+def bare_pod(name: str, **annotations: str) -> dict[str, Any]:
+    template = deployment("", "app", 1, **annotations)["spec"]["template"]
+    return template | {"apiVersion": "v1", "kind": "Pod", "metadata": template["metadata"] | {"name": name}}
 
 
 def peers(pod: dict[str, Any]) -> list[str]:
@@ -254,10 +244,7 @@ def installed(directory: Path, *, nodes: int = 3) -> Iterator[Installation]:
         cluster.apply(json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": home}))
         cluster.apply(as_text(shipped(*PARTS)))
         cluster.apply(json.dumps(registration(server.url, server.files.ca.read_bytes())))
-        probe = json.dumps(deployment("default", "probe", 1)["spec"]["template"] | {"kind": "Pod", "apiVersion": "v1"})
-        body = json.loads(probe)
-        body["metadata"]["name"] = "probe"
-        body["metadata"]["annotations"]["habitat.sh/inject"] = "true"
+        body = bare_pod("probe", inject="true")
 
         def called() -> bool:
             status, answer = cluster.request("POST", "/api/v1/namespaces/default/pods?dryRun=All", body)

@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from tests.controller.rings.live.conftest import quiet
 from tests.controller.rings.live.installation import USER, Installation
 from tests.controlplane.client import WaitError
 from tests.support import audit, ring_keys
@@ -27,7 +26,7 @@ def leading(rings: Installation, *flags: str) -> Iterator[ControllerProcess]:
         rings.wait("the controller to lead", lambda: process.leads)
         yield process
         assert process.stop() == 0
-        assert quiet(process) == []
+        assert [line for line in process.lines() if line["level"] == "error"] == []
 
 
 class Leader:
@@ -101,8 +100,6 @@ class Request:
     """at: seconds since the epoch, when the API server had it. query: such as {"dryRun": "All"}."""
 
     at: float
-    verb: str
-    resource: str
     name: str
     query: dict[str, str]
     code: int
@@ -120,7 +117,7 @@ def requests(rings: Installation, namespace: str, verb: str, resource: str) -> l
         if wanted == (USER, verb, resource, namespace) and "responseStatus" in event:
             at = datetime.fromisoformat(event["requestReceivedTimestamp"]).timestamp()
             query = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(event["requestURI"]).query))
-            found.append(Request(at, verb, resource, about.get("name", ""), query, event["responseStatus"]["code"]))
+            found.append(Request(at, about.get("name", ""), query, event["responseStatus"]["code"]))
     return sorted(found, key=lambda r: r.at)
 
 
@@ -149,3 +146,7 @@ def changes(rings: Installation, namespace: str, since: str) -> list[Object]:
             assert line, f"the watch ended before version {last}"
             found.append(json.loads(line))
     return found
+
+
+def services(rings: Installation, namespace: str) -> set[str]:
+    return {s["metadata"]["name"] for s in ask(rings, "GET", f"/api/v1/namespaces/{namespace}/services")["items"]}

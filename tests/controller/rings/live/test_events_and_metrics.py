@@ -48,29 +48,16 @@ def ring(rings: Installation, quick: ControllerProcess) -> Iterator[str]:
         yield namespace
 
 
-def test_describe_shows_what_happened_to_the_service(rings: Installation, ring: str) -> None:
+def test_describe_shows_what_happened_to_the_service_and_the_owner(rings: Installation, ring: str) -> None:
     said = rings.cluster.kubectl("describe", "service", SERVICE, f"--namespace={ring}")
     events = said.partition("Events:")[2]
     assert re.search(rf"Normal +RingFormed .* The ring {RING}.{ring} has its Service\.", events)
     assert re.search(r"Normal +RingKeyCreated .* has its key, ", events)
     assert re.search(r"Warning +ServiceRepaired .* Repaired, because spec\.publishNotReadyAddresses ", events)
     assert "habitat.sh/ring-controller" in events
-
-
-def test_describe_shows_the_owner_of_pods_what_concerns_them(rings: Installation, ring: str) -> None:
     heard(rings, ring, "RingKeyCreated", "ReplicaSet")
     said = rings.cluster.kubectl("describe", "replicaset", f"--namespace={ring}", f"--selector=app={APPLICATION}")
     assert re.search(rf"Normal +RingKeyCreated .* The ring {RING}.{ring} has its key, ", said.partition("Events:")[2])
-
-
-def test_get_events_lists_them_with_what_they_are_about(rings: Installation, ring: str) -> None:
-    listed = rings.cluster.kubectl("get", "events", f"--namespace={ring}")
-    ours = {tuple(line.split()[1:4]) for line in listed.splitlines() if SERVICE in line}
-    assert ours == {
-        ("Normal", "RingFormed", f"service/{SERVICE}"),
-        ("Normal", "RingKeyCreated", f"service/{SERVICE}"),
-        ("Warning", "ServiceRepaired", f"service/{SERVICE}"),
-    }
 
 
 def test_every_metric_is_there_with_its_type_and_a_sentence(quick: ControllerProcess) -> None:

@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
-from collections.abc import Iterator
-
-import pytest
 
 from tests.controller.rings.live.installation import Installation
 from tests.controller.rings.live.observing import Leader, Object, ask, events, find
@@ -15,13 +11,8 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings import keys
 from webhook.controller.rings.keys import RingKey
 
+FLAGS = ("--key-check=1",)
 SECRET = "habitat-ring-default-key"
-
-
-@pytest.fixture(scope="module")
-def leader(rings: Installation) -> Iterator[Leader]:
-    with contextlib.ExitStack() as stack:
-        yield Leader(rings, stack, "--key-check=1")
 
 
 def keyed(pods: list[Object]) -> set[bool]:

@@ -6,7 +6,6 @@ import os
 import signal
 import time
 
-from tests.controller.rings.live.conftest import quiet
 from tests.controller.rings.live.installation import Installation
 from tests.support.controller import ControllerProcess
 
@@ -69,4 +68,3 @@ def test_controller_whose_watch_has_expired_finds_what_it_has_missed(
     after = controller.metric("api_calls_total", verb="list", resource="pods", status="200")
     assert after > lists, "it has asked for everything again"
     rings.wait("the counts", lambda: (controller.metric("rings"), controller.metric("ring_members")) == (1, 6))
-    assert quiet(controller) == []

@@ -54,7 +54,7 @@ class Controller:
         self._looks: dict[Ring, int] = {}  # of several that are planned the last one counts
         self.view: dict[str, Event] = {}
         self.leading = False
-        self.writes = self.conflicts = 0
+        self.writes = 0
         self._connection = 0  # events of an earlier one do not arrive any more
         self._connected = False
         self._behind_until = 0.0
@@ -158,7 +158,6 @@ class Controller:
         if self.server.patch_peers(seen, "\n".join(peers)):
             self.writes += 1
             return
-        self.conflicts += 1
         if seen.ring is not None:
             self._plan_soon(seen.ring, RETRY_SECONDS)
 

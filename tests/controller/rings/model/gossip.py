@@ -11,7 +11,6 @@ What is not: messages take no time.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Protocol
@@ -65,21 +64,13 @@ class Gossip:
     """One member, while its process runs. identity: the member id. key: the 32 bytes of the ring's key."""
 
     def __init__(
-        self,
-        clock: Clock,
-        network: Network,
-        random: Random,
-        *,
-        identity: str,
-        address: str,
-        key: bytes | None = None,
-        remembers: Mapping[str, Known] | None = None,
+        self, clock: Clock, network: Network, random: Random, *, identity: str, address: str, key: bytes | None = None
     ) -> None:
         self.clock, self.network, self.random = clock, network, random
         self.identity, self.address, self.key = identity, address, key
         self.listening = False
         self.incarnation = 0
-        self.members: dict[str, Known] = {**(remembers or {})}
+        self.members: dict[str, Known] = {}
         self.groups: dict[str, str] = {}  # member id -> the group of its one service
         self.elections: dict[str, Election] = {}
         self.initial: list[str] = []

@@ -10,14 +10,13 @@ from random import Random
 from tests.controller.rings.model.apiserver import Addresses, ApiServer, Stored
 from tests.controller.rings.model.clock import Clock
 from tests.controller.rings.model.cuts import Cuts
-from tests.controller.rings.model.supervisor import USAGE, Supervisor
+from tests.controller.rings.model.supervisor import Supervisor
 from webhook.annotations.rings import Ring
 
 REPORT_SECONDS = 1.5  # the longest until a change of a container is in the pod's status
 PROBE_SECONDS = 3.0
 BACK_OFF_SECONDS = 10.0  # after a container that ended by itself
-Delay = tuple[float, float]
-PROMPT: Delay = (0.005, 0.17)
+FILE_SECONDS = (0.005, 0.17)
 """From an annotation to its file (docs/notes/supervisor.md#kubelet)."""
 
 
@@ -25,12 +24,12 @@ PROMPT: Delay = (0.005, 0.17)
 class Pod:
     """What is true of a pod on its node, whatever the API server has been told of it.
 
-    start: seconds from its address to its container, None for one that never starts (no image). late: the longest
+    start: seconds from its address to its container. late: the longest
     that an annotation takes to its file. file: what its container has mounted.
     """
 
     stored: Stored
-    start: float | None
+    start: float
     late: float
     address: str = ""
     process: Supervisor | None = None
@@ -64,8 +63,7 @@ class Nodes:
 
     cuts: between nodes. leads: every service has the topology `leader`. keyed: every ring has its key. Without one, an
     address is not given to another ring while anything of the old ring still has it; `remembered` says so of what the
-    nodes cannot see. projection: of every annotation, instead of PROMPT. names: `--peer=<the ring's Service>` in place
-    of the file, resolved by this at each start.
+    nodes cannot see.
     """
 
     def __init__(
@@ -76,14 +74,12 @@ class Nodes:
         *,
         keyed: bool,
         leads: bool = False,
-        projection: Delay = PROMPT,
-        names: Callable[[Pod], str | None] | None = None,
         remembered: Callable[[str, Ring], bool] = lambda address, ring: False,
         reused_after: float | None = None,
     ) -> None:
         self.clock, self.server, self.random = clock, server, random
         self.keyed, self.leads = keyed, leads
-        self.projection, self.names, self.remembered = projection, names, remembered
+        self.remembered = remembered
         self.addresses, self.cuts = Addresses(), Cuts()
         self.reused_after = reused_after
         self.given_back: dict[str, float] = {}
@@ -119,8 +115,7 @@ class Nodes:
         if pod.gone or pod.stored.deleting:
             return
         self._give_address(pod)
-        if pod.start is not None:
-            self.clock.after(pod.start + self.random.uniform(0.1, 3), self._start, pod)
+        self.clock.after(pod.start + self.random.uniform(0.1, 3), self._start, pod)
 
     def _give_address(self, pod: Pod) -> None:
         pod.address = self.addresses.take(lambda address: self._forbidden(address, pod))
@@ -128,7 +123,7 @@ class Nodes:
         self._report(pod, address=pod.address, running_since=None, ready=False)
 
     def _forbidden(self, address: str, pod: Pod) -> bool:
-        """Assumptions (b) and (c) of tests/controller/rings/test_model.py."""
+        """Assumptions (a) and (b) of tests/controller/rings/test_model.py."""
         if address in pod.files():
             return True
         if self.reused_after is not None:
@@ -182,13 +177,6 @@ class Nodes:
     def _start(self, pod: Pod) -> None:
         if pod.gone or pod.stored.deleting or pod.down or pod.running or not pod.address:
             return
-        peers = None
-        if self.names is not None:
-            answer = self.names(pod)
-            if answer is None:
-                self._exited(pod, USAGE)
-                return
-            peers = [answer]
         pod.processes += 1
         pod.process = Supervisor(
             self.clock,
@@ -198,8 +186,7 @@ class Nodes:
             address=pod.address,
             hostname=pod.stored.name,
             leads=self.leads,
-            file=None if peers else lambda: pod.file,
-            peers=peers,
+            file=lambda: pod.file,
             key=self.key_of(pod.ring),
             exited=lambda code: self._exited(pod, code),
         )
@@ -250,8 +237,7 @@ class Nodes:
         if self.random.random() < 0.5:
             pod.file = pod.stored.peers or ""  # the volume is made anew
         self._give_address(pod)
-        if pod.start is not None:
-            self.clock.after(self.random.uniform(0.1, 5), self._start, pod)
+        self.clock.after(self.random.uniform(0.1, 5), self._start, pod)
 
     # -- what the API server hears, and what is heard from it ----------------------------------------------------------
     def _report(self, pod: Pod, **changes: object) -> None:
@@ -263,7 +249,7 @@ class Nodes:
         pod = next((p for p in self.pods if p.stored is stored), None)
         if pod is None:
             return
-        delay = self.random.uniform(*self.projection)
+        delay = self.random.uniform(*FILE_SECONDS)
         if pod.late:
             delay = self.random.choice((delay, self.random.uniform(0, pod.late), pod.late))
         pod.syncs_due += 1

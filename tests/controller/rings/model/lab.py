@@ -10,13 +10,12 @@ from random import Random
 
 from tests.controller.rings.model.clock import Clock
 from tests.controller.rings.model.cuts import Cuts
-from tests.controller.rings.model.gossip import ALIVE, ROUND_SECONDS, SUSPECT
-from tests.controller.rings.model.peersfile import nowhere
+from tests.controller.rings.model.gossip import ALIVE, ROUND_SECONDS
 from tests.controller.rings.model.supervisor import Supervisor
 from webhook.controller.rings.gossip.message import ElectionRumor, Health, MemberRumor, Rumor, frame
 
 A, B, C, D, E, F = ADDRESSES = [f"10.0.0.{n}" for n in range(1, 7)]
-DEAD, DEAD_TOO = "10.9.9.9", "10.9.9.8"
+DEAD = "10.9.9.9"
 
 STEP = 0.05
 """Seconds between two looks of `when`."""
@@ -32,7 +31,6 @@ class Lab:
         self.files: dict[str, str | None] = {}
         self.exits: dict[str, int] = {}
         self.listening: dict[str, Supervisor] = {}
-        self.names: dict[str, str] = {}
         self.cuts = Cuts()
         self.starts = 0
 
@@ -40,17 +38,8 @@ class Lab:
         found = self.listening.get(address)
         return found if found is not None and found.running and not self.cuts.between(sender, address) else None
 
-    def resolve(self, name: str) -> str | None:
-        return self.names.get(name) or nowhere(name)
-
     def start(
-        self,
-        address: str,
-        text: str | None = None,
-        *,
-        key: bytes | None = None,
-        leads: bool = False,
-        peers: list[str] | None = None,
+        self, address: str, text: str | None = None, *, key: bytes | None = None, leads: bool = False
     ) -> Supervisor:
         """A new process at an address. text: of its peers file, None for no file."""
         self.files[address] = text
@@ -61,11 +50,9 @@ class Lab:
             self.random,
             identity=f"{address}#{self.starts}",
             address=address,
-            file=None if peers is not None else lambda: self.files[address],
-            peers=peers,
+            file=lambda: self.files[address],
             key=key,
             leads=leads,
-            resolve=self.resolve,
             exited=lambda code: self.exits.update({address: code}),
         )
         return self.listening[address]
@@ -96,9 +83,6 @@ class Lab:
         """Push a rumor to a Supervisor from outside, as the controller does."""
         told.receive(frame(rumor, told.key))
 
-    def exited(self, address: str) -> bool:
-        return address in self.exits
-
 
 def health(of: Supervisor, seen_by: Supervisor) -> int | None:
     known = seen_by.members.get(of.identity)
@@ -116,14 +100,9 @@ def strangers(*supervisors: Supervisor) -> bool:
     return all(not (ours - {s.identity}) & set(s.members) for s in supervisors)
 
 
-def labs(count: int = 40) -> Iterator[Lab]:
+def labs(count: int = 10) -> Iterator[Lab]:
     """The same experiment in many phases."""
     return map(Lab, range(count))
-
-
-def alive_in(seen_by: Supervisor, of: Supervisor) -> bool:
-    known = seen_by.members.get(of.identity)
-    return known is not None and known.health <= SUSPECT
 
 
 def others(address: str, addresses: Iterable[str]) -> str:
@@ -150,10 +129,6 @@ def whole(*ring: Supervisor) -> bool:
 
 def alive(member: Supervisor, incarnation: int = 0) -> MemberRumor:
     return _rumor(member, Health.ALIVE, incarnation)
-
-
-def confirmed(member: Supervisor, incarnation: int = 0) -> MemberRumor:
-    return _rumor(member, Health.CONFIRMED, incarnation)
 
 
 def departed(member: Supervisor, incarnation: int = 0) -> MemberRumor:

@@ -1,7 +1,7 @@
 """A Supervisor's process, by docs/notes/supervisor.md.
 
 What is in it, because a ring breaks on it: the peers file is read only while nobody is known; the addresses read are
-pinged until as many members are known as half the list and one more, then never again; a line that does not resolve
+pinged until as many members are known as half the list and one more, then never again; a line that is no address
 ends the process; a restart forgets everything and is a new member; a service in leader topology starts when an election
 is over, and then runs on, whatever becomes of its ring. test_observed_*.py hold it to the observations.
 """
@@ -10,22 +10,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from random import Random
-from typing import Any
 
 from tests.controller.rings.model import gateway
 from tests.controller.rings.model.clock import Clock
 from tests.controller.rings.model.election import Election
-from tests.controller.rings.model.frames import NoIPv4AddressError, read
+from tests.controller.rings.model.frames import read
 from tests.controller.rings.model.gossip import ALIVE, PUSH_SECONDS, Gossip, Known, Network
-from tests.controller.rings.model.peersfile import Resolver, UnknownHostError, UnusableLineError, nowhere, parse
+from tests.controller.rings.model.peersfile import parse
 
 START_SECONDS = 1.0  # from exec until gossip listens and the file is read for the first time
 POLL_SECONDS = 1.0  # the file watcher's stat
 LOOP_SECONDS = 1.0  # the main loop, which acts on what the watcher has noticed
 SERVICE_SECONDS = 1.1  # until a service that may run has its first good health check
-LOOKUP_SECONDS = 10.0  # until a resolver gives up on a name
 FATAL = 86
-USAGE = 2
 
 
 class Supervisor(Gossip):
@@ -33,9 +30,8 @@ class Supervisor(Gossip):
 
     identity: the member id, new for each process. file: reads the peers file as it is mounted now. peers: addresses
     of `--peer`, resolved once (then there is no file). key: the 32 bytes of the ring's key. group: the service group of
-    its one service. leads: the service has the topology `leader`, and waits for an election. remembers: the member list
-    of an earlier process of the same identity, where /hab/sup is a volume. exited: called with the exit code when it
-    ends by itself.
+    its one service. leads: the service has the topology `leader`, and waits for an election. exited: called with the
+    exit code when it ends by itself.
     """
 
     def __init__(
@@ -52,17 +48,13 @@ class Supervisor(Gossip):
         group: str = "web.default",
         leads: bool = False,
         hostname: str = "",
-        resolve: Resolver = nowhere,
-        remembers: Mapping[str, Known] | None = None,
         exited: Callable[[int], None] = lambda code: None,
     ) -> None:
-        super().__init__(clock, network, random, identity=identity, address=address, key=key, remembers=remembers)
+        super().__init__(clock, network, random, identity=identity, address=address, key=key)
         self.file, self.initial = file, list(peers or ())
         self.group, self.leads, self.hostname = group, leads, hostname
-        self.resolve, self.exited = resolve, exited
+        self.exited = exited
         self.running = True
-        self.blocked = False  # the main loop waits for a resolver
-        self.panicked = False  # the gossip threads are gone, the process is not
         self.up_at: float | None = None  # when its service is well, once it has been started
         self.shown: tuple[Mapping[str, Known], Mapping[str, Election]] = ({}, {})  # what the HTTP gateway answers from
         self._shown_at = 0  # the `news` of that
@@ -95,18 +87,10 @@ class Supervisor(Gossip):
         """SIGKILL: nobody hears of it."""
         self.running = self.listening = False
 
-    def _exit(self, code: int) -> None:
-        if self.running:
-            self.kill()
-            self.exited(code)
-
-    def _panic(self) -> None:
-        self.panicked, self.listening = True, False
-
     # -- the main loop -----------------------------------------------------------------------------------------------
     def _loop(self) -> None:
         """Read the peers file while nobody is known, see to the election and the service, and refresh the gateway."""
-        if not self.running or self.blocked:
+        if not self.running:
             return
         if self._pending and self.file is not None and not self.members:
             self._pending = False
@@ -130,48 +114,28 @@ class Supervisor(Gossip):
 
     def _read(self) -> None:
         try:
-            peers = parse(self._seen, self.resolve)
-        except UnusableLineError:
-            self._exit(FATAL)
-        except UnknownHostError:
-            self.blocked = True
-            self.clock.after(LOOKUP_SECONDS, self._exit, FATAL)
-        else:
-            self.initial = list(peers.addresses)
-            if peers.has_v6:
-                self._panic()
+            self.initial = parse(self._seen)
+        except ValueError:
+            self.kill()
+            self.exited(FATAL)
 
     # -- what comes and goes through its ports -----------------------------------------------------------------------
     def receive(self, frame: bytes) -> None:
         """Take a frame that somebody pushed to the gossip port."""
         if not self.listening:
             return
-        try:
-            rumor = read(frame, self.key)
-        except NoIPv4AddressError:
-            self._panic()
-            return
+        rumor = read(frame, self.key)
         if isinstance(rumor, tuple):
             self.hear_member(*rumor)
         elif rumor is not None:
             self.hear_election(rumor)
 
-    def butterfly(self) -> dict[str, Any]:
-        """Return what GET /butterfly does, as far as anybody here reads it."""
-        return gateway.butterfly(self)
-
-    def services(self) -> list[dict[str, Any]]:
-        """Return what GET /services does."""
-        return gateway.services(self)
-
-    def census(self) -> dict[str, Any]:
-        """Return what GET /census does."""
-        return gateway.census(self)
+    butterfly, services, census = gateway.butterfly, gateway.services, gateway.census
 
     @property
     def healthy(self) -> bool:
         """Whether the service's health is 200, which readiness asks for."""
-        return self.running and not self.blocked and self.up_at is not None and self.clock.now >= self.up_at
+        return self.running and self.up_at is not None and self.clock.now >= self.up_at
 
     # -- what a look from outside shows -------------------------------------------------------------------------------
     def sees(self, other: Gossip) -> bool:

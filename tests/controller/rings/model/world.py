@@ -10,7 +10,7 @@ from random import Random
 from tests.controller.rings.model.apiserver import ApiServer, Stored
 from tests.controller.rings.model.clock import Clock
 from tests.controller.rings.model.controllers import Controller, Policy
-from tests.controller.rings.model.kubelet import PROMPT, Delay, Nodes, Pod
+from tests.controller.rings.model.kubelet import Nodes, Pod
 from tests.controller.rings.model.line import Line
 from tests.controller.rings.model.supervisor import Supervisor
 from webhook.annotations.rings import Ring
@@ -31,14 +31,11 @@ LOOK_SECONDS = 10.0
 class Design:
     """How a ring is meant to come together: the real one, or one that is known to fail.
 
-    projection: seconds from a write to the file. dns: `--peer=<the ring's Service>`, and no file. reused_after: seconds
-    after which an address goes to anybody, whoever still has it; None for assumption (b) of test_model.py.
+    reused_after: seconds after which an address goes to any pod; None for assumption (a) of test_model.py.
     """
 
     policy: Policy = membership.plan
     gossip: bool = True
-    projection: Delay = PROMPT
-    dns: bool = False
     reused_after: float | None = None
 
 
@@ -64,8 +61,6 @@ class World:
             self.random,
             keyed=keyed,
             leads=leads,
-            projection=design.projection,
-            names=self._resolve if design.dns else None,
             remembered=lambda address, ring: any(c.has_seen(address, ring) for c in self.controllers),
             reused_after=design.reused_after,
         )
@@ -90,66 +85,64 @@ class World:
         self._lead()
 
     # -- pods ---------------------------------------------------------------------------------------------------------
-    def roll_out(self, ring: Ring, seconds: float) -> None:
+    def roll_out(self, ring: int, seconds: float = 20) -> None:
         """Replace the pods one by one, each so long after its successor has come."""
-        self._replace(self.members(ring), ring, ring, seconds)
+        self._replace(self.members(RINGS[ring]), RINGS[ring], RINGS[ring], seconds)
 
-    def move(self, workload: Ring, ring: Ring, seconds: float, most: int) -> None:
-        """Replace pods of a workload by pods in this ring. workload: the ring that it was made for."""
-        pods = [pod for pod in self.pods if pod.stored.workload == workload.name and pod.ring != ring and not pod.gone]
-        self._replace(pods[:most], workload, ring, seconds)
+    def move(self, workload: int, ring: int, seconds: float = 20, most: int = 100) -> None:
+        """Replace up to `most` pods of a workload by pods in this ring. workload: the ring that it was made for."""
+        own, new = RINGS[workload], RINGS[ring]
+        pods = [pod for pod in self.pods if pod.stored.workload == own.name and pod.ring != new and not pod.gone]
+        self._replace(pods[:most], own, new, seconds)
 
     def _replace(self, pods: Sequence[Pod], workload: Ring, ring: Ring, seconds: float) -> None:
         self._templates[workload] += 1
         for old in pods:
-            self.arrive(ring, node=old.stored.node, workload=workload)
+            self._create(workload, ring, old.stored.node)
             self.run(seconds)
-            self.delete(old, graceful=True)
+            self.deaths += 1
+            self.nodes.delete(old, graceful=True)
 
-    def arrive(
-        self,
-        ring: Ring,
-        *,
-        node: str = "n0",
-        start: float | None = 0.0,
-        late: float = 0.0,
-        workload: Ring | None = None,
-    ) -> Pod:
-        """A new pod, under the first free name: a StatefulSet's comes back under its old one.
+    def arrive(self, ring: int, count: int = 1, node: int = 0, start: float = 0, late: float = 0) -> None:
+        """start, late: see `Pod`."""
+        for _ in range(count):
+            self._create(RINGS[ring], RINGS[ring], f"n{node}", start, late)
 
-        workload: the ring that its workload was made for, if that is another one.
-        """
-        uid, workload = next(self._uids), workload or ring
+    def _create(self, workload: Ring, ring: Ring, node: str, start: float = 0, late: float = 0) -> None:
+        """Create a pod under the first free name: a StatefulSet's comes back under its old one."""
+        uid = next(self._uids)
         namespaces = [namespace for namespace in NAMESPACES[workload] if namespace in NAMESPACES[ring]]
         namespace = namespaces[uid % len(namespaces)]
         name = next(n for n in (f"{workload.name}-{i}" for i in count()) if f"{namespace}/{n}" not in self.server.pods)
         stored = Stored(namespace, name, f"u{uid:03}", ring, workload.name, node, self.clock.now, self.nodes.keyed)
         stored.template = str(self._templates[workload])
-        pod = Pod(stored, start, late)
-        self.nodes.create(pod)
+        self.nodes.create(Pod(stored, start, late))
         self.arrivals += 1
-        return pod
 
-    def delete(self, pod: Pod, *, graceful: bool) -> None:
-        self.deaths += 1
-        self.nodes.delete(pod, graceful=graceful)
+    def delete(self, number: int, graceful: bool = True) -> None:
+        """number: of the pod, counted from the oldest, around."""
+        if self.pods:
+            self.deaths += 1
+            self.nodes.delete(self.pods[number % len(self.pods)], graceful=graceful)
 
-    def restart(self, pod: Pod, *, clean: bool, back: float) -> None:
-        self._when_the_last_has_joined({pod.ring}, back)
-        self.nodes.restart(pod, clean=clean, back=back)
+    def restart(self, number: int, clean: bool = True, back: float = 1) -> None:
+        if self.pods:
+            pod = self.pods[number % len(self.pods)]
+            self._when_the_last_has_joined({pod.ring}, back)
+            self.nodes.restart(pod, clean=clean, back=back)
 
-    def restart_node(self, node: str, back: float) -> None:
-        rings = {pod.ring for pod in self.pods if pod.stored.node == node}
+    def restart_node(self, node: int, back: float = 1) -> None:
+        rings = {pod.ring for pod in self.pods if pod.stored.node == f"n{node}"}
         self._when_the_last_has_joined(rings, back + NODE_START_SECONDS)
-        self.nodes.restart_node(node, back)
+        self.nodes.restart_node(f"n{node}", back)
 
-    def cut_off(self, node: str, seconds: float) -> None:
+    def cut_off(self, node: int, seconds: float) -> None:
         """Part a node from all others for a while. Both sides still reach the API server."""
-        others = {pod.stored.node for pod in self.pods} - {node}
-        self.clock.after(seconds, self.nodes.cuts.cut([node], others))
+        others = {pod.stored.node for pod in self.pods} - {f"n{node}"}
+        self.clock.after(seconds, self.nodes.cuts.cut([f"n{node}"], others))
 
     def _when_the_last_has_joined(self, rings: set[Ring], back: float) -> None:
-        """Waits until whatever restarted in the rings has been back for a while: assumption (a) of test_model.py."""
+        """Waits until whatever restarted in the rings has been back for a while: assumption (c) of test_model.py."""
         if self.careful:
             self.run(max(0.0, *(self._joined_at.get(ring, 0.0) - self.clock.now for ring in rings or RINGS)))
         self._joined_at |= dict.fromkeys(rings, self.clock.now + back + JOIN_SECONDS)
@@ -160,12 +153,6 @@ class World:
 
     def members(self, ring: Ring) -> list[Pod]:
         return [pod for pod in self.pods if pod.ring == ring and not pod.gone]
-
-    def _resolve(self, pod: Pod) -> str | None:
-        """The ring's Service, which publishes who is not ready, too: any of its records may come first."""
-        ring = (stored for stored in self.server.pods.values() if stored.ring == pod.ring and not stored.deleting)
-        addresses = [stored.address for stored in ring if stored.address]
-        return self.random.choice(addresses) if addresses else None
 
     # -- controllers --------------------------------------------------------------------------------------------------
     def _lead(self, behind: float = 0.0) -> None:
@@ -267,10 +254,6 @@ class World:
 
     def _islands(self, ring: Ring) -> list[str]:
         running = [p for pod in self.members(ring) if (p := pod.running) is not None]
-        groups = components(running)
-        if len(groups) > 1:
-            said = " | ".join(" ".join(sorted(p.identity for p in group)) for group in groups)
-            return [f"{len(groups)} rings instead of {ring}: {said}"]
         pairs = ((a, b) for a in running for b in running if a is not b)
         return [f"{a.identity} does not see {b.identity}" for a, b in pairs if not a.sees(b)]
 
@@ -298,18 +281,3 @@ def _outnumbered(process: Supervisor) -> bool:
     """Whether its group has no quorum because of members that it holds for dead."""
     group = process.electorate(process.group)
     return group.total > 0 and not group.has_quorum
-
-
-def components(processes: list[Supervisor]) -> list[list[Supervisor]]:
-    """Who knows whom, over any number of others."""
-    left, groups = list(processes), []
-    while left:
-        group, front = [], [left.pop(0)]
-        while front:
-            one = front.pop()
-            group.append(one)
-            met = [other for other in left if one.sees(other) or other.sees(one)]
-            left = [other for other in left if other not in met]
-            front += met
-        groups.append(group)
-    return groups

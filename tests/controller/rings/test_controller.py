@@ -1,30 +1,34 @@
-"""What cannot be done is not tried at every look, and what was remembered as a leader is not kept for the next time."""
+"""The controller and its Services with a scripted API server and a virtual clock."""
 
 from __future__ import annotations
 
 import io
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, cast
+from unittest.mock import Mock
 
 import pytest
 
+from tests.controller.rings.members import member
 from tests.controller.rings.secret_store import Secrets, keeper, user
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import masterkey, service
 from webhook.controller.rings.controller import Controller
 from webhook.controller.rings.metrics import ControllerMetrics
-from webhook.controller.rings.reconcile import keys as keys_module
+from webhook.controller.rings.pods import Member
 from webhook.controller.rings.reconcile import services as services_module
+from webhook.controller.rings.reconcile.configs import Version
 from webhook.controller.rings.reconcile.services import Services
 from webhook.controller.rings.reconcile.steps import Steps
+from webhook.controller.rings.rollout import generation
 from webhook.controller.rings.settings import RingSettings
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
-from webhook.kube.events import Recorder
 from webhook.kube.queue import WorkQueue
 from webhook.runtime.log import Log
 
 RING = Ring("shop", "payments")
+SETTINGS = {"metadata": {"name": "settings", "resourceVersion": "1"}}
 
 
 @dataclass(slots=True)
@@ -34,15 +38,20 @@ class Server:
     asked: what it was asked, in that order. allowed: the resource that can be made, "" for none.
     """
 
-    refusal: ApiError
+    refusal: ApiError = field(default_factory=lambda: ApiError(403, "Forbidden", "exceeded quota"))
     listed: list[dict[str, Any]] = field(default_factory=list)
     asked: list[str] = field(default_factory=list)
     allowed: str = ""
     namespace: str = "habitat-webhook"
+    patched: list[str] = field(default_factory=list)
 
-    def get(self, _path: str, **_options: Any) -> dict[str, Any]:
-        """Return the master key: no other Secret is read."""
-        return masterkey.secret("", "", masterkey.MasterKey("20260301120000", bytes(32)))
+    def get(self, path: str, **_options: Any) -> dict[str, Any]:
+        master = masterkey.secret("", "", masterkey.MasterKey("20260301120000", bytes(32)))
+        return SETTINGS if "/configmaps/" in path else master
+
+    def patch(self, path: str, _operations: object, **_options: Any) -> dict[str, Any]:
+        self.patched.append(path.rpartition("/")[2])
+        return {}
 
     def create(self, path: str, body: dict[str, Any], **_options: Any) -> dict[str, Any]:
         self.asked.append(f"create {path}")
@@ -58,8 +67,8 @@ class Server:
         self.asked.append(f"replace {path}")
         raise self.refusal
 
-    def delete(self, path: str, **_options: Any) -> None:
-        self.asked.append(f"delete {path}")
+    def delete(self, _path: str, *, uid: str) -> None:
+        self.asked.append(f"delete {uid}")
 
 
 @dataclass(slots=True)
@@ -72,26 +81,12 @@ class Clock:
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
-    made = Clock()
-    for module in (keys_module, services_module):
-        monkeypatch.setattr(module.time, "monotonic", made)
+    monkeypatch.setattr("time.monotonic", made := Clock())
     return made
 
 
-class NoEvents:
-    def event(self, *_said: Any) -> None:
-        """Not what is looked at here."""
-
-
 def services(server: Server, metrics: ControllerMetrics, store: dict[str, dict[str, Any]]) -> Services:
-    return Services(
-        cast("Client", server),
-        store,
-        linger=300.0,
-        allowed=lambda: True,
-        metrics=metrics,
-        events=cast("Recorder", NoEvents()),
-    )
+    return Services(cast("Client", server), store, linger=300.0, allowed=lambda: True, metrics=metrics, events=Mock())
 
 
 def gauge(metrics: ControllerMetrics, name: str) -> float | None:
@@ -160,7 +155,7 @@ def controller(server: Server, clock: Clock, *, leading: bool) -> Controller:
 
 def test_secret_that_is_refused_for_ten_minutes_is_tried_later_each_time(clock: Clock) -> None:
     """However many other looks at the ring there are: its other steps succeed, and pods come and go."""
-    server = Server(ApiError(403, "Forbidden", "exceeded quota"), allowed="services")
+    server = Server(allowed="services")
     looked = controller(server, clock, leading=True)
     looked._queue.add(RING)
     end = clock.now + 600
@@ -168,15 +163,15 @@ def test_secret_that_is_refused_for_ten_minutes_is_tried_later_each_time(clock: 
         if ring := looked._queue.get(0):
             looked._look(ring)
             looked._queue.done(ring)
-        clock.now += 0.05
-        if clock.now % 10 < 0.05:
+        clock.now += 0.25
+        if clock.now % 10 < 0.25:
             looked._queue.add(RING)
     assert 10 <= sum("secrets" in asked for asked in server.asked) <= 20
 
 
 def test_controller_that_stands_by_keeps_no_rings_to_ask(clock: Clock) -> None:
     """Every ring that ever existed would stay in its queue, since it never looks at one."""
-    standby = controller(Server(ApiError(500, "InternalError", "not asked")), clock, leading=False)
+    standby = controller(Server(), clock, leading=False)
     standby._acting.clear()
     standby._heal({RING})
     assert not standby._rounds._queue._timers
@@ -187,7 +182,7 @@ def test_controller_that_stands_by_keeps_no_rings_to_ask(clock: Clock) -> None:
 
 def test_ring_is_looked_at_again_when_a_lease_was_renewed_late(clock: Clock) -> None:
     """Leadership has not ended then, so it does not begin anew with a look at every ring."""
-    looked = controller(Server(ApiError(500, "InternalError", "not asked")), clock, leading=False)
+    looked = controller(Server(), clock, leading=False)
     looked._look(RING)
     clock.now += 0.5
     assert looked._queue.get(0) == RING
@@ -195,17 +190,20 @@ def test_ring_is_looked_at_again_when_a_lease_was_renewed_late(clock: Clock) -> 
 
 def test_leader_that_leads_again_gives_an_empty_ring_all_its_time(clock: Clock) -> None:
     """Meanwhile another may have led, and the ring may have had members."""
-    server = Server(ApiError(500, "InternalError", "not asked"))
+    server = Server()
     found = service.desired(RING) | {"metadata": service.desired(RING)["metadata"] | {"uid": "1"}}
     looked = services(server, ControllerMetrics(), {f"shop/{RING.service}": found})
     assert looked.empty(RING) == 300.0
     clock.now += 3600
     looked.clear()
     assert looked.empty(RING) == 300.0
+    clock.now += 200
+    looked.needed(RING, [], None)
+    assert looked.empty(RING) == 300.0, "a pod has come back in time"
     assert server.asked == []
     clock.now += 301
     assert looked.empty(RING) is None
-    assert [asked.split()[0] for asked in server.asked] == ["delete"]
+    assert server.asked == ["delete 1"]
 
 
 @pytest.mark.parametrize("name", ["ring_keys_missing", "foreign_services"])
@@ -218,3 +216,43 @@ def test_who_leads_no_more_claims_nothing(clock: Clock, name: str) -> None:
     missed.clear()
     looked.clear()
     assert gauge(metrics, name) == 0
+
+
+@pytest.mark.parametrize("ring", [RING, None])
+def test_configuration_rolls_out_in_waves_although_other_steps_fail(clock: Clock, ring: Ring | None) -> None:
+    server = Server()
+    made = controller(server, clock, leading=True)
+    made._configs.versions = {"ConfigMap": {"shop/settings": Version("shop", "settings", "1")}}
+    pods = [member(n, ring=ring, managed=False, config_map="settings", generation="old") for n in (2, 3)]
+    updated = replace(pods[1], generation=generation("ConfigMap", SETTINGS))
+
+    def patched(after: float, *changed: Member) -> list[str]:
+        clock.now += after
+        for pod in changed:
+            made._pod(None, pod)
+        made._look(ring or Ring("shop", ""))
+        return server.patched
+
+    assert patched(0, *pods) == ["web-3"]
+    assert patched(1, updated) == ["web-3"]
+    assert patched(5, replace(updated, ready=False)) == ["web-3"]
+    assert patched(1, updated) == ["web-3", "web-2"]
+
+
+def test_pods_of_a_ring_that_is_not_shared_get_an_event_and_no_peers(clock: Clock) -> None:
+    server = Server()
+    made = controller(server, clock, leading=True)
+    made._reconciler.events = events = Mock()
+    for number in (2, 3):
+        made._pod(None, member(number, ring=Ring("infra", "hidden"), label="hidden.infra"))
+    clock.now += 1
+    made._look(made._queue.get(0))
+    assert server.patched == server.asked == []
+    assert events.event.call_args.args[1:3] == ("Warning", "RingNotShared")
+
+
+def test_new_leader_reconciles_all_rings_also_those_with_only_a_service(clock: Clock) -> None:
+    made, empty = controller(Server(), clock, leading=True), Ring("shop", "empty")
+    made._services.store = {f"shop/{empty.service}": service.desired(empty)}
+    made.begin()
+    assert {made._queue.get(0), made._queue.get(0)} == {RING, empty}

@@ -1,0 +1,97 @@
+"""Which pods get peer lists on a real API server, and how many writes that takes."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+import pytest
+
+from tests.controller.rings.live.installation import Installation, address, bare_pod
+from tests.controller.rings.live.observing import Leader, find, heard, services
+from webhook.annotations.options import PEERS
+from webhook.controller.rings.membership import WHOLE, K
+from webhook.kube.client import Client
+
+pytestmark = pytest.mark.usefixtures("leader")
+
+
+def running(rings: Installation, namespace: str, name: str, size: int) -> list[dict[str, Any]]:
+    """The pods of a Deployment, when all have addresses."""
+    return rings.wait(
+        f"{size} pods of {name}",
+        lambda: found if len(found := [p for p in rings.pods(namespace, f"app={name}") if address(p)]) == size else [],
+    )
+
+
+def test_the_owner_of_dns_pods_is_told_that_nobody_is_there_to_join(rings: Installation, namespace: str) -> None:
+    """Their Supervisors exit, since the ring's name does not resolve."""
+    rings.deploy(namespace, "redis", 1, ring="payments", discovery="dns")
+    [pod] = running(rings, namespace, "redis", 1)
+    state = {"name": "main", "restartCount": 2, "state": {"waiting": {"reason": "CrashLoopBackOff"}}}
+    status = {"status": {"containerStatuses": [{"image": "core/redis:1", "imageID": "", "ready": False} | state]}}
+    where = (pod["metadata"]["name"], f"--namespace={namespace}", "--subresource=status", "--type=merge")
+    rings.cluster.kubectl("patch", "pod", *where, f"--patch={json.dumps(status)}")
+    heard(rings, namespace, "NothingToJoin", "ReplicaSet", note=f"ring payments.{namespace} has a ready pod")
+
+
+def addresses_of(rings: Installation, namespace: str) -> set[str]:
+    """What the name of the ring's Service resolves to."""
+    selector = "kubernetes.io/service-name=habitat-ring-payments"
+    path = f"/apis/discovery.k8s.io/v1/namespaces/{namespace}/endpointslices?labelSelector={selector}"
+    _, found = rings.cluster.request("GET", path)
+    return {a for s in found["items"] for e in s["endpoints"] or [] for a in e["addresses"]}
+
+
+def test_peer_lists_and_endpoints_have_only_injected_pods_with_discovery_managed(
+    rings: Installation, namespace: str, admin: Client
+) -> None:
+    others = {
+        "dns": {"discovery": "dns", "ring": "payments"},
+        "none": {"discovery": "none"},
+        "far": {"peer": "a.example"},
+    }
+    for name, settings in others.items():
+        rings.deploy(namespace, name, 1, **settings)
+        running(rings, namespace, name, 1)
+    rings.deploy(namespace, "managed", 2, ring="payments")
+    managed = rings.ring(namespace, 2, "app=managed")
+    rings.wait("the endpoints", lambda: addresses_of(rings, namespace) == set(map(address, managed)))
+
+    for ring in ("payments", "other"):
+        metadata = {"name": ring, "labels": {"app": "by-hand", "habitat.sh/ring": ring, "habitat.sh/service": "redis"}}
+        admin.create(f"/api/v1/namespaces/{namespace}/pods", bare_pod(ring) | {"metadata": metadata})
+    running(rings, namespace, "by-hand", 2)
+    rings.scale(namespace, "managed", 3)
+    managed = rings.ring(namespace, 3, "app=managed")
+    assert set(rings.patches(namespace)) <= {p["metadata"]["name"] for p in managed}
+    assert services(rings, namespace) == {"habitat-ring-payments"}
+
+
+def test_peer_list_that_is_overwritten_is_repaired(rings: Installation, namespace: str, admin: Client) -> None:
+    rings.deploy(namespace, "redis", 2)
+    path = f"/api/v1/namespaces/{namespace}/pods/{rings.ring(namespace, 2)[0]['metadata']['name']}"
+    for text in ("", None, "192.0.2.1\n" * 15_000, "192.0.2.1\n\nx y z") * 2:
+        admin.patch(path, {"metadata": {"annotations": {PEERS: text}}})
+    rings.ring(namespace, 2)
+
+
+def test_ring_grows_loses_many_pods_and_ends_with_its_namespace(rings: Installation, leader: Leader) -> None:
+    """`make bench-rings` goes up to 5,000 pods."""
+    with rings.namespace() as namespace:
+        rings.deploy(namespace, "goes", 10)
+        rings.deploy(namespace, "stays", 20)
+        rings.ring(namespace, 30)
+        grown = rings.patches(namespace)
+        assert grown.total() <= 30 + WHOLE * (WHOLE + 1), "only the first pods need a write for each that follows"
+        assert max(grown.values()) <= WHOLE, "without a death each write makes a list longer"
+        rings.scale(namespace, "goes", 0)
+        rings.ring(namespace, 20)
+        # In a young ring each of the K seeds is in all lists, and any of them may be among the dead.
+        assert rings.patches(namespace).total() - grown.total() <= K * 30 + 2 * 10
+    rings.wait("the namespace to go", lambda: not find(rings, f"/api/v1/namespaces/{namespace}"), seconds=120)
+    process = leader.process
+    rings.wait("nothing left to do", lambda: process.metric("rings") == process.metric("queue_depth") == 0)
+    # On a busy machine a Lease of three seconds may be lost.
+    assert [line for line in process.lines() if line["level"] == "warning" and "lease" not in line] == []
+    assert process.metric("reconcile_failures_total") == process.metric("writes_total", result="error") == 0
