@@ -36,7 +36,7 @@ _SETTLE_SECONDS = 30.0
 _QUIET_SECONDS = 5.0
 """Without a request to the API server: what was set off is over."""
 
-_PATIENCE_SECONDS = 900.0
+_TIMEOUT_SECONDS = 900.0
 _POLL_SECONDS = 0.5
 _MEGABYTES = 1.048576
 """In a MiB."""
@@ -165,10 +165,10 @@ def _requests(at: _Ground, *, but: Collection[str] = ("leases",)) -> int:
 
 
 def _wait(what: str, done: Callable[[], bool], progress: Progress) -> None:
-    until = time.monotonic() + _PATIENCE_SECONDS
+    until = time.monotonic() + _TIMEOUT_SECONDS
     while not done():
         if time.monotonic() > until:
-            raise BenchError(f"waited {_PATIENCE_SECONDS:.0f} s in vain for {what}")
+            raise BenchError(f"waited {_TIMEOUT_SECONDS:.0f} s in vain for {what}")
         progress.tick()
         time.sleep(_POLL_SECONDS)
 

@@ -18,7 +18,7 @@ from tests.controlplane.progress import Progress
 from tests.standin import trials
 from tests.standin.installation import simulated
 from tests.standin.nodes import SupervisorNodes
-from tests.standin.trials import PATIENCE, Outcome, Ring
+from tests.standin.trials import TIMEOUT, Outcome, Ring
 
 AT_ONCE = 5
 """Rings that go through a trial at the same time."""
@@ -55,7 +55,7 @@ _NOTES = (
     "Real: the API server, the webhook, the controller with its own rights, its questions and messages over sockets.",
     "Simulated: the Supervisors, by a model that is tested against observations of real ones, and the kubelets.",
     "A kubelet takes 0.5 s to a pod's address, 0.3 s to report a change, and 1 s to restart a container.",
-    f"lists alone: the same with --gossip=none. never: not within {PATIENCE:.0f} s.",
+    f"lists alone: the same with --gossip=none. never: not within {TIMEOUT:.0f} s.",
 )
 
 

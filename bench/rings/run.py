@@ -21,7 +21,7 @@ from tests.controlplane.progress import Progress
 from webhook.controller.rings.membership import K
 from webhook.kube.client import Client
 
-_PATIENCE_SECONDS = 900.0
+_TIMEOUT_SECONDS = 900.0
 _QUIET_SECONDS = 2.0
 """Without a further write: what was set off is over."""
 
@@ -171,12 +171,12 @@ class _One:
         return victims
 
     def _wait(self, what: str, done: Callable[[], bool]) -> None:
-        until = time.monotonic() + _PATIENCE_SECONDS
+        until = time.monotonic() + _TIMEOUT_SECONDS
         while not done():
             for process in self.at.cluster.processes.values():
                 process.check()
             if time.monotonic() > until:
-                raise BenchError(f"waited {_PATIENCE_SECONDS:.0f} s in vain for {what}; {self.log}:\n{tail(self.log)}")
+                raise BenchError(f"waited {_TIMEOUT_SECONDS:.0f} s in vain for {what}; {self.log}:\n{tail(self.log)}")
             self.progress.tick()
             time.sleep(_POLL_SECONDS)
 

@@ -14,9 +14,6 @@ from tests.standin.nodes import SupervisorNodes
 from tests.standin.trials import Ring
 from tests.support.controller import ControllerProcess
 
-LONG_LEASE = ("--lease-duration=15", "--lease-renew=10", "--lease-retry=1")
-"""A busy machine must not cost the controller its Lease: the next one does not know why a leader left."""
-
 
 @pytest.fixture(scope="package")
 def installation(
@@ -39,7 +36,7 @@ def nodes(installation: tuple[Installation, SupervisorNodes]) -> SupervisorNodes
 @pytest.fixture(scope="package")
 def healer(rings: Installation) -> Iterator[ControllerProcess]:
     """The controller of all tests, which leads and speaks the ring's protocol."""
-    with leading(rings, "--gossip=managed", *LONG_LEASE) as process:
+    with leading(rings, "--gossip=managed") as process:
         yield process
 
 

@@ -6,7 +6,6 @@ import os
 import signal
 
 from tests.standin import trials
-from tests.standin.conftest import LONG_LEASE
 from tests.standin.trials import Ring
 from tests.support.controller import ControllerProcess
 from webhook.inject.membership import LEADER_LABEL
@@ -20,7 +19,7 @@ def test_leader_that_dies_while_its_controller_is_suspended_is_replaced_by_the_n
     ring: Ring, healer: ControllerProcess
 ) -> None:
     rings = ring.rings
-    with rings.controller("second", "--gossip=managed", *LONG_LEASE) as second:
+    with rings.controller("second", "--gossip=managed") as second:
         rings.wait("the second to be ready", lambda: second.get("/readyz")[0] == 200)
         assert ring.start(3, topology="leader").well
         assert messages(second) == 0, "the one that stands by says nothing"
@@ -30,7 +29,7 @@ def test_leader_that_dies_while_its_controller_is_suspended_is_replaced_by_the_n
         os.kill(healer.pid, signal.SIGSTOP)
         try:
             assert trials.leader_killed(ring).well
-            rings.wait("the second to repair the ring", lambda: messages(second), seconds=trials.PATIENCE)
+            rings.wait("the second to repair the ring", lambda: messages(second), seconds=trials.TIMEOUT)
         finally:
             os.kill(healer.pid, signal.SIGCONT)
         rings.wait("the first to see that it leads no more", lambda: not healer.leads)

@@ -40,11 +40,11 @@ def follows(ring: Ring) -> str:
         leader = trials.leader(ring).name
         return leader if labelled(ring) == [leader] else ""
 
-    return str(ring.rings.wait("the leader to have its label", attempt, seconds=trials.PATIENCE))
+    return str(ring.rings.wait("the leader to have its label", attempt, seconds=trials.TIMEOUT))
 
 
 def another_leads(ring: Ring, before: str) -> None:
-    ring.rings.wait("another leader", lambda: labelled(ring) not in ([], [before]), seconds=trials.PATIENCE)
+    ring.rings.wait("another leader", lambda: labelled(ring) not in ([], [before]), seconds=trials.TIMEOUT)
 
 
 def holders(ring: Ring, since: str) -> list[str]:
@@ -114,7 +114,7 @@ def whole_ring_has_its_leader_in_status_and_costs_no_more_requests(ring: Ring) -
         found = status(ring)["gossip"]
         return bool(found and found["members"] == 3 and [one for one in found["leaders"] if one["pod"]])
 
-    ring.rings.wait("status to know three members and their leader", known, seconds=trials.PATIENCE)
+    ring.rings.wait("status to know three members and their leader", known, seconds=trials.TIMEOUT)
     assert codes(ring) == set()
     written = len(requests(ring.rings, ring.namespace, "update", "services"))
     time.sleep(20)  # more than a sweep
@@ -125,10 +125,10 @@ def split_ring_is_in_status_and_an_event_says_when_it_is_whole_again(ring: Ring)
     assert ring.start(4, topology="leader").well
     pods = ring.pods()
     with ring.nodes.cut(pods[:2], pods[2:]):
-        ring.rings.wait("status to say it", lambda: "RingSplit" in codes(ring), seconds=trials.PATIENCE)
+        ring.rings.wait("status to say it", lambda: "RingSplit" in codes(ring), seconds=trials.TIMEOUT)
     assert ring.settle(4).problems == ()
     assert "whole again after" in heard(ring.rings, ring.namespace, "RingHealed", "Service")["note"]
-    ring.rings.wait("status to say nothing", lambda: not codes(ring), seconds=trials.PATIENCE)
+    ring.rings.wait("status to say nothing", lambda: not codes(ring), seconds=trials.TIMEOUT)
 
 
 def blocked_ring_forms_by_its_lists_and_is_reported(ring: Ring) -> None:

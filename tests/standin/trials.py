@@ -13,7 +13,7 @@ from tests.standin.nodes import SupervisorNodes
 from tests.standin.pod import SupervisorPod
 from tests.standin.whole import elected, leaderless, problems
 
-PATIENCE = 180.0
+TIMEOUT = 180.0
 """A busy machine needs up to a minute for what takes seconds on a quiet one."""
 _LOOK_SECONDS = 0.1
 
@@ -48,7 +48,7 @@ class Ring:
         return self.settle(replicas)
 
     def settle(
-        self, replicas: int, *, timeout: float = PATIENCE, new: Callable[[SupervisorPod], bool] = bool
+        self, replicas: int, *, timeout: float = TIMEOUT, new: Callable[[SupervisorPod], bool] = bool
     ) -> Outcome:
         """Wait until the ring is whole. new: which pods may be in it."""
 
@@ -62,7 +62,7 @@ class Ring:
         return wait(look, timeout)
 
 
-def wait(look: Callable[[], list[str]], timeout: float = PATIENCE) -> Outcome:
+def wait(look: Callable[[], list[str]], timeout: float = TIMEOUT) -> Outcome:
     """Look until there are no problems."""
     began = time.monotonic()
     while (found := look()) and time.monotonic() - began < timeout:
@@ -138,7 +138,7 @@ def arrival(ring: Ring) -> Outcome:
 
 def leader(ring: Ring) -> SupervisorPod:
     """Wait for the elected pod: a container that comes back can open the election for a second."""
-    return ring.rings.wait("a leader", lambda: ring.nodes.call(elected, ring.pods()), seconds=PATIENCE)
+    return ring.rings.wait("a leader", lambda: ring.nodes.call(elected, ring.pods()), seconds=TIMEOUT)
 
 
 def reboot(rings: Sequence[Ring]) -> Outcome:

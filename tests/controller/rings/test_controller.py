@@ -131,9 +131,9 @@ def test_key_is_not_missed_in_a_namespace_that_has_left_the_ring() -> None:
     looked, metrics = keeper(Secrets({f"shop/{RING.key_secret_in('shop')}": {}}), check=60.0)
     own, guest = user(RING), user(RING, "lab")
     found = service.with_key_revision(service.desired(RING), f"{RING}-20250101000000")
-    looked.look(RING, [own, guest], found, Steps())
+    looked.reconcile(RING, [own, guest], found, Steps())
     assert gauge(metrics, "ring_keys_missing") == 1
-    looked.look(RING, [own], found, Steps())
+    looked.reconcile(RING, [own], found, Steps())
     assert gauge(metrics, "ring_keys_missing") == 0
 
 
@@ -161,7 +161,7 @@ def test_secret_that_is_refused_for_ten_minutes_is_tried_later_each_time(clock: 
     end = clock.now + 600
     while clock.now < end:
         if ring := looked._queue.get(0):
-            looked._look(ring)
+            looked._reconcile(ring)
             looked._queue.done(ring)
         clock.now += 0.25
         if clock.now % 10 < 0.25:
@@ -183,7 +183,7 @@ def test_controller_that_stands_by_keeps_no_rings_to_ask(clock: Clock) -> None:
 def test_ring_is_looked_at_again_when_a_lease_was_renewed_late(clock: Clock) -> None:
     """Leadership has not ended then, so it does not begin anew with a look at every ring."""
     looked = controller(Server(), clock, leading=False)
-    looked._look(RING)
+    looked._reconcile(RING)
     clock.now += 0.5
     assert looked._queue.get(0) == RING
 
@@ -209,7 +209,7 @@ def test_leader_that_leads_again_gives_an_empty_ring_all_its_time(clock: Clock) 
 @pytest.mark.parametrize("name", ["ring_keys_missing", "foreign_services"])
 def test_who_leads_no_more_claims_nothing(clock: Clock, name: str) -> None:
     missed, metrics = keeper(Secrets())
-    missed.look(RING, [user(RING)], service.with_key_revision(service.desired(RING), "payments-1"), Steps())
+    missed.reconcile(RING, [user(RING)], service.with_key_revision(service.desired(RING), "payments-1"), Steps())
     looked = services(Server(ApiError(409, "AlreadyExists", "taken"), [foreign()]), metrics, {})
     looked.needed(RING, [], None)
     assert gauge(metrics, name) == 1
@@ -230,7 +230,7 @@ def test_configuration_rolls_out_in_waves_although_other_steps_fail(clock: Clock
         clock.now += after
         for pod in changed:
             made._pod(None, pod)
-        made._look(ring or Ring("shop", ""))
+        made._reconcile(ring or Ring("shop", ""))
         return server.patched
 
     assert patched(0, *pods) == ["web-3"]
@@ -246,7 +246,7 @@ def test_pods_of_a_ring_that_is_not_shared_get_an_event_and_no_peers(clock: Cloc
     for number in (2, 3):
         made._pod(None, member(number, ring=Ring("infra", "hidden"), label="hidden.infra"))
     clock.now += 1
-    made._look(made._queue.get(0))
+    made._reconcile(made._queue.get(0))
     assert server.patched == server.asked == []
     assert events.event.call_args.args[1:3] == ("Warning", "RingNotShared")
 

@@ -84,14 +84,14 @@ class Trial:
             tell=lambda ring, pods, kind, reason, note: self.events.append((reason, note)),
         )
 
-    def look(self, *pods: Member, leader: Member | None = None, **known: frozenset[str]) -> float | None:
+    def reconcile(self, *pods: Member, leader: Member | None = None, **known: frozenset[str]) -> float | None:
         """Have the Supervisors of these pods, which are in one ring, say who leads, and look."""
         for pod in pods:
             self.index.put(pod)
         ring = pods[0].ring or RING
         self.leaders.heard(ring, {GROUP: Standing(leader.uid if leader else "", **known)}, pods)
         steps = Steps()
-        self.leaders.look(ring, pods, steps)
+        self.leaders.reconcile(ring, pods, steps)
         if steps.errors:
             raise steps.errors[0]
         return min(steps.times, default=None)
@@ -107,9 +107,9 @@ def led(pod: Member, **fields: Any) -> Member:
 
 def test_the_first_leader_gets_the_label() -> None:
     trial = Trial()
-    assert trial.look(ONE, TWO) is None
+    assert trial.reconcile(ONE, TWO) is None
     assert (trial.server.marks, trial.leaderless()) == ([], 1)
-    trial.look(ONE, TWO, leader=ONE)
+    trial.reconcile(ONE, TWO, leader=ONE)
     assert (trial.server.marks, trial.leaderless()) == ([("web-1", LEADS)], 0)
     assert trial.events == [("LeaderElected", "web-1 leads web.default.")]
 
@@ -118,15 +118,15 @@ def test_leader_gets_the_label_though_the_watch_ignores_an_update_of_its_pod() -
     """Such as an annotation of a user, or the restart of a sidecar."""
     trial = Trial()
     trial.server.versions = {"web-1": "17"}
-    assert trial.look(ONE, TWO, leader=ONE) is None
+    assert trial.reconcile(ONE, TWO, leader=ONE) is None
     assert trial.server.marks == [("web-1", LEADS)]
 
 
 def test_the_label_is_taken_away_before_another_pod_has_it() -> None:
     trial = Trial()
-    trial.look(ONE, TWO, leader=ONE)
+    trial.reconcile(ONE, TWO, leader=ONE)
     trial.server.marks.clear()
-    trial.look(led(ONE), TWO, leader=TWO)
+    trial.reconcile(led(ONE), TWO, leader=TWO)
     assert [mark for mark in trial.server.marks if mark[1] != "false"] == [
         ("web-1", ""),
         ("web-2", LEADS),
@@ -147,7 +147,7 @@ def test_the_label_is_taken_away_before_another_pod_has_it() -> None:
 )
 def test_the_event_says_why_the_leader_is_another_one(state: dict[str, Any], reason: str, why: str) -> None:
     trial = Trial()
-    trial.look(led(ONE, **state), TWO, leader=TWO)
+    trial.reconcile(led(ONE, **state), TWO, leader=TWO)
     assert trial.events[0][0] == reason
     assert why in trial.events[0][1]
 
@@ -155,8 +155,8 @@ def test_the_event_says_why_the_leader_is_another_one(state: dict[str, Any], rea
 def test_event_reports_a_crash_that_is_noticed_after_the_label_was_removed() -> None:
     """The restarted Supervisor reports that it does not lead before the controller reads its new member id."""
     trial = Trial()
-    trial.look(led(ONE), TWO, refuted=frozenset({ONE.uid}))
-    trial.look(ONE, TWO, leader=TWO, ended=frozenset({ONE.uid}))
+    trial.reconcile(led(ONE), TWO, refuted=frozenset({ONE.uid}))
+    trial.reconcile(ONE, TWO, leader=TWO, ended=frozenset({ONE.uid}))
     [(reason, note)] = trial.events
     assert reason == "LeaderElected"
     assert "after web-1, whose container has ended." in note
@@ -166,18 +166,18 @@ def test_leader_of_a_new_ring_waits_until_the_last_old_pod_is_deleted() -> None:
     """A user's Service selects the pods of both rings."""
     trial, renamed = Trial(), Ring("shop", "renamed")
     new = replace(THREE, ring=renamed)
-    trial.look(ONE, TWO, leader=ONE)
-    trial.look(new, leader=new)
-    trial.look(led(ONE, gone=True), TWO)
-    trial.look(new, leader=new)
+    trial.reconcile(ONE, TWO, leader=ONE)
+    trial.reconcile(new, leader=new)
+    trial.reconcile(led(ONE, gone=True), TWO)
+    trial.reconcile(new, leader=new)
     assert trial.server.marks == [("web-1", LEADS), ("web-1", "")]
     assert trial.leaderless() == 1, "the old ring elects"
     trial.asked.clear()
-    trial.look(led(TWO, gone=True))
+    trial.reconcile(led(TWO, gone=True))
     assert trial.asked == [renamed]
     for old in (ONE, TWO):  # the watch shows that their labels have gone
         trial.index.put(replace(old, gone=True))
-    trial.look(new, leader=new)
+    trial.reconcile(new, leader=new)
     assert trial.server.marks[2:] == [("web-2", ""), ("web-3", LEADS)]
 
 
@@ -185,11 +185,11 @@ def test_nobody_gets_the_label_while_it_cannot_be_taken_from_the_last() -> None:
     trial = Trial()
     trial.server.refuses = 500
     with pytest.raises(ApiError):
-        trial.look(led(ONE, gone=True), TWO, leader=TWO)
+        trial.reconcile(led(ONE, gone=True), TWO, leader=TWO)
     trial.server.refuses = 0
     trial.leads = False
     with pytest.raises(NotLeadingError):
-        trial.look(led(ONE, gone=True), TWO, leader=TWO)
+        trial.reconcile(led(ONE, gone=True), TWO, leader=TWO)
     assert trial.server.marks == []
 
 
@@ -202,7 +202,7 @@ def test_group_whose_pods_cannot_be_changed_keeps_no_other_group_from_its_label(
     for pod in pods:
         trial.index.put(pod)
     trial.leaders.heard(RING, {GROUP: Standing(TWO.uid), other.service: Standing(other.uid)}, pods)
-    trial.leaders.look(RING, pods, steps)
+    trial.leaders.reconcile(RING, pods, steps)
     assert trial.server.marks == [("web-3", LEADS)]
     assert list(steps.failed) == [f"leader of {GROUP}"]
 
@@ -210,20 +210,20 @@ def test_group_whose_pods_cannot_be_changed_keeps_no_other_group_from_its_label(
 def test_without_a_service_of_the_ring_nobody_gets_the_label() -> None:
     trial = Trial()
     trial.server.services[RING] = None
-    assert trial.look(ONE, TWO, leader=ONE) == 10
+    assert trial.reconcile(ONE, TWO, leader=ONE) == 10
     assert trial.server.marks == []
 
 
 def test_a_leader_that_was_heard_of_long_ago_is_asked_again(monkeypatch: pytest.MonkeyPatch) -> None:
     trial = Trial()
     monkeypatch.setattr(leaders, "FRESH_SECONDS", -1.0)
-    trial.look(ONE, TWO, leader=ONE)
+    trial.reconcile(ONE, TWO, leader=ONE)
     assert (trial.server.marks, trial.asked) == ([], [RING])
 
 
 def test_a_controller_that_asks_no_supervisors_leaves_no_label() -> None:
     trial = Trial(follows=False)
-    trial.leaders.look(RING, [led(ONE), TWO, THREE], Steps())
+    trial.leaders.reconcile(RING, [led(ONE), TWO, THREE], Steps())
     assert trial.server.marks == [("web-1", "")]
 
 
@@ -232,7 +232,7 @@ def test_claim_that_names_a_pod_of_another_namespace_is_ignored() -> None:
     trial = Trial()
     claims = claims_text({GROUP: Claim("bank", "db-1", "u9", "1")})
     trial.server.services[RING] = service.with_leader_claims(service.desired(RING), claims)
-    trial.look(ONE, TWO, leader=ONE)
+    trial.reconcile(ONE, TWO, leader=ONE)
     assert trial.server.marks == [("web-1", LEADS)]
 
 
@@ -241,7 +241,7 @@ def test_claims_of_groups_without_pods_are_forgotten_once_their_pods_are_gone() 
     old = {"gone.default": Claim("shop", "gone-1", "u8", "1"), "late.default": Claim("shop", "late-1", "u9", "1")}
     trial.server.services[RING] = service.with_leader_claims(service.desired(RING), claims_text(old))
     trial.server.gone = {"gone-1"}
-    trial.look(ONE, TWO, leader=ONE)
+    trial.reconcile(ONE, TWO, leader=ONE)
     found = trial.server.services[RING]
     assert found is not None
     assert read_claims(service.leader_claims(found)).keys() == {GROUP, "late.default"}
@@ -250,6 +250,6 @@ def test_claims_of_groups_without_pods_are_forgotten_once_their_pods_are_gone() 
 
 def test_ring_without_groups_is_not_remembered() -> None:
     trial = Trial()
-    trial.look(ONE, leader=ONE)
+    trial.reconcile(ONE, leader=ONE)
     trial.leaders.heard(RING, {}, [])
     assert not trial.leaders._said

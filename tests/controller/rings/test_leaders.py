@@ -82,6 +82,13 @@ def test_cost_that_the_user_has_set_stays_though_it_is_the_controllers_own_value
     assert mark.cost == ""
 
 
+@pytest.mark.parametrize(("costs", "cost"), [(False, LEADER_COST), (True, None)])
+def test_label_comes_with_a_deletion_cost_unless_the_pod_has_one(costs: bool, cost: str | None) -> None:
+    steps = label(member(1, costs=costs), "1", GROUPS)
+    *_, mark = map(steps.send, (None, {}, True))
+    assert mark.cost == cost
+
+
 def read(metadata: dict[str, Any]) -> Member:
     return projected({"metadata": {"name": "web-1", "uid": "u1"} | metadata})
 

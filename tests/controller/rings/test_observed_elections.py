@@ -126,6 +126,17 @@ class TestAppointingALeader:
             assert not any(open_elections)
         agree(times, 0.95, 1.8, slack=1)
 
+    def test_one_that_does_not_exist_is_replaced_by_an_ordinary_election(self) -> None:
+        times = []
+        for lab in labs():
+            ring = lab.ring(A, B, C)
+            began = lab.clock.now
+            lab.tell(ring[0], elected("nobody", ring[0], ring))
+            lab.when(lambda ring=ring: leader(ring[0]) in (None, "nobody"), 3)
+            lab.when(lambda ring=ring: whole(*ring), 10)
+            times.append(lab.clock.now - began)
+        agree(times, 4.0)
+
     def test_in_a_higher_term_it_is_ignored(self) -> None:
         for lab in labs():
             ring = lab.ring(A, B, C)

@@ -13,6 +13,7 @@ import pytest
 from tests.controller.rings.members import member
 from webhook.controller.rings.index import Index
 from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.rings.pods import UNKNOWN
 from webhook.controller.rings.reconcile.peers import Peers
 from webhook.controller.rings.reconcile.writes import Change, Writer
 from webhook.kube.client import ApiError
@@ -50,7 +51,7 @@ def reconciler(server: Any, workers: int = 1) -> Peers:
 def test_pod_without_peers_is_written_first_unless_its_last_write_has_failed() -> None:
     peers = reconciler(server := Server(refuses={YOUNG}))
     for place, well in ((0, False), (-1, True), (0, True)):
-        batch = peers.look(PODS, {})
+        batch = peers.reconcile(PODS, {})
         assert (server.written[place], batch.well, batch.more, len(batch.results)) == (YOUNG, well, False, 21)
         server.written, server.refuses = [], set()
 
@@ -75,5 +76,10 @@ def test_time_to_the_first_peers_is_counted_once_and_only_of_first_peers() -> No
     peers = reconciler(Server())
     for pod in PODS:
         peers.address_seen(pod.uid)
-    peers.look(PODS, {})
+    peers.reconcile(PODS, {})
     assert b"peers_written_seconds_count 1.0" in peers.metrics.text()
+
+
+def test_change_replaces_a_list_that_was_too_long_to_keep_whatever_it_is() -> None:
+    operations = Change(member(1, peers=(UNKNOWN,)), peers=()).operations()
+    assert [o["path"] for o in operations if o["op"] == "test"] == ["/metadata/uid"]

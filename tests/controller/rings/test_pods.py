@@ -229,6 +229,10 @@ def test_an_odd_object_is_read_without_complaint(odd: dict[str, Any]) -> None:
     assert not member(odd).live
 
 
+def test_bare_pod_owns_itself() -> None:
+    assert member({"metadata": {"name": "x", "uid": "u"}}).owner == Owner("v1", "Pod", "x", "u")
+
+
 def test_updates_that_change_nothing_of_it_are_equal() -> None:
     pod = injected()
     before = member(pod)

@@ -8,7 +8,7 @@ from tests.controller.rings.reporting import DEFAULT, A, B, C, D, codes, couple,
 from tests.support.ring_pods import a_member
 from webhook.controller.rings import service
 from webhook.controller.rings.findings import Code
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.view import Names, View, to_text
 from webhook.diagnosis.rings.report import RingReport
 
@@ -31,11 +31,11 @@ def test_ring_that_is_whole_has_no_findings() -> None:
         (View(1, lost=Names(1, ("b",))), Code.SPLIT, ("shop/b",)),
         (View(3, merged=Names(1, ("tight/redis-0 of default.tight",))), Code.MERGED, ()),
         (View(2, {"web.default": ""}), Code.ELECTION_OPEN, ()),
-        (View(silent={Silence.UNREACHABLE: Names(1, ("a",))}), Code.CONTROLLER_BLOCKED, ("shop/a",)),
-        (View(silent={Silence.CLOSED: Names(1, ("a",))}), Code.GATEWAY_CLOSED, ("shop/a",)),
-        (View(silent={Silence.HIDDEN: Names(1, ("a",))}), Code.GATEWAY_CLOSED, ("shop/a",)),
-        (View(silent={Silence.TOKEN: Names(1, ("a",))}), Code.GATEWAY_GUARDED, ("shop/a",)),
-        (View(2, silent={Silence.KEY: Names(1, ("a",))}), Code.KEY_UNKNOWN, ("shop/a",)),
+        (View(silent={ProbeError.UNREACHABLE: Names(1, ("a",))}), Code.CONTROLLER_BLOCKED, ("shop/a",)),
+        (View(silent={ProbeError.CLOSED: Names(1, ("a",))}), Code.GATEWAY_CLOSED, ("shop/a",)),
+        (View(silent={ProbeError.INVALID_RESPONSE: Names(1, ("a",))}), Code.GATEWAY_CLOSED, ("shop/a",)),
+        (View(silent={ProbeError.TOKEN: Names(1, ("a",))}), Code.GATEWAY_GUARDED, ("shop/a",)),
+        (View(2, silent={ProbeError.KEY: Names(1, ("a",))}), Code.KEY_UNKNOWN, ("shop/a",)),
     ],
 )
 def test_state_is_turned_into_a_finding(seen: View, code: Code, pods: tuple[str, ...]) -> None:

@@ -123,6 +123,10 @@ def test_drift_names_a_label_that_is_gone_or_changed() -> None:
     assert service.drift(found) == ['the label habitat.sh/ring is missing; it should be "default"']
 
 
+def test_drift_has_every_difference() -> None:
+    assert len(service.drift(changed(selector={}, publishNotReadyAddresses=True, ports=[]))) == 5
+
+
 def test_ring_is_known_by_the_name_of_its_service() -> None:
     assert service.ring_of(stored()) == RING
     for name in ("habitat-ring-", "web", "my-habitat-ring-default"):

@@ -14,7 +14,7 @@ from typing import Any
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
-from webhook.controller.rings.gossip.healer import Look
+from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.line import KeyUnknownError, Network
 from webhook.controller.rings.gossip.report import Reports
 from webhook.controller.rings.gossip.rounds import Rounds
@@ -233,7 +233,7 @@ class Controller:
             if new is None and old is not None:
                 self._configs.forget(kind, old.namespace, old.name)
             if about is not None and old != new:
-                self._look_at(self._index.mounting(kind, about.namespace, about.name))
+                self._enqueue(self._index.mounting(kind, about.namespace, about.name))
 
         return self._informer(client, f"{kind.lower()}s", _version, changed, metadata_only=True)
 
@@ -242,7 +242,7 @@ class Controller:
             if old is not None:
                 self._peers.forget(old.uid)
                 rings = self._index.remove(old)
-                self._look_at(rings, least=_GATHER_DEATHS)
+                self._enqueue(rings, least=_GATHER_DEATHS)
                 self._heal(rings)
             return
         if new.live and new.managed and new.peers is None:
@@ -251,7 +251,7 @@ class Controller:
         if old is not None and (old is new or self._index.ring_of(old) != self._index.ring_of(new)):
             # The index may have known of the new ring already, by the answer to a write.
             rings |= {self._index.ring_of(old), self._index.ring_of(new)}
-        self._look_at(rings, least=_GATHER_DEATHS if new.gone and not new.mark else 0.0)
+        self._enqueue(rings, least=_GATHER_DEATHS if new.gone and not new.mark else 0.0)
         if old is None or _life(old) != _life(new):
             self._heal(rings)
 
@@ -266,9 +266,9 @@ class Controller:
         about = new or old
         ring = service.ring_of(about) if about else None
         if ring is not None:
-            self._look_at({ring})
+            self._enqueue({ring})
 
-    def _look_at(self, rings: set[Ring], *, least: float = 0.0) -> None:
+    def _enqueue(self, rings: set[Ring], *, least: float = 0.0) -> None:
         for ring in rings:
             self._queue.add_after(ring, max(least, min(_GATHER_MOST, self._index.size(ring) / _GATHER_PODS)))
 
@@ -276,9 +276,9 @@ class Controller:
         """Have the Supervisors of rings asked soon. `begin` does so for all rings."""
         if self._settings.gossip == "managed" and self._acting.is_set():
             for ring in rings:
-                self._rounds.look_at(ring)
+                self._rounds.enqueue(ring)
 
-    def _looked(self, ring: Ring, look: Look) -> None:
+    def _looked(self, ring: Ring, look: HealResult) -> None:
         self._reports.looked(ring, look)
         if self._leaders.heard(ring, look.standings, [m for m in self._index.members(ring) if m.injected]):
             self._queue.add(ring)
@@ -297,17 +297,17 @@ class Controller:
                 with self._busy:
                     self._looks += 1
                 if self._acting.is_set():
-                    self._look(ring)
+                    self._reconcile(ring)
             finally:
                 with self._busy:
                     self._looks -= 1
                     self._busy.notify_all()
                 self._queue.done(ring)
 
-    def _look(self, ring: Ring) -> None:
+    def _reconcile(self, ring: Ring) -> None:
         try:
             self._keyless.put(ring, listed=self._runs_without_key(ring))
-            outcome = self._reconciler.look(ring)
+            outcome = self._reconciler.reconcile(ring)
         except NotLeadingError:
             # A lease that is renewed late is back in a moment, without a new beginning.
             self._queue.retry(ring)

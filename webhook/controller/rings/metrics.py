@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Literal
 
-from webhook.controller.rings.gossip.roster import Silence
-from webhook.controller.rings.gossip.voices import Kind as MessageKind
+from webhook.controller.rings.gossip.repairs import Kind as MessageKind
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.runtime.metrics import Exposition
 
 Kind = Literal["peers", "config", "leader", "service", "secret"]
@@ -25,23 +25,23 @@ RESULTS: dict[Result, str] = {
 }
 
 MESSAGES: dict[MessageKind, str] = {
-    MessageKind.INTRODUCTION: "A member is alive.",
-    MessageKind.SUCCESSION: "A new leader replaces one whose container has ended.",
+    MessageKind.JOIN: "A member is alive.",
+    MessageKind.FAILOVER: "A new leader replaces one whose container has ended.",
     MessageKind.HANDOVER: "A new leader replaces one that belongs to an earlier pod template.",
-    MessageKind.RELIEF: "A new leader replaces one that is not healthy.",
+    MessageKind.REPLACE_UNHEALTHY: "A new leader replaces one that is not healthy.",
     MessageKind.DEPARTURE: "A member's container has ended.",
     MessageKind.RESULT: "The result of an election, for a member that missed it.",
 }
 
-SILENCE: dict[Silence, str] = {
-    Silence.UNREACHABLE: "The connection timed out.",
-    Silence.CLOSED: "The connection was refused.",
-    Silence.HIDDEN: "The answer did not come from a Supervisor.",
-    Silence.TOKEN: "The HTTP gateway asks for a token.",
-    Silence.KEY: "The controller does not know the ring key.",
+PROBE_ERRORS: dict[ProbeError, str] = {
+    ProbeError.UNREACHABLE: "The connection timed out.",
+    ProbeError.CLOSED: "The connection was refused.",
+    ProbeError.INVALID_RESPONSE: "The answer did not come from a Supervisor.",
+    ProbeError.TOKEN: "The HTTP gateway asks for a token.",
+    ProbeError.KEY: "The controller does not know the ring key.",
 }
 QUESTIONS: dict[str, str] = {"answered": "The Supervisor answered."} | {
-    why.value: text for why, text in SILENCE.items() if why is not Silence.KEY
+    why.value: text for why, text in PROBE_ERRORS.items() if why is not ProbeError.KEY
 }
 
 _SECONDS = (0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)
@@ -92,9 +92,9 @@ class ControllerMetrics:
             "leaderless_seconds", "Time from removing the label habitat.sh/leader to setting it again.", _SECONDS
         )
         silent = exposition.gauge(
-            "silent_rings", "Rings with Supervisors that the controller cannot reach, by reason.", reason=SILENCE
+            "silent_rings", "Rings with Supervisors that the controller cannot reach, by reason.", reason=PROBE_ERRORS
         )
-        self.silent = {why: silent.labels(why) for why in SILENCE}
+        self.silent = {why: silent.labels(why) for why in PROBE_ERRORS}
         self.failures = exposition.counter("reconcile_failures", "Failed attempts to reconcile a ring.")
         self.depth = exposition.gauge("queue_depth", "Rings that wait to be reconciled.")
         self.informer_silence = exposition.gauge(
@@ -106,7 +106,7 @@ class ControllerMetrics:
         self.calls.labels(verb, resource, str(status)).inc()
 
     def probed(self, answer: object) -> None:
-        self.questions.labels(answer.value if isinstance(answer, Silence) else "answered").inc()
+        self.questions.labels(answer.value if isinstance(answer, ProbeError) else "answered").inc()
 
     def text(self) -> bytes:
         """Return the metrics in the exposition format of Prometheus."""

@@ -7,18 +7,17 @@ from dataclasses import dataclass, field, replace
 
 import pytest
 
-from tests.controller.rings.gossip.voices import GROUP, Scripted, pod
-from tests.controller.rings.gossip.voices import belief as belief_of
+from tests.controller.rings.gossip.supervisors import GROUP, Scripted, pod, reported
 from tests.controller.rings.members import NOW
 from tests.controller.rings.model.lab import STEP, A, B, C, D, Lab, leader
 from tests.controller.rings.model.supervisor import Supervisor
 from webhook.controller.rings.gossip.answers import MOST_LINES
-from webhook.controller.rings.gossip.beliefs import Belief, Election, Speaker, belief, speaker
-from webhook.controller.rings.gossip.healer import Healer, Look
+from webhook.controller.rings.gossip.beliefs import Election, ReportedState, Speaker, belief, speaker
+from webhook.controller.rings.gossip.healer import Healer, HealResult
 from webhook.controller.rings.gossip.message import Rumor, frame
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.repairs import Kind
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.standing import MOST_ASKED
-from webhook.controller.rings.gossip.voices import Kind
 from webhook.controller.rings.pods import Member
 
 
@@ -29,21 +28,21 @@ class Line:
     lab: Lab
     asked: Counter[str] = field(default_factory=Counter)
 
-    def speaker(self, there: Member) -> Speaker | Silence:
+    def identify(self, there: Member) -> Speaker | ProbeError:
         self.asked["speaker"] += 1
         found = self._at(there)
-        return (speaker(found.services()) or Silence.HIDDEN) if found else Silence.CLOSED
+        return (speaker(found.services()) or ProbeError.INVALID_RESPONSE) if found else ProbeError.CLOSED
 
-    def belief(self, there: Member) -> Belief | Silence:
+    def fetch_state(self, there: Member) -> ReportedState | ProbeError:
         self.asked["belief"] += 1
         found = self._at(there)
-        return belief(found.butterfly()) if found else Silence.CLOSED
+        return belief(found.butterfly()) if found else ProbeError.CLOSED
 
-    def tell(self, there: Member, rumor: Rumor) -> Silence | None:
+    def send(self, there: Member, rumor: Rumor) -> ProbeError | None:
         found = self._at(there)
         if found is not None:
             found.receive(frame(rumor))
-        return None if found else Silence.UNREACHABLE
+        return None if found else ProbeError.UNREACHABLE
 
     def _at(self, there: Member) -> Supervisor | None:
         found = self.lab.listening.get(there.address)
@@ -62,8 +61,8 @@ class Ring:
     def leader_at(self) -> str:
         return next(at for at, process in self.lab.listening.items() if process.identity == leader(process))
 
-    def look(self) -> Look:
-        look = self.healer.look(self.pods.values(), NOW + self.lab.clock.now)
+    def look(self) -> HealResult:
+        look = self.healer.heal(self.pods.values(), NOW + self.lab.clock.now)
         self.lab.wait(2)
         if leaders := {standing.leader for standing in look.standings.values()} - {""}:
             marks = {at: "true" if there.uid in leaders else "" for at, there in self.pods.items()}
@@ -95,13 +94,13 @@ def test_a_pod_without_a_ring_costs_no_question(ring: Ring) -> None:
     alone = Healer(ring.line)
     only = pod(1, address=A, hostname="", leader=False)
     for _ in range(5):
-        alone.look([only], NOW)
+        alone.heal([only], NOW)
     assert ring.line.asked == {"speaker": 1}
 
 
 def test_leader_of_a_very_large_group_is_certain_after_a_few_looks() -> None:
-    healer, pods = Healer(Scripted(belief_of(1, 2, 3, leader=1))), [pod(n, hostname="") for n in range(1, 301)]
-    looks = [healer.look(pods, NOW + n).standings[GROUP].leader for n in range(6)]
+    healer, pods = Healer(Scripted(reported(1, 2, 3, leader=1))), [pod(n, hostname="") for n in range(1, 301)]
+    looks = [healer.heal(pods, NOW + n).standings[GROUP].leader for n in range(6)]
     assert looks[0] == ""
     assert looks[-1] == pod(1).uid
 
@@ -111,15 +110,15 @@ def test_members_that_hundreds_of_pods_invent_are_not_kept() -> None:
     asked: list[str] = []
 
     class Inventive(Scripted):
-        def belief(self, there: Member) -> Belief | Silence:
+        def fetch_state(self, there: Member) -> ReportedState | ProbeError:
             asked.append(there.uid)
-            says = belief_of(1, 2, 3, leader=1)
+            says = reported(1, 2, 3, leader=1)
             names = (f"{there.uid}-{n}" for n in range(0 if there.uid.endswith("1") else 5000))
             return replace(says, members=says.members | dict.fromkeys(names, says.members["id1"]))  # type: ignore[operator]
 
     pods = [pod(n, hostname="", mark="true") for n in range(1, 101)]
-    look = Healer(Inventive(belief_of())).look(pods, NOW)
-    kept = {v.pod.uid: len(v.belief.members) for v in look.voices if v.belief}
+    look = Healer(Inventive(reported())).heal(pods, NOW)
+    kept = {s.pod.uid: len(s.reported.members) for s in look.supervisors if s.reported}
     assert len(asked) <= 2 * MOST_ASKED
     assert 0 < sum(kept.values()) <= MOST_LINES
     assert {uid for uid in asked if uid.endswith("1")} <= kept.keys()
@@ -131,14 +130,14 @@ def test_a_killed_container_is_reported_and_replaced_as_leader(ring: Ring) -> No
     ring.lab.listening[at].kill()
     ring.pods[at] = replace(ring.pods[at], running_since=None)
     kinds = [message.kind for _ in range(3) for message in ring.look().told]
-    assert kinds == [Kind.SUCCESSION, Kind.SUCCESSION, Kind.DEPARTURE, Kind.DEPARTURE]
+    assert kinds == [Kind.FAILOVER, Kind.FAILOVER, Kind.DEPARTURE, Kind.DEPARTURE]
 
 
 def test_a_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_its_end(ring: Ring) -> None:
     at = ring.leader_at()
     ring.lab.listening[at].kill()
-    look = ring.healer.look(ring.pods.values(), NOW + ring.lab.clock.now, cut_off={ring.pods[at].uid})
-    assert [message.kind for message in look.told][:2] == [Kind.SUCCESSION, Kind.SUCCESSION]
+    look = ring.healer.heal(ring.pods.values(), NOW + ring.lab.clock.now, cut_off={ring.pods[at].uid})
+    assert [message.kind for message in look.told][:2] == [Kind.FAILOVER, Kind.FAILOVER]
     (standing,) = look.standings.values()
     assert standing.ended == {ring.pods[at].uid} <= standing.refuted
 
@@ -164,7 +163,7 @@ def leads_after_a_while(ring: Ring, *sick: str) -> str:
         since = NOW - 100 if at in sick else None
         ring.pods[at] = replace(there, ready=at not in sick, unready_since=since, unhealthy_after=60)
     looks = [ring.look() for _ in range(5)]
-    assert {message.kind for look in looks for message in look.told} <= {Kind.RELIEF}
+    assert {message.kind for look in looks for message in look.told} <= {Kind.REPLACE_UNHEALTHY}
     assert not any(look.standings[GROUP].ended for look in looks)
     found = leader(*ring.lab.listening.values())
     return next(at for at, process in ring.lab.listening.items() if process.identity == found)
@@ -184,10 +183,10 @@ def test_a_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> N
 def test_a_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) -> None:
     at = ring.leader_at()
     going = ring.pods[at] = replace(ring.pods[at], gone=True)
-    ring.healer.look(ring.pods.values(), NOW + ring.lab.clock.now)
+    ring.healer.heal(ring.pods.values(), NOW + ring.lab.clock.now)
     for _ in range(40):
         ring.lab.clock.run_until(ring.lab.clock.now + STEP)
-        look = ring.healer.look(ring.pods.values(), NOW + ring.lab.clock.now, connected={going.uid})
+        look = ring.healer.heal(ring.pods.values(), NOW + ring.lab.clock.now, connected={going.uid})
         (standing,) = look.standings.values()
         _, shown = ring.lab.listening[at].shown
         if standing.leader:
@@ -200,8 +199,8 @@ def test_a_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) ->
 def test_a_group_is_never_without_a_leader_when_the_pod_of_one_is_deleted(ring: Ring) -> None:
     at = ring.leader_at()
     ring.pods[at] = replace(ring.pods[at], gone=True)
-    look = ring.healer.look(ring.pods.values(), NOW + ring.lab.clock.now)
-    assert [message.kind for message in look.told] == [Kind.SUCCESSION, Kind.SUCCESSION]
+    look = ring.healer.heal(ring.pods.values(), NOW + ring.lab.clock.now)
+    assert [message.kind for message in look.told] == [Kind.FAILOVER, Kind.FAILOVER]
     going = ring.lab.listening.pop(at)
     ring.lab.clock.after(1.0, going.terminate)
     for _ in range(200):
@@ -238,9 +237,9 @@ def test_an_address_that_has_gone_to_another_ring_is_not_introduced(ring: Ring, 
     assert not any(ring.look().told for _ in range(5))
 
 
-@pytest.mark.parametrize("answer", [*Silence, "another id", "the same id"])
+@pytest.mark.parametrize("answer", [*ProbeError, "another id", "the same id"])
 def test_what_a_ring_is_told_does_not_show_what_has_an_address_that_one_of_its_pods_had(
-    ring: Ring, answer: Silence | str
+    ring: Ring, answer: ProbeError | str
 ) -> None:
     """A pod can invent members at this address, and wait for the message that they have departed."""
     gone = ring.lab.listening[C]
@@ -249,8 +248,8 @@ def test_what_a_ring_is_told_does_not_show_what_has_an_address_that_one_of_its_p
     gone.kill()
     del ring.pods[C]
     other = Speaker(gone.identity if answer == "the same id" else "another", "payments-0")
-    says, ask = answer if isinstance(answer, Silence) else other, ring.line.speaker
-    ring.line.speaker = lambda there: says if there.address == C else ask(there)  # type: ignore[method-assign]
+    says, ask = answer if isinstance(answer, ProbeError) else other, ring.line.identify
+    ring.line.identify = lambda there: says if there.address == C else ask(there)  # type: ignore[method-assign]
     told = [message.rumor for _ in range(3) for message in ring.look().told if message.kind is Kind.DEPARTURE]
     assert gone.identity in {rumor.member for rumor in told}  # type: ignore[union-attr]
 
@@ -260,27 +259,27 @@ def test_what_has_changed_since_it_was_asked_is_not_said(ring: Ring) -> None:
     ring.lab.start(D)
     ring.lab.wait(2)
     ring.pods[D] = pod(4, address=D, hostname="")
-    ask = ring.line.belief
+    ask = ring.line.fetch_state
 
-    def restarts(there: Member) -> Belief | Silence:
+    def restarts(there: Member) -> ReportedState | ProbeError:
         ring.lab.listening[D].identity = "another"
         return ask(there)
 
-    ring.line.belief = restarts  # type: ignore[method-assign]
+    ring.line.fetch_state = restarts  # type: ignore[method-assign]
     assert not ring.look().told
-    assert "another" in [m.rumor.member for m in ring.look().told if m.kind is Kind.INTRODUCTION]  # type: ignore[union-attr]
+    assert "another" in [m.rumor.member for m in ring.look().told if m.kind is Kind.JOIN]  # type: ignore[union-attr]
 
 
 def test_groups_that_a_pod_invents_are_not_remembered(ring: Ring) -> None:
     class Inventive(Line):
-        def belief(self, there: Member) -> Belief | Silence:
-            found = super().belief(there)
-            assert isinstance(found, Belief)
+        def fetch_state(self, there: Member) -> ReportedState | ProbeError:
+            found = super().fetch_state(there)
+            assert isinstance(found, ReportedState)
             invented = {f"g{n}.default": Election(f"g{n}.default", 0, "id1", finished=True) for n in range(1000)}
             return replace(found, elections=invented | dict(found.elections))
 
     healer = Healer(Inventive(ring.lab))
-    healer.look(ring.pods.values(), NOW + ring.lab.clock.now)
+    healer.heal(ring.pods.values(), NOW + ring.lab.clock.now)
     assert healer._leaders.keys() == {GROUP}
 
 
@@ -289,9 +288,9 @@ def test_dead_member_that_another_one_knows_at_an_unknown_address_is_reported(ri
     identity = ring.lab.listening[C].identity
 
     class Translated(Line):
-        def belief(self, there: Member) -> Belief | Silence:
-            found = super().belief(there)
-            if there.address != A or not isinstance(found, Belief):
+        def fetch_state(self, there: Member) -> ReportedState | ProbeError:
+            found = super().fetch_state(there)
+            if there.address != A or not isinstance(found, ReportedState):
                 return found
             return replace(found, members={**found.members, identity: replace(found.members[identity], address="node")})
 
@@ -304,21 +303,21 @@ def test_dead_member_that_another_one_knows_at_an_unknown_address_is_reported(ri
 
 
 def test_healer_neither_reports_nor_replaces_a_restarted_leader_that_it_cannot_reach() -> None:
-    line = Scripted(belief_of(1, 2, 3, leader=3))
+    line = Scripted(reported(1, 2, 3, leader=3))
     healer = Healer(line)
-    healer.look([pod(1), pod(2), pod(3)], NOW)
+    healer.heal([pod(1), pod(2), pod(3)], NOW)
     line.blocked = {pod(3).uid}
     for seconds in range(1, 30):
-        healer.look([pod(1), pod(2), pod(3, running_since=NOW)], NOW + seconds)
+        healer.heal([pod(1), pod(2), pod(3, running_since=NOW)], NOW + seconds)
     assert line.sent == []
 
 
 def test_healer_finds_a_whole_ring_blocked_within_two_rounds() -> None:
-    line, pods = Scripted(belief_of(*range(6))), [pod(n, leader=False) for n in range(6)]
+    line, pods = Scripted(reported(*range(6))), [pod(n, leader=False) for n in range(6)]
     healer = Healer(line)
     for seconds in range(3):
-        healer.look(pods, NOW + seconds)
+        healer.heal(pods, NOW + seconds)
     line.blocked = {one.uid for one in pods}
-    first, second = healer.look(pods, NOW + 15), healer.look(pods, NOW + 17)
+    first, second = healer.heal(pods, NOW + 15), healer.heal(pods, NOW + 17)
     assert (len(first.silent), len(second.silent)) == (1, 6)
     assert first.again is not None

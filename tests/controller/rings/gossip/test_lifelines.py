@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.controller.rings.gossip.voices import pod
+from tests.controller.rings.gossip.supervisors import pod
 from tests.controller.rings.members import RING
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.lifelines import Lifelines

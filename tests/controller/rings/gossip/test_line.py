@@ -15,12 +15,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.controller.rings.gossip.voices import pod
+from tests.controller.rings.gossip.supervisors import pod
 from webhook.controller.rings.gossip import beliefs, line
-from webhook.controller.rings.gossip.beliefs import Belief, Speaker
+from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
 from webhook.controller.rings.gossip.line import KeyUnknownError, Network
-from webhook.controller.rings.gossip.message import Health, MemberRumor
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.message import Health, MemberRumor, frame
+from webhook.controller.rings.gossip.push import push
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 
 NETWORK = Network(lambda _: None)
@@ -67,24 +68,24 @@ def http(status: int, body: bytes, path: str = "/") -> Callable[[socket.socket],
 
 
 @pytest.mark.parametrize(
-    ("answer", "silence"),
+    ("answer", "error"),
     [
-        (http(401, b""), Silence.TOKEN),
-        (http(404, b""), Silence.HIDDEN),
-        (http(200, b"<html>"), Silence.HIDDEN),
-        (lambda connection: connection.sendall(connection.recv(4096)), Silence.HIDDEN),
-        (lambda connection: connection.sendall(connection.recv(4096)[:0]), Silence.HIDDEN),
+        (http(401, b""), ProbeError.TOKEN),
+        (http(404, b""), ProbeError.INVALID_RESPONSE),
+        (http(200, b"<html>"), ProbeError.INVALID_RESPONSE),
+        (lambda connection: connection.sendall(connection.recv(4096)), ProbeError.INVALID_RESPONSE),
+        (lambda connection: connection.sendall(connection.recv(4096)[:0]), ProbeError.INVALID_RESPONSE),
     ],
 )
-def test_anything_else_is_a_kind_of_silence(answer: Callable[[socket.socket], None], silence: Silence) -> None:
+def test_anything_else_is_a_kind_of_silence(answer: Callable[[socket.socket], None], error: ProbeError) -> None:
     with answering(answer) as there:
-        assert NETWORK.belief(there) is silence
+        assert NETWORK.fetch_state(there) is error
 
 
 def test_nothing_listens_while_a_supervisor_starts() -> None:
     with answering(http(200, b"[]")) as there:
         pass
-    assert NETWORK.speaker(there) is Silence.CLOSED
+    assert NETWORK.identify(there) is ProbeError.CLOSED
 
 
 def test_an_answer_without_an_end_is_cut(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,7 +97,7 @@ def test_an_answer_without_an_end_is_cut(monkeypatch: pytest.MonkeyPatch) -> Non
             connection.sendall(b" " * 65536)
 
     with answering(endless) as there:
-        assert NETWORK.belief(there) is Silence.HIDDEN
+        assert NETWORK.fetch_state(there) is ProbeError.INVALID_RESPONSE
 
 
 @pytest.mark.parametrize(
@@ -107,7 +108,7 @@ def test_an_answer_without_an_end_is_cut(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_answer_with_too_many_entries_is_refused(answer: object) -> None:
     """Such answers took the controller up to 500 MB."""
     with answering(http(200, json.dumps(answer).encode())) as there:
-        assert NETWORK.belief(there) is Silence.HIDDEN
+        assert NETWORK.fetch_state(there) is ProbeError.INVALID_RESPONSE
 
 
 @pytest.mark.parametrize("where", ["address", "gossip_port", "incarnation"])
@@ -117,35 +118,35 @@ def test_member_with_anything_but_text_for_an_address_is_left_out(where: str) ->
     entry = b'{"address":"10.0.0.1",%s:%s}' % (json.dumps(where).encode(), deep)
     body = b'{"member":{"members":{"id1":%s,"id2":%s},"health":{"id1":"Alive","id2":%s}}}' % (entry, entry, deep)
     with answering(http(200, body)) as there:
-        found = NETWORK.belief(there)
-    assert isinstance(found, Belief)
+        found = NETWORK.fetch_state(there)
+    assert isinstance(found, ReportedState)
     assert found.members.keys() == (set() if where == "address" else {"id1"})
 
 
 def test_answer_that_cannot_be_read_is_one_pods_silence(monkeypatch: pytest.MonkeyPatch) -> None:
-    def unreadable(_: object) -> Belief:
+    def unreadable(_: object) -> ReportedState:
         raise RecursionError
 
     monkeypatch.setattr(line, "belief", unreadable)
     with answering(http(200, b"{}")) as there:
-        assert NETWORK.belief(there) is Silence.HIDDEN
+        assert NETWORK.fetch_state(there) is ProbeError.INVALID_RESPONSE
 
 
 @given(ANSWERS)
 def test_any_answer_is_read_as_far_as_it_is_one_of_a_supervisor(answer: object) -> None:
     """`Network` catches no bug of ours, and one pod's answer must not end the look at its ring."""
-    assert isinstance(beliefs.belief(answer), Belief)
+    assert isinstance(beliefs.belief(answer), ReportedState)
     for read in (beliefs.speaker, beliefs.speaker_alone):
         assert isinstance(read(answer), Speaker | None)
 
 
 def test_bug_of_ours_does_not_count_as_a_closed_gateway(monkeypatch: pytest.MonkeyPatch) -> None:
-    def broken(_: object) -> Belief:
+    def broken(_: object) -> ReportedState:
         raise TypeError
 
     monkeypatch.setattr(line, "belief", broken)
     with answering(http(200, b"{}")) as there, pytest.raises(TypeError):
-        NETWORK.belief(there)
+        NETWORK.fetch_state(there)
 
 
 def test_slow_answers_do_not_delay_others(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -161,10 +162,10 @@ def test_slow_answers_do_not_delay_others(monkeypatch: pytest.MonkeyPatch) -> No
             time.sleep(0.02)
 
     with answering(slow) as one, answering(http(200, json.dumps(SERVICES).encode(), "/services")) as other:
-        waiting = threading.Thread(target=network.belief, args=(one,))
+        waiting = threading.Thread(target=network.fetch_state, args=(one,))
         waiting.start()
         assert asked.wait(5)
-        assert network.speaker(other) == Speaker("id1", "web-1")
+        assert network.identify(other) == Speaker("id1", "web-1")
         assert waiting.is_alive(), "the slow answer has ended already"
         waiting.join()
 
@@ -180,14 +181,16 @@ def test_large_answers_in_memory_are_limited_until_they_are_decoded(monkeypatch:
         received.set()
 
     with answering(http(200, b"[" + b" " * 100_000 + b"]")) as one, answering(second) as other:
-        asking = threading.Thread(target=network.belief, args=(other,))
+        asking = threading.Thread(target=network.fetch_state, args=(other,))
 
-        def decoded(_: object) -> Silence:
+        def decoded(_: object) -> ProbeError:
             asking.start()
-            return Silence.HIDDEN if received.wait(0.5) else Silence.TOKEN
+            return ProbeError.INVALID_RESPONSE if received.wait(0.5) else ProbeError.TOKEN
 
         monkeypatch.setattr(line, "belief", decoded)
-        assert network.belief(one) is Silence.TOKEN, "the second answer was received before the first was decoded"
+        assert network.fetch_state(one) is ProbeError.TOKEN, (
+            "the second answer was received before the first was decoded"
+        )
         asking.join()
 
 
@@ -204,14 +207,14 @@ def test_large_answers_of_one_namespace_that_do_not_end_keep_no_other_waiting(mo
     with contextlib.ExitStack() as stack:
         stalling = [replace(stack.enter_context(answering(stalls)), namespace="other") for _ in range(2)]
         large = stack.enter_context(answering(http(200, b"{" + b" " * 200_000 + b"}")))
-        asking = [threading.Thread(target=network.belief, args=(one,)) for one in stalling]
+        asking = [threading.Thread(target=network.fetch_state, args=(one,)) for one in stalling]
         for thread in asking:
             thread.start()
             stack.callback(thread.join)
         stack.callback(ended.set)
         time.sleep(0.5)  # until they have received enough
         asked = time.monotonic()
-        assert network.belief(large) == Belief({}, {})
+        assert network.fetch_state(large) == ReportedState({}, {})
         assert time.monotonic() - asked < 4.0
 
 
@@ -220,14 +223,14 @@ def test_small_answer_does_not_wait_until_a_large_one_is_decoded(monkeypatch: py
     small, large = http(200, json.dumps(SERVICES).encode(), "/services"), http(200, b"{" + b" " * 200_000 + b"}")
     with answering(small) as one, answering(large) as other:
         heard: queue.Queue[object] = queue.Queue()
-        asking = threading.Thread(target=lambda: heard.put(network.speaker(one)))
+        asking = threading.Thread(target=lambda: heard.put(network.identify(one)))
 
         def decoded(_: object) -> object:
             asking.start()
             return heard.get(timeout=5)
 
         monkeypatch.setattr(line, "belief", decoded)
-        assert network.belief(other) == Speaker("id1", "web-1")  # type: ignore[comparison-overlap]
+        assert network.fetch_state(other) == Speaker("id1", "web-1")  # type: ignore[comparison-overlap]
         asking.join()
 
 
@@ -242,7 +245,20 @@ def test_a_slow_answer_is_cut(monkeypatch: pytest.MonkeyPatch, head: bytes) -> N
             time.sleep(0.02)
 
     with answering(slow) as there:
-        assert NETWORK.belief(there) is Silence.UNREACHABLE
+        assert NETWORK.fetch_state(there) is ProbeError.UNREACHABLE
+
+
+def test_message_arrives_as_one_frame() -> None:
+    rumor, received = MemberRumor("id2", "127.0.0.1", 0, Health.ALIVE), bytearray()
+
+    def pull(connection: socket.socket) -> None:
+        connection.sendall(b"\xff" + bytes(63) + b"\x04\x00")
+        while chunk := connection.recv(4096):
+            received.extend(chunk)
+
+    with answering(pull) as there:
+        push(("127.0.0.1", there.http_port), frame(rumor), timeout=60)
+    assert received.endswith(b"PUSH\0" + bytes([len(frame(rumor))]) + frame(rumor))
 
 
 def test_a_message_that_cannot_be_delivered_says_why() -> None:
@@ -253,8 +269,8 @@ def test_a_message_that_cannot_be_delivered_says_why() -> None:
 
     with answering(http(200, b"")) as there:
         gossip = pod(1, address=f"127.0.0.1:{there.http_port}")
-        assert NETWORK.tell(gossip, rumor) is Silence.UNREACHABLE  # it speaks another protocol
-        assert Network(unknown).tell(gossip, rumor) is Silence.KEY
+        assert NETWORK.send(gossip, rumor) is ProbeError.UNREACHABLE  # it speaks another protocol
+        assert Network(unknown).send(gossip, rumor) is ProbeError.KEY
 
 
 def test_a_pod_that_takes_a_message_and_answers_without_an_end_holds_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -269,5 +285,5 @@ def test_a_pod_that_takes_a_message_and_answers_without_an_end_holds_nobody(monk
     with answering(endless) as there:
         begun = time.monotonic()
         gossip = pod(1, address=f"127.0.0.1:{there.http_port}")
-        assert NETWORK.tell(gossip, MemberRumor("id2", "127.0.0.1", 0, Health.ALIVE)) is Silence.UNREACHABLE
+        assert NETWORK.send(gossip, MemberRumor("id2", "127.0.0.1", 0, Health.ALIVE)) is ProbeError.UNREACHABLE
         assert time.monotonic() - begun < 2.0

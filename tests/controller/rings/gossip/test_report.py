@@ -6,14 +6,14 @@ from collections.abc import Sequence
 
 import pytest
 
-from tests.controller.rings.gossip.test_view import GROUP, belief, look, pods
+from tests.controller.rings.gossip.test_view import GROUP, look, pods, reported
 from tests.support.ring_pods import a_member
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip import report
-from webhook.controller.rings.gossip.healer import Look
+from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.line import KeyUnknownError
 from webhook.controller.rings.gossip.report import Reports
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.view import Names, from_text
 from webhook.controller.rings.index import Index
 from webhook.controller.rings.metrics import ControllerMetrics
@@ -67,8 +67,8 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 def test_split_is_counted_once_and_told_when_it_has_healed(clock: Clock) -> None:
     every = pods(4)
     accounts = Accounts(every)
-    split, whole = look(every, belief(every[:2], every[2:])), look(every, belief(every))
-    for found in (whole, split, split, Look(), whole):  # at the fourth look nobody answers
+    split, whole = look(every, reported(every[:2], every[2:])), look(every, reported(every))
+    for found in (whole, split, split, HealResult(), whole):  # at the fourth look nobody answers
         accounts.reports.looked(RING, found)
         clock.now += 10
     assert (accounts.sample("ring_splits_total"), accounts.sample("split_rings")) == (1, 1)
@@ -86,7 +86,7 @@ def test_ring_that_looks_whole_for_a_moment_is_still_split(clock: Clock) -> None
     accounts = Accounts(every)
     states = set()
     for _ in range(5):
-        for found in (look(every, belief(every[:2], every[2:])), look(every, belief(every))):
+        for found in (look(every, reported(every[:2], every[2:])), look(every, reported(every))):
             accounts.reports.looked(RING, found)
             seen = from_text(accounts.reports.state(RING) or "")
             states.add(seen.lost if seen else None)
@@ -100,25 +100,25 @@ def test_only_a_change_of_the_state_asks_for_a_reconciliation() -> None:
     every = pods(3)
     accounts = Accounts(every)
     for _ in range(3):
-        accounts.reports.looked(RING, look(every, belief(every)))
+        accounts.reports.looked(RING, look(every, reported(every)))
     assert accounts.changes == [RING]
 
 
 def test_state_is_the_same_after_a_restart() -> None:
     every = pods(3)
     first, second = Accounts(every), Accounts(every[::-1])
-    first.reports.looked(RING, look(every, belief(every[:2], every[2:])))
-    second.reports.looked(RING, look(every[::-1], None, belief(every[:2], every[2:])))
+    first.reports.looked(RING, look(every, reported(every[:2], every[2:])))
+    second.reports.looked(RING, look(every[::-1], None, reported(every[:2], every[2:])))
     assert first.reports.state(RING) == second.reports.state(RING)
 
 
 def test_ring_with_a_key_that_is_not_known_is_silent_though_it_answers() -> None:
     every = pods(2)
     accounts = Accounts(every, key_known=False)
-    accounts.reports.looked(RING, look(every, belief(every)))
+    accounts.reports.looked(RING, look(every, reported(every)))
     seen = from_text(accounts.reports.state(RING) or "")
     assert seen is not None
-    assert seen.silent == {Silence.KEY: Names(2, ("web-0", "web-1"))}
+    assert seen.silent == {ProbeError.KEY: Names(2, ("web-0", "web-1"))}
     assert accounts.sample("silent_rings", reason="key") == 1
 
 
@@ -132,7 +132,7 @@ def test_invented_members_do_not_show_whose_addresses_they_have(facts: dict[str,
         accounts = Accounts([*every, *others])
         for other in others:
             accounts.reports.looked(other.ring or Ring("bank", ""), look(others))
-        accounts.reports.looked(RING, look(every, belief([*every, invented], leader="id-invented")))
+        accounts.reports.looked(RING, look(every, reported([*every, invented], leader="id-invented")))
         states.append((accounts.reports.state(RING), accounts.sample("merged_rings")))
     assert states[0] == states[1]
 
@@ -141,7 +141,7 @@ def test_rings_that_know_each_other_s_supervisors_have_merged() -> None:
     every, stranger = pods(2), a_member("redis-0", "10.0.0.9", "tight", ring_key="none")
     accounts = Accounts([*every, stranger])
     accounts.reports.looked(Ring("tight", "default"), look([stranger]))
-    accounts.reports.looked(RING, look(every, belief([*every, stranger], leader="id-redis-0")))
+    accounts.reports.looked(RING, look(every, reported([*every, stranger], leader="id-redis-0")))
     seen = from_text(accounts.reports.state(RING) or "")
     assert seen is not None
     assert (seen.merged, seen.leaders, seen.outside) == (Names(1, ("10.0.0.9",)), {GROUP: "10.0.0.9"}, Names())
@@ -151,10 +151,10 @@ def test_rings_that_know_each_other_s_supervisors_have_merged() -> None:
 def test_nothing_is_said_of_a_ring_before_somebody_answers_and_after_its_last_pod() -> None:
     every = pods(1)
     accounts = Accounts(every)
-    accounts.reports.looked(RING, Look())
+    accounts.reports.looked(RING, HealResult())
     assert accounts.reports.state(RING) is None
-    accounts.reports.looked(RING, look(every, belief(every)))
+    accounts.reports.looked(RING, look(every, reported(every)))
     assert accounts.reports.state(RING) is not None
     accounts.index.remove(every[0])
-    accounts.reports.looked(RING, Look())
+    accounts.reports.looked(RING, HealResult())
     assert accounts.reports.state(RING) is None

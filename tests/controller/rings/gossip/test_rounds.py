@@ -13,9 +13,9 @@ import pytest
 from tests.controller.rings.members import member
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip import rounds as rounds_module
-from webhook.controller.rings.gossip.beliefs import Belief, Speaker
+from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
 from webhook.controller.rings.gossip.message import Rumor
-from webhook.controller.rings.gossip.roster import Line, Silence
+from webhook.controller.rings.gossip.roster import Line, ProbeError
 from webhook.controller.rings.gossip.rounds import WORKERS, Rounds
 from webhook.controller.rings.gossip.shares import Shares
 from webhook.controller.rings.pods import Member
@@ -27,16 +27,16 @@ OURS = Ring("shop", "default")
 class Blocked:
     """A line to pods behind a NetworkPolicy that drops what is sent, but for one namespace."""
 
-    def speaker(self, pod: Member) -> Speaker | Silence:
+    def identify(self, pod: Member) -> Speaker | ProbeError:
         if pod.namespace == OURS.namespace:
             return Speaker(pod.uid)
         time.sleep(0.5)
-        return Silence.UNREACHABLE
+        return ProbeError.UNREACHABLE
 
-    def belief(self, _: Member) -> Belief | Silence:
-        return Belief({}, {})
+    def fetch_state(self, _: Member) -> ReportedState | ProbeError:
+        return ReportedState({}, {})
 
-    def tell(self, _pod: Member, _rumor: Rumor) -> Silence | None:
+    def send(self, _pod: Member, _rumor: Rumor) -> ProbeError | None:
         return None
 
 
@@ -46,7 +46,7 @@ class Slow(Blocked):
     def __init__(self, looked: threading.Event) -> None:
         self._looked = looked
 
-    def speaker(self, pod: Member) -> Speaker | Silence:
+    def identify(self, pod: Member) -> Speaker | ProbeError:
         if pod.namespace != OURS.namespace:
             self._looked.wait(20.0)
         return Speaker(pod.uid)
@@ -76,9 +76,9 @@ def test_ring_is_looked_at_soon_though_hundreds_of_pods_of_other_rings_cannot_be
     looked = threading.Event()
     with running(Blocked(), looked, pods=10) as rounds:
         for number in range(60):
-            rounds.look_at(Ring(f"blocked-{number}", "default"))
+            rounds.enqueue(Ring(f"blocked-{number}", "default"))
         time.sleep(0.2)
-        rounds.look_at(OURS)
+        rounds.enqueue(OURS)
         assert looked.wait(4.0)
 
 
@@ -86,7 +86,7 @@ def test_ring_is_looked_at_soon_after_a_lease_that_was_renewed_late() -> None:
     """Nothing begins anew then, so what has happened meanwhile must not wait for the next sweep."""
     looked, renewed = threading.Event(), time.monotonic() + 0.5
     with running(Blocked(), looked, allowed=lambda: time.monotonic() > renewed) as rounds:
-        rounds.look_at(OURS)
+        rounds.enqueue(OURS)
         assert looked.wait(4.0)
 
 
@@ -95,13 +95,13 @@ def test_supervisor_that_starts_is_asked_again_though_the_clock_was_set_back(mon
     clock = iter([now])
 
     class Starting(Blocked):
-        def speaker(self, pod: Member) -> Speaker | Silence:
+        def identify(self, pod: Member) -> Speaker | ProbeError:
             asked.release()
-            return Silence.CLOSED
+            return ProbeError.CLOSED
 
     monkeypatch.setattr(rounds_module, "time", SimpleNamespace(time=lambda: next(clock, now - 3600)))
     with running(Starting(), threading.Event()) as rounds:
-        rounds.look_at(OURS)
+        rounds.enqueue(OURS)
         assert asked.acquire(timeout=4.0)
         assert asked.acquire(timeout=4.0)
 
@@ -110,9 +110,9 @@ def test_ring_is_looked_at_while_all_rings_of_another_namespace_answer_slowly() 
     looked = threading.Event()
     with running(Slow(looked), looked) as rounds:
         for number in range(2 * WORKERS):
-            rounds.look_at(Ring("slow", f"ring-{number}"))
+            rounds.enqueue(Ring("slow", f"ring-{number}"))
         time.sleep(0.5)
-        rounds.look_at(OURS)
+        rounds.enqueue(OURS)
         assert looked.wait(10.0)
 
 
@@ -123,9 +123,9 @@ def test_ring_is_looked_at_while_more_pods_of_another_namespace_answer_slowly_th
     monkeypatch.setattr(rounds_module, "_ASKERS_OF_ONE_NAMESPACE", 4)
     looked = threading.Event()
     with running(Slow(looked), looked, pods=30) as rounds:
-        rounds.look_at(Ring("slow", "default"))
+        rounds.enqueue(Ring("slow", "default"))
         time.sleep(0.5)
-        rounds.look_at(OURS)
+        rounds.enqueue(OURS)
         assert looked.wait(10.0)
 
 

@@ -4,76 +4,76 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from tests.controller.rings.gossip.voices import GROUP, belief, pod, voice
+from tests.controller.rings.gossip.supervisors import GROUP, pod, reported, supervisor
 from tests.controller.rings.members import NOW
+from webhook.controller.rings.gossip.repairs import LiveSupervisor
 from webhook.controller.rings.gossip.standing import Standing, standings
-from webhook.controller.rings.gossip.voices import Voice
 
-ONE, TWO, OPEN = belief(1, 2, 3, leader=1), belief(1, 2, 3, leader=2), belief(1, 2, 3)
+ONE, TWO, OPEN = reported(1, 2, 3, leader=1), reported(1, 2, 3, leader=2), reported(1, 2, 3)
 
 
-def judged(*voices: Voice, marked: int = 0, size: int = 3, handing_over: bool = False) -> Standing:
+def judged(*supervisors: LiveSupervisor, marked: int = 0, size: int = 3, handing_over: bool = False) -> Standing:
     pods = [pod(n, mark="true" if n == marked else "") for n in range(1, size + 1)]
     by_uid = {p.uid: p for p in pods}
-    voices = tuple(replace(v, pod=by_uid[v.pod.uid]) for v in voices)
-    return dict(standings(voices, pods, NOW, handing_over=[GROUP] if handing_over else []))[GROUP]
+    supervisors = tuple(replace(s, pod=by_uid[s.pod.uid]) for s in supervisors)
+    return dict(standings(supervisors, pods, NOW, handing_over=[GROUP] if handing_over else []))[GROUP]
 
 
 def test_leader_is_who_says_so_with_most_of_the_group() -> None:
-    assert judged(voice(1, ONE), voice(2, ONE), voice(3)).leader == pod(1).uid
+    assert judged(supervisor(1, ONE), supervisor(2, ONE), supervisor(3)).leader == pod(1).uid
 
 
 def test_nobody_leads_by_the_word_of_the_others_alone() -> None:
-    assert judged(voice(1), voice(2, ONE), voice(3, ONE)).leader == ""
+    assert judged(supervisor(1), supervisor(2, ONE), supervisor(3, ONE)).leader == ""
 
 
 def test_part_of_a_group_is_no_majority_though_it_agrees() -> None:
-    assert judged(voice(1, ONE), voice(2, ONE), size=5).leader == ""
+    assert judged(supervisor(1, ONE), supervisor(2, ONE), size=5).leader == ""
 
 
 def test_pod_is_refuted_by_itself_or_by_most_of_the_group() -> None:
-    assert pod(1).uid in judged(voice(1, OPEN), voice(2, ONE), voice(3, ONE), marked=1).refuted
-    assert pod(1).uid in judged(voice(1, ONE), voice(2, TWO), voice(3, TWO), marked=1).refuted
-    assert pod(1).uid not in judged(voice(1, ONE), voice(2, TWO), voice(3), marked=1).refuted
+    assert pod(1).uid in judged(supervisor(1, OPEN), supervisor(2, ONE), supervisor(3, ONE), marked=1).refuted
+    assert pod(1).uid in judged(supervisor(1, ONE), supervisor(2, TWO), supervisor(3, TWO), marked=1).refuted
+    assert pod(1).uid not in judged(supervisor(1, ONE), supervisor(2, TWO), supervisor(3), marked=1).refuted
 
 
 def test_silent_leader_is_refuted_once_most_of_its_group_elect() -> None:
-    assert pod(1).uid in judged(voice(2, OPEN), voice(3, OPEN), marked=1).refuted
-    assert pod(1).uid in judged(*(voice(n, OPEN) for n in (2, 3, 4, 5)), marked=1, size=5).refuted
-    assert pod(1).uid in judged(voice(2, TWO), voice(3, TWO), marked=1).refuted
-    assert pod(1).uid not in judged(voice(2, ONE), voice(3, ONE), marked=1).refuted, "they follow it"
-    assert pod(1).uid not in judged(voice(2, OPEN), voice(3, OPEN), marked=1, size=5).refuted, "no majority"
+    assert pod(1).uid in judged(supervisor(2, OPEN), supervisor(3, OPEN), marked=1).refuted
+    assert pod(1).uid in judged(*(supervisor(n, OPEN) for n in (2, 3, 4, 5)), marked=1, size=5).refuted
+    assert pod(1).uid in judged(supervisor(2, TWO), supervisor(3, TWO), marked=1).refuted
+    assert pod(1).uid not in judged(supervisor(2, ONE), supervisor(3, ONE), marked=1).refuted, "they follow it"
+    assert pod(1).uid not in judged(supervisor(2, OPEN), supervisor(3, OPEN), marked=1, size=5).refuted, "no majority"
 
 
 def test_next_leader_waits_until_the_former_one_has_noticed() -> None:
-    notices_late = (voice(1, ONE), voice(2, TWO), voice(3, TWO))
+    notices_late = (supervisor(1, ONE), supervisor(2, TWO), supervisor(3, TWO))
     assert judged(*notices_late, marked=1).leader == pod(2).uid
     found = judged(*notices_late, marked=1, handing_over=True)
     assert (found.leader, found.refuted & {pod(1).uid}) == ("", set())
-    found = judged(voice(1, TWO), voice(2, TWO), voice(3, ONE), marked=1, handing_over=True)
+    found = judged(supervisor(1, TWO), supervisor(2, TWO), supervisor(3, ONE), marked=1, handing_over=True)
     assert (found.leader, found.refuted & {pod(1).uid}) == (pod(2).uid, {pod(1).uid})
 
 
 def test_pods_that_have_just_started_or_are_being_deleted_have_no_say() -> None:
     new = {"ready": False, "running_since": NOW - 2, "unready_since": NOW - 3}
     pods = [pod(1), pod(2), *(pod(n, **new) for n in (3, 4, 5)), pod(6, gone=True), pod(7, gone=True)]
-    voices = [replace(voice(p + 1, ONE if p < 2 else OPEN), pod=pods[p]) for p in range(5)]
-    assert dict(standings(voices, pods, NOW))[GROUP].leader == pod(1).uid
+    supervisors = [replace(supervisor(p + 1, ONE if p < 2 else OPEN), pod=pods[p]) for p in range(5)]
+    assert dict(standings(supervisors, pods, NOW))[GROUP].leader == pod(1).uid
     late = [replace(p, running_since=NOW - 60) if p.running_since == NOW - 2 else p for p in pods]
-    assert dict(standings(voices, late, NOW))[GROUP].leader == ""
+    assert dict(standings(supervisors, late, NOW))[GROUP].leader == ""
 
 
-def test_one_voice_settles_a_group_whose_leader_has_its_label() -> None:
-    assert judged(voice(1), voice(2, ONE), voice(3), marked=1).settled
-    assert not judged(voice(1), voice(2, ONE), voice(3)).settled
-    assert not judged(voice(1), voice(2, TWO), voice(3), marked=1).settled
-    assert not judged(voice(1), voice(2, OPEN), voice(3), marked=1).settled
+def test_one_report_settles_a_group_whose_leader_has_its_label() -> None:
+    assert judged(supervisor(1), supervisor(2, ONE), supervisor(3), marked=1).settled
+    assert not judged(supervisor(1), supervisor(2, ONE), supervisor(3)).settled
+    assert not judged(supervisor(1), supervisor(2, TWO), supervisor(3), marked=1).settled
+    assert not judged(supervisor(1), supervisor(2, OPEN), supervisor(3), marked=1).settled
 
 
 def test_group_that_follows_a_dead_leader_is_not_settled() -> None:
-    assert not judged(voice(2, ONE), voice(3, ONE)).settled
+    assert not judged(supervisor(2, ONE), supervisor(3, ONE)).settled
 
 
 def test_half_of_a_very_large_group_elects_nobody() -> None:
-    assert judged(*(voice(n, ONE) for n in range(1, 65)), size=127).leader == pod(1).uid
-    assert judged(*(voice(n, ONE) for n in range(1, 65)), size=128).leader == ""
+    assert judged(*(supervisor(n, ONE) for n in range(1, 65)), size=127).leader == pod(1).uid
+    assert judged(*(supervisor(n, ONE) for n in range(1, 65)), size=128).leader == ""

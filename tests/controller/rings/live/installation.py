@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 from tests.controlplane.client import WaitError, wait_for
 from tests.controlplane.cluster import ControlPlane, RunningControlPlane
 from tests.support import audit
-from tests.support.controller import QUICK, ControllerProcess, controller
+from tests.support.controller import ControllerProcess, controller
 from tests.support.controller_rights import FENCE, RIGHTS, SERVE, SERVE_ACCOUNT, WATCH_SECRETS, shipped
 from tests.support.manifests import as_text
 from tests.support.server import webhook_server
@@ -33,6 +33,8 @@ SHARED = "shared.infra"
 PARTS = (RIGHTS, WATCH_SECRETS, FENCE)
 CLIENTS = ("kube-controller-manager", "kube-scheduler", "kubelet")
 ENABLED = {"habitat.sh/injection": "enabled"}
+LEASE = ("--lease-duration=15", "--lease-renew=10", "--lease-retry=1")
+"""Long enough that a busy machine does not cost a controller its leadership."""
 
 _PAUSE_EACH = 0.001
 """Seconds for each pod between two looks: reading hundreds of them costs the cores that they are made with."""
@@ -52,10 +54,10 @@ class Installation:
 
     @contextlib.contextmanager
     def controller(self, name: str = "one", *flags: str) -> Iterator[ControllerProcess]:
-        """A controller with quick hand-overs, which leads or stands by."""
+        """A controller that leads or stands by."""
         count = sum(1 for _ in self.directory.glob(f"controllers/{name}-*"))
         where = self.directory / "controllers" / f"{name}-{count}"
-        with controller(where, self.kubeconfig, *QUICK, f"--shared-rings={SHARED}", *flags) as process:
+        with controller(where, self.kubeconfig, *LEASE, f"--shared-rings={SHARED}", *flags) as process:
             yield process
 
     @contextlib.contextmanager

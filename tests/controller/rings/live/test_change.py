@@ -48,7 +48,7 @@ def test_writer_changes_only_the_pod_and_the_values_that_it_has_seen(
     seen = write(writer, Change(pod, OLD, GENERATION))
     stale = [replace(seen, peers=peers) for peers in (None, (), OLD[:1])]
     stale += [replace(seen, uid="an-earlier-pod"), replace(seen, generation="fedcba9876543210")]
-    batch = writer.write(Change(one, NEW, "0" * 16) for one in (*stale, replace(seen, name="redis-1")))
+    batch = writer.write([Change(one, NEW, "0" * 16) for one in (*stale, replace(seen, name="redis-1"))], seconds=60)
     assert sorted(w.result for w in batch.results) == ["conflict"] * 5 + ["gone"]
     assert [writer.metrics.writes["peers", r]._value.get() for r in ("ok", "conflict", "gone", "error")] == [1, 5, 1, 0]
     assert {line["level"] for line in writer.log.said("pod not written")} == {"debug"}

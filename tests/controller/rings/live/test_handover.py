@@ -8,6 +8,7 @@ from collections import Counter
 
 from tests.controller.rings.live.installation import Installation
 from tests.controller.rings.live.observing import leading, version, versions
+from tests.support.controller import QUICK
 from webhook.annotations.options import PEERS
 
 SLOW = ("--lease-duration=300", "--lease-renew=200", "--lease-retry=0.3")
@@ -45,7 +46,7 @@ def test_standby_writes_nothing_and_takes_over_at_once_when_the_leader_stops(
 def test_leader_that_wakes_up_after_a_takeover_writes_nothing_twice(rings: Installation, namespace: str) -> None:
     """Suspended in the middle of its writes, as on a machine that swaps or is moved."""
     since = version(rings, namespace)
-    with leading(rings) as first, rings.controller("second") as second:
+    with leading(rings, *QUICK) as first, rings.controller("second") as second:
         rings.deploy(namespace, "redis", 20)
         rings.wait("the first to be in the middle of it", lambda: first.metric("writes_total") > 5)
         os.kill(first.pid, signal.SIGSTOP)

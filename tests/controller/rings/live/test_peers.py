@@ -92,6 +92,6 @@ def test_ring_grows_loses_many_pods_and_ends_with_its_namespace(rings: Installat
     rings.wait("the namespace to go", lambda: not find(rings, f"/api/v1/namespaces/{namespace}"), seconds=120)
     process = leader.process
     rings.wait("nothing left to do", lambda: process.metric("rings") == process.metric("queue_depth") == 0)
-    # On a busy machine a Lease of three seconds may be lost.
+    # On a busy machine a renewal of the Lease may fail.
     assert [line for line in process.lines() if line["level"] == "warning" and "lease" not in line] == []
     assert process.metric("reconcile_failures_total") == process.metric("writes_total", result="error") == 0

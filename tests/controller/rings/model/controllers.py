@@ -150,7 +150,7 @@ class Controller:
         if self.line is None:
             return None
         healer = self._healers.setdefault(ring, Healer(self.line, current=self._current))
-        look = healer.look(self._members(ring), epoch(self.clock.now + self.skew))
+        look = healer.heal(self._members(ring), epoch(self.clock.now + self.skew))
         self._labels.look(ring, (e.member for e in self.view.values() if e.member), look.standings)
         return look.again
 

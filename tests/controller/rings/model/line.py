@@ -10,9 +10,9 @@ from random import Random
 from tests.controller.rings.model.gossip import ALIVE
 from tests.controller.rings.model.kubelet import Nodes
 from tests.controller.rings.model.supervisor import Supervisor
-from webhook.controller.rings.gossip.beliefs import Belief, Speaker, belief, speaker
+from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker, belief, speaker
 from webhook.controller.rings.gossip.message import ElectionRumor, Rumor, frame
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 
 LOST = 0.1
@@ -21,24 +21,24 @@ LOST = 0.1
 
 @dataclass(slots=True)
 class Line:
-    """A `webhook.controller.rings.gossip.healer.Line`."""
+    """A `webhook.controller.rings.gossip.roster.Line`."""
 
     nodes: Nodes
     random: Random
     minorities: list[str] = field(default_factory=list)
     """Each time that a leader was named to a member whose gateway shows less than most of the group's pods."""
 
-    def speaker(self, pod: Member) -> Speaker | Silence:
+    def identify(self, pod: Member) -> Speaker | ProbeError:
         there = self._reach(pod)
-        return there if isinstance(there, Silence) else speaker(there.services()) or Silence.HIDDEN
+        return there if isinstance(there, ProbeError) else speaker(there.services()) or ProbeError.INVALID_RESPONSE
 
-    def belief(self, pod: Member) -> Belief | Silence:
+    def fetch_state(self, pod: Member) -> ReportedState | ProbeError:
         there = self._reach(pod)
-        return there if isinstance(there, Silence) else belief(there.butterfly())
+        return there if isinstance(there, ProbeError) else belief(there.butterfly())
 
-    def tell(self, pod: Member, rumor: Rumor) -> Silence | None:
+    def send(self, pod: Member, rumor: Rumor) -> ProbeError | None:
         there = self._reach(pod)
-        if isinstance(there, Silence):
+        if isinstance(there, ProbeError):
             return there
         assert pod.ring is not None
         if isinstance(rumor, ElectionRumor):
@@ -50,8 +50,8 @@ class Line:
         there.receive(frame(rumor, self.nodes.key_of(pod.ring)))
         return None
 
-    def _reach(self, pod: Member) -> Supervisor | Silence:
+    def _reach(self, pod: Member) -> Supervisor | ProbeError:
         there = self.nodes.at(pod.address)
         if self.random.random() < LOST:
-            return Silence.UNREACHABLE
-        return there if there is not None and there.listening else Silence.CLOSED
+            return ProbeError.UNREACHABLE
+        return there if there is not None and there.listening else ProbeError.CLOSED

@@ -1,4 +1,4 @@
-"""Speak a ring's own protocol: ask Supervisors what they believe, and tell them who lives.
+"""Speak a ring's own protocol: ask Supervisors what they know, and tell them who lives.
 
 See docs/notes/supervisor.md#gossip.
 """

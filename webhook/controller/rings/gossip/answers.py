@@ -1,4 +1,4 @@
-"""Ask Supervisors what they believe, and keep only as much of it as fits: any program can invent members."""
+"""Ask Supervisors what they know, and keep only as much of it as fits: any program can invent members."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterable
 from typing import Any
 
-from webhook.controller.rings.gossip.beliefs import Belief
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.beliefs import ReportedState
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 
 MOST_LINES = 30_000
@@ -16,13 +16,13 @@ MOST_LINES = 30_000
 
 
 def gather(
-    ask: Callable[[Member], Belief | Silence], pods: Collection[Member], several: Callable[..., Iterable[Any]]
-) -> dict[str, Belief | Silence]:
+    ask: Callable[[Member], ReportedState | ProbeError], pods: Collection[Member], several: Callable[..., Iterable[Any]]
+) -> dict[str, ReportedState | ProbeError]:
     """Return the answers by pod uid. Where they are too long together, the longest ones are brief.
 
     several: the built-in `map`, or an executor's to ask several at a time.
     """
-    found: dict[str, Belief | Silence] = {}
+    found: dict[str, ReportedState | ProbeError] = {}
     lock, lines = threading.Lock(), 0
 
     def add(pod: Member) -> None:
@@ -42,11 +42,13 @@ def gather(
     return {uid: found[uid] for uid in groups}
 
 
-def _lines(answer: Belief | Silence) -> int:
-    return len(answer.members) + len(answer.elections) if isinstance(answer, Belief) else 0
+def _lines(answer: ReportedState | ProbeError) -> int:
+    return len(answer.members) + len(answer.elections) if isinstance(answer, ReportedState) else 0
 
 
-def _brief(answer: Belief | Silence, group: str) -> Belief | Silence:
-    if isinstance(answer, Silence):
+def _brief(answer: ReportedState | ProbeError, group: str) -> ReportedState | ProbeError:
+    if isinstance(answer, ProbeError):
         return answer
-    return Belief({}, {name: election for name, election in answer.elections.items() if name == group}, brief=True)
+    return ReportedState(
+        {}, {name: election for name, election in answer.elections.items() if name == group}, brief=True
+    )

@@ -63,7 +63,7 @@ class Election:
 
 
 @dataclass(frozen=True, slots=True)
-class Belief:
+class ReportedState:
     """members: by member id. elections: by service group without its organization, as in Member.service.
 
     brief: only the election of its own group is kept.
@@ -78,10 +78,10 @@ class Belief:
         return known is not None and known.lives
 
 
-def belief(answer: Any) -> Belief:
+def belief(answer: Any) -> ReportedState:
     """Read the answer to GET /butterfly. Raises ValueError if it has more entries than a Supervisor can report."""
     if not isinstance(answer, dict):
-        return Belief({}, {})
+        return ReportedState({}, {})
     said = mapping(answer, "member")
     health = mapping(said, "health")
     listed, held = mapping(said, "members"), mapping(mapping(answer, "election"), "list")
@@ -101,7 +101,7 @@ def belief(answer: Any) -> Belief:
             finished = found.get("status") == "Finished"
             name = sys.intern(group.partition("@")[0])
             elections[name] = Election(group, _number(found.get("term")), candidate, finished)
-    return Belief(members, elections)
+    return ReportedState(members, elections)
 
 
 def speaker(services: Any) -> Speaker | None:

@@ -22,105 +22,113 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import MappingProxyType
 
-from webhook.controller.rings.gossip.beliefs import Belief, Known
+from webhook.controller.rings.gossip.beliefs import Known, ReportedState
 from webhook.controller.rings.gossip.elections import elections
 from webhook.controller.rings.gossip.ends import Places
 from webhook.controller.rings.gossip.message import Health, MemberRumor
-from webhook.controller.rings.gossip.voices import SETTLE_SECONDS, Kind, Message, Voice, age
+from webhook.controller.rings.gossip.repairs import SETTLE_SECONDS, Kind, LiveSupervisor, Repair, age
 
 _DEPARTURES = 16
 """In one look. Any program can invent members, and each message is checked and sent on its own."""
 
 
 def decide(
-    voices: Sequence[Voice],
+    supervisors: Sequence[LiveSupervisor],
     places: Places,
-    buried: Iterable[str],
+    departed: Iterable[str],
     relieved: Collection[str] = (),
     led: Mapping[str, str] = MappingProxyType({}),
     now: float = 0.0,
-) -> list[Message]:
+) -> list[Repair]:
     """Return the messages that repair the ring.
 
-    buried: the members that were reported as departed within the last minute. relieved: see `elections.heir`. led: by
+    departed: the members that were reported so within the last minute. relieved: see `planned_successor`. led: by
     service group, the member that led last. now: seconds since the epoch.
     """
-    believed = {i: known for v in voices if v.belief for i, known in v.belief.members.items()}
-    live, addresses = {v.identity for v in voices}, {v.pod.address for v in voices}
+    believed = {i: known for s in supervisors if s.reported for i, known in s.reported.members.items()}
+    live, addresses = {s.identity for s in supervisors}, {s.pod.address for s in supervisors}
     replaced = {i for i, known in believed.items() if known.address in addresses} - live
     gone = replaced | ({i for i, known in believed.items() if known.address in places.ended} - live)
     leaving = {i for i, known in believed.items() if known.address in places.leaving}
-    elected = list(elections(voices, gone, leaving, places, relieved, led, now))
+    elected = list(elections(supervisors, gone, leaving, places, relieved, led, now))
     # A leader's departure opens an election among those that follow it, so all have to be told of the next one first.
-    told = {m.to.identity for m in elected if not m.patience}
-    followed = set() if told == live else {m.replaces for m in elected if not m.patience}
+    told = {m.to.identity for m in elected if not m.grace_period}
+    followed = set() if told == live else {m.replaces for m in elected if not m.grace_period}
     certain = gone if places.one_pod else replaced
-    departures = _departures(voices, believed, gone - followed, certain, set(buried) - replaced)
-    return [*_introductions(voices), *_lonely(voices, places), *elected, *departures]
+    departures = _departures(supervisors, believed, gone - followed, certain, set(departed) - replaced)
+    return [*_introductions(supervisors), *_bootstrap_single_pod(supervisors, places), *elected, *departures]
 
 
-def _core(voices: Sequence[Voice]) -> tuple[Voice, Belief] | None:
+def _core(supervisors: Sequence[LiveSupervisor]) -> tuple[LiveSupervisor, ReportedState] | None:
     """Return the one that knows the most of the others; of several, the oldest."""
 
-    def rank(pair: tuple[Voice, Belief]) -> tuple[int, tuple[float, str]]:
-        voice, belief = pair
-        return -sum(belief.lives(other.identity) for other in voices), age(voice)
+    def rank(pair: tuple[LiveSupervisor, ReportedState]) -> tuple[int, tuple[float, str]]:
+        supervisor, reported = pair
+        return -sum(reported.lives(other.identity) for other in supervisors), age(supervisor)
 
-    return min(((v, v.belief) for v in voices if v.belief), key=rank, default=None)
+    return min(((s, s.reported) for s in supervisors if s.reported), key=rank, default=None)
 
 
-def _introductions(voices: Sequence[Voice]) -> Iterator[Message]:
-    found = _core(voices)
+def _introductions(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
+    found = _core(supervisors)
     if found is None:
         return
-    core, belief = found
-    by_identity = {v.identity: v for v in voices}
-    for voice in voices:
-        if voice is core:
+    core, reported = found
+    by_identity = {s.identity: s for s in supervisors}
+    for supervisor in supervisors:
+        if supervisor is core:
             continue
-        known = belief.members.get(voice.identity)
+        known = reported.members.get(supervisor.identity)
         if known is None or not known.lives:
-            election = belief.elections.get(voice.pod.service) if voice.pod.leader else None
+            election = reported.elections.get(supervisor.pod.service) if supervisor.pod.leader else None
             leader = by_identity.get(election.leader or "") if election else None
-            if leader and not (voice.belief and voice.belief.lives(leader.identity)):
-                yield _introduction(voice, leader, voice.belief.members.get(leader.identity) if voice.belief else None)
-            yield _introduction(leader or core, voice, known)
+            if leader and not (supervisor.reported and supervisor.reported.lives(leader.identity)):
+                yield _introduction(
+                    supervisor,
+                    leader,
+                    supervisor.reported.members.get(leader.identity) if supervisor.reported else None,
+                )
+            yield _introduction(leader or core, supervisor, known)
         # The core may have been told of it while no message reached it, and it does not call the core by itself.
-        held = voice.belief and voice.belief.members.get(core.identity)
+        held = supervisor.reported and supervisor.reported.members.get(core.identity)
         if held and not held.lives:
-            yield _introduction(voice, core, held)
+            yield _introduction(supervisor, core, held)
 
 
-def _lonely(voices: Sequence[Voice], places: Places) -> Iterator[Message]:
+def _bootstrap_single_pod(supervisors: Sequence[LiveSupervisor], places: Places) -> Iterator[Repair]:
     """Introduce the only pod to itself. It then counts itself, so that one of one is a quorum."""
-    for voice in voices if places.one_pod else ():
-        if voice.pod.leader and voice.belief and not voice.belief.lives(voice.identity):
-            known = voice.belief.members.get(voice.identity)
-            yield replace(_introduction(voice, voice, known), patience=SETTLE_SECONDS)
+    for supervisor in supervisors if places.one_pod else ():
+        if supervisor.pod.leader and supervisor.reported and not supervisor.reported.lives(supervisor.identity):
+            known = supervisor.reported.members.get(supervisor.identity)
+            yield replace(_introduction(supervisor, supervisor, known), grace_period=SETTLE_SECONDS)
 
 
-def _introduction(to: Voice, about: Voice, known: Known | None) -> Message:
+def _introduction(to: LiveSupervisor, about: LiveSupervisor, known: Known | None) -> Repair:
     """Say that a member lives. One that is held for dead needs a higher incarnation."""
     incarnation = 0 if known is None else known.incarnation + 1
     rumor = MemberRumor(about.identity, about.pod.address, incarnation, Health.ALIVE)
-    return Message(Kind.INTRODUCTION, to, rumor, about)
+    return Repair(Kind.JOIN, to, rumor, about)
 
 
 def _departures(
-    voices: Sequence[Voice], believed: Mapping[str, Known], gone: set[str], certain: set[str], buried: set[str]
-) -> Iterator[Message]:
+    supervisors: Sequence[LiveSupervisor],
+    believed: Mapping[str, Known],
+    gone: set[str],
+    certain: set[str],
+    departed: set[str],
+) -> Iterator[Repair]:
     """Tell every Supervisor that was asked, because elections wait for it, and rumors take seconds to spread.
 
     Omit one that knows the member at another address, because no container is known to have ended there.
     """
-    for voice in voices:
-        members = voice.belief.members if voice.belief else {}
+    for supervisor in supervisors:
+        members = supervisor.reported.members if supervisor.reported else {}
         staying = {identity: known for identity, known in members.items() if known.health != Health.DEPARTED}
-        most = len(staying.keys() | buried | {voice.identity}) // 2
+        most = len(staying.keys() | departed | {supervisor.identity}) // 2
         found = {i for i in staying.keys() & gone if staying[i].address == believed[i].address}
         for identity in sorted(found)[:_DEPARTURES]:
-            if identity in certain or identity in buried or len(buried) < most:
-                buried |= {identity} - certain
+            if identity in certain or identity in departed or len(departed) < most:
+                departed |= {identity} - certain
                 known = staying[identity]
                 rumor = MemberRumor(identity, known.address, known.incarnation, Health.DEPARTED)
-                yield Message(Kind.DEPARTURE, voice, rumor)
+                yield Repair(Kind.DEPARTURE, supervisor, rumor)

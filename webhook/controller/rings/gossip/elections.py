@@ -19,104 +19,116 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from webhook.controller.rings.gossip.beliefs import Belief, Election
+from webhook.controller.rings.gossip.beliefs import Election, ReportedState
 from webhook.controller.rings.gossip.ends import Places
 from webhook.controller.rings.gossip.message import ElectionRumor, Health
-from webhook.controller.rings.gossip.voices import CHOICE_SECONDS, SETTLE_SECONDS, Kind, Message, Voice, age, by_group
+from webhook.controller.rings.gossip.repairs import (
+    CHOICE_SECONDS,
+    SETTLE_SECONDS,
+    Kind,
+    LiveSupervisor,
+    Repair,
+    age,
+    by_group,
+)
 from webhook.controller.rings.pods import Member
 
 
 def elections(
-    voices: Sequence[Voice],
+    supervisors: Sequence[LiveSupervisor],
     gone: set[str],
     leaving: set[str],
     places: Places,
     relieved: Collection[str],
     led: Mapping[str, str],
     now: float,
-) -> Iterator[Message]:
+) -> Iterator[Repair]:
     """Tell those who follow a lost leader, hang in an election or have another result than most of their group.
 
-    leaving: members whose pod is being deleted. relieved: see `heir`. led: by group, the member that led last.
+    leaving: terminating members. relieved: see `planned_successor`. led: by group, the member that led last.
     """
     lost = gone | leaving
-    for group, of_group in sorted(by_group(voices).items()):
-        members = {v.identity: v for v in of_group}
-        said = [(v, e) for v in members.values() if v.belief and (e := v.belief.elections.get(group))]
+    for group, of_group in sorted(by_group(supervisors).items()):
+        members = {s.identity: s for s in of_group}
+        said = [(s, e) for s in members.values() if s.reported and (e := s.reported.elections.get(group))]
         leader = _chosen(members, (e for _, e in said if e.finished))
         # A leader without a quorum steps down. Those that it cannot reach follow it until they take it for dead.
-        cut_off = {v.identity for v, e in said if not e.finished and not _quorum(v, gone, places)}
+        cut_off = {s.identity for s, e in said if not e.finished and not _quorum(s, gone, places)}
         if leader and leader.identity in cut_off:
             lost, leader = lost | cut_off, None
-        if any(_unheard(e.leader, v.belief, members, lost) for v, e in said):
+        if any(_leader_is_unreachable(e.leader, s.reported, members, lost) for s, e in said):
             continue
         kind, before = Kind.RESULT, ""
         # A `suitability` hook compares what only the members know, so its election gets the time to end.
-        elects = any(v.chooses or not v.pod.appointed for v in members.values())
+        elects = any(s.chooses or not s.pod.appointed for s in members.values())
         # Of an open election, the leader whose end has caused it, unless the members are to elect the next one.
         opened = "" if elects else led.get(group, "")
-        followed = {v.identity: e.leader or opened for v, e in said}
+        followed = {s.identity: e.leader or opened for s, e in said}
         deciding = leader is None and elects
-        if leader is None and not deciding and any(followed[v.identity] in lost for v, _ in said):
-            leader = _successor([v for v in members.values() if v.identity not in cut_off])
-        elif leader and not elects and (found := heir(leader, members.values(), relieved, now)):
+        if leader is None and not deciding and any(followed[s.identity] in lost for s, _ in said):
+            leader = _successor([s for s in members.values() if s.identity not in cut_off])
+        elif leader and not elects and (found := planned_successor(leader, members.values(), relieved, now)):
             before, (leader, kind) = leader.identity, found
         leader = leader or _chosen(members, (e for _, e in said)) or min(members.values(), key=age)
-        for voice, election in said:
-            orphan = followed[voice.identity] in lost
-            if election.leader == leader.identity or (orphan and deciding) or not _quorum(voice, gone, places):
+        for supervisor, election in said:
+            orphan = followed[supervisor.identity] in lost
+            if election.leader == leader.identity or (orphan and deciding) or not _quorum(supervisor, gone, places):
                 continue
-            patience = CHOICE_SECONDS if deciding else 0.0 if orphan or kind is not Kind.RESULT else SETTLE_SECONDS
+            grace_period = CHOICE_SECONDS if deciding else 0.0 if orphan or kind is not Kind.RESULT else SETTLE_SECONDS
             rumor = ElectionRumor(leader.identity, election.group, election.term, tuple(sorted(members)))
-            reason = Kind.SUCCESSION if orphan else kind
-            replaces = followed[voice.identity] if orphan else before
-            yield Message(reason, voice, rumor, leader, patience=patience, replaces=replaces)
+            reason = Kind.FAILOVER if orphan else kind
+            replaces = followed[supervisor.identity] if orphan else before
+            yield Repair(reason, supervisor, rumor, leader, grace_period=grace_period, replaces=replaces)
 
 
-def _unheard(leader: str | None, belief: Belief | None, members: Collection[str], lost: Collection[str]) -> bool:
+def _leader_is_unreachable(
+    leader: str | None, reported: ReportedState | None, members: Collection[str], lost: Collection[str]
+) -> bool:
     """Return whether a live member leads that does not answer the controller."""
-    return bool(leader and belief and belief.lives(leader)) and leader not in members and leader not in lost
+    return bool(leader and reported and reported.lives(leader)) and leader not in members and leader not in lost
 
 
-def _successor(members: Collection[Voice]) -> Voice | None:
+def _successor(members: Collection[LiveSupervisor]) -> LiveSupervisor | None:
     """Return the oldest ready member, if possible of the newest owner: a rollout deletes the other pods next."""
-    newest = max((v.pod for v in members), key=lambda pod: pod.created, default=None)
-    ready = (v for v in members if v.pod.ready)
-    return min(ready, key=lambda v: (newest is None or v.pod.owner != newest.owner, age(v)), default=None)
+    newest = max((s.pod for s in members), key=lambda pod: pod.created, default=None)
+    ready = (s for s in members if s.pod.ready)
+    return min(ready, key=lambda s: (newest is None or s.pod.owner != newest.owner, age(s)), default=None)
 
 
-def _chosen(members: Mapping[str, Voice], elections: Iterable[Election]) -> Voice | None:
+def _chosen(members: Mapping[str, LiveSupervisor], elections: Iterable[Election]) -> LiveSupervisor | None:
     """Return the living member that most of these elections are for."""
     votes = Counter(e.candidate for e in elections if e.candidate in members)
     return members[min(votes, key=lambda identity: (-votes[identity], identity))] if votes else None
 
 
-def _quorum(voice: Voice, gone: set[str], places: Places) -> bool:
+def _quorum(supervisor: LiveSupervisor, gone: set[str], places: Places) -> bool:
     """Return whether it sees most of its ring, as a Supervisor counts, and of its group, as Kubernetes lists it.
 
     Half of a split ring gets no leader from us. The same look introduces a lone Supervisor to itself.
     """
-    members = voice.belief.members if voice.belief else {}
+    members = supervisor.reported.members if supervisor.reported else {}
     staying = {identity for identity, known in members.items() if known.health != Health.DEPARTED}
     alive = [members[identity].address for identity in staying - gone if members[identity].health == Health.ALIVE]
-    listed = places.groups.get(voice.pod.service, frozenset())
-    if listed and 2 * len(listed & {voice.pod.address, *alive}) <= len(listed):
+    listed = places.groups.get(supervisor.pod.service, frozenset())
+    if listed and 2 * len(listed & {supervisor.pod.address, *alive}) <= len(listed):
         return False
     return 2 * len(alive) > len(staying) or (places.one_pod and not staying)
 
 
-def heir(leader: Voice, members: Collection[Voice], relieved: Collection[str], now: float) -> tuple[Voice, Kind] | None:
+def planned_successor(
+    leader: LiveSupervisor, members: Collection[LiveSupervisor], relieved: Collection[str], now: float
+) -> tuple[LiveSupervisor, Kind] | None:
     """Return who should lead, and why; None while the leader should stay.
 
     members: of the group. relieved: members that were replaced lately because they were not healthy. They do not lead
     again soon, so that leadership does not go round where leading itself makes a service ill.
     """
-    ready = [v for v in members if v.pod.ready and v.identity != leader.identity and v.identity not in relieved]
-    newer = _newer(leader.pod, [v.pod for v in members])
-    if new := [v for v in ready if v.pod.workload == leader.pod.workload and v.pod.template in newer]:
+    ready = [s for s in members if s.pod.ready and s.identity != leader.identity and s.identity not in relieved]
+    newer = _newer(leader.pod, [s.pod for s in members])
+    if new := [s for s in ready if s.pod.workload == leader.pod.workload and s.pod.template in newer]:
         return min(new, key=age), Kind.HANDOVER
     if ready and _is_unhealthy(leader.pod, now):
-        return min(ready, key=age), Kind.RELIEF
+        return min(ready, key=age), Kind.REPLACE_UNHEALTHY
     return None
 
 

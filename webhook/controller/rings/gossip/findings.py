@@ -6,16 +6,16 @@ from collections.abc import Iterator
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.findings import Code
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.view import Names, View
 from webhook.runtime.findings import Finding, listed
 
-_SILENCE = {
-    Silence.UNREACHABLE: (Code.CONTROLLER_BLOCKED, "connections from the controller time out"),
-    Silence.CLOSED: (Code.GATEWAY_CLOSED, "the HTTP gateway refuses connections"),
-    Silence.HIDDEN: (Code.GATEWAY_CLOSED, "the HTTP gateway does not answer as a Supervisor's does"),
-    Silence.TOKEN: (Code.GATEWAY_GUARDED, "the HTTP gateway asks for a token"),
-    Silence.KEY: (Code.KEY_UNKNOWN, "the controller does not know the ring key"),
+_PROBE_ERRORS = {
+    ProbeError.UNREACHABLE: (Code.CONTROLLER_BLOCKED, "connections from the controller time out"),
+    ProbeError.CLOSED: (Code.GATEWAY_CLOSED, "the HTTP gateway refuses connections"),
+    ProbeError.INVALID_RESPONSE: (Code.GATEWAY_CLOSED, "the HTTP gateway does not answer as a Supervisor's does"),
+    ProbeError.TOKEN: (Code.GATEWAY_GUARDED, "the HTTP gateway asks for a token"),
+    ProbeError.KEY: (Code.KEY_UNKNOWN, "the controller does not know the ring key"),
 }
 
 
@@ -32,7 +32,7 @@ def findings(ring: Ring, seen: View) -> Iterator[Finding]:
     if waiting := [group for group, leader in seen.leaders.items() if not leader]:
         yield Finding(Code.ELECTION_OPEN, f"no leader yet: {listed(waiting)}")
     for why, pods in seen.silent.items():
-        code, what = _SILENCE[why]
+        code, what = _PROBE_ERRORS[why]
         yield Finding(code, f"{some(pods)}: {what}", _full(ring, pods))
 
 

@@ -12,14 +12,14 @@ from operator import itemgetter
 from typing import Any
 
 from webhook.controller.rings.gossip.answers import gather
-from webhook.controller.rings.gossip.beliefs import Belief, Speaker
+from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
 from webhook.controller.rings.gossip.decide import decide
 from webhook.controller.rings.gossip.ends import Ends
 from webhook.controller.rings.gossip.message import ElectionRumor, MemberRumor
 from webhook.controller.rings.gossip.recent import Recent
-from webhook.controller.rings.gossip.roster import Line, Roster, Silence, is_in
-from webhook.controller.rings.gossip.standing import MOST_ASKED, Crowd, Standing, electorate, standings
-from webhook.controller.rings.gossip.voices import SETTLE_SECONDS, Kind, Message, Voice, by_group
+from webhook.controller.rings.gossip.repairs import SETTLE_SECONDS, Kind, LiveSupervisor, Repair, by_group
+from webhook.controller.rings.gossip.roster import Line, ProbeError, Roster, is_in
+from webhook.controller.rings.gossip.standing import MOST_ASKED, Standing, VoteCache, electorate, standings
 from webhook.controller.rings.pods import Member
 
 ASKED_AT_ONCE = 8
@@ -47,16 +47,16 @@ _MOST_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class HealResult:
     """What came of a look.
 
     silent: by pod uid. standings: by service group, where the group has a leader. again: seconds until the next look,
     None for the usual sweep.
     """
 
-    voices: Sequence[Voice] = ()
-    told: Sequence[Message] = ()
-    silent: Mapping[str, Silence] = field(default_factory=dict)
+    supervisors: Sequence[LiveSupervisor] = ()
+    told: Sequence[Repair] = ()
+    silent: Mapping[str, ProbeError] = field(default_factory=dict)
     standings: Mapping[str, Standing] = field(default_factory=dict)
     again: float | None = None
 
@@ -92,11 +92,11 @@ class Healer:
         self._map = map
         self._roster = Roster(line, map)
         self._ends = Ends()
-        self._crowd = Crowd()
+        self._votes = VoteCache()
         self._recent = Recent()
         self._leaders: dict[str, str | None] = {}
         self._led: dict[str, str] = {}  # by group, the member that led last
-        self._led_in: dict[str, Voice] = {}  # by pod uid, the Supervisor that led there last
+        self._led_in: dict[str, LiveSupervisor] = {}  # by pod uid, the Supervisor that led there last
         self._turn = 0  # who is asked next
         self._wrong = 0  # looks in a row that found something wrong
         self._unchecked = 0  # Supervisors to ask until the ring counts as whole again
@@ -104,14 +104,14 @@ class Healer:
         self._waits = 0  # looks in a row with such a group
         self._appointed: dict[str, _Appointment] = {}  # by group
 
-    def look(
+    def heal(
         self,
         members: Iterable[Member],
         now: float,
         *,
         cut_off: Collection[str] = (),
         connected: Collection[str] = (),
-    ) -> Look:
+    ) -> HealResult:
         """Ask, decide and tell once.
 
         members: of the ring, as Kubernetes has them. now: seconds since the epoch. cut_off: pods whose Supervisor may
@@ -120,30 +120,30 @@ class Healer:
         self.looked_at, members = now, list(members)
         ended = self._ends.note(members, now)
         answered = self._roster.call([m for m in members if m.live and m.running_since is not None], now)
-        voices = self._roster.voices
-        told: list[Message] = []
-        deaf: dict[str, Silence] = {}
+        supervisors = self._roster.supervisors
+        told: list[Repair] = []
+        failed: dict[str, ProbeError] = {}
         found: dict[str, Standing] = {}
-        if len(voices) > 1 or any(v.pod.leader for v in voices):
-            asked = self._asked(voices, cut_off, now, doubtful=ended or answered or self._unchecked > 0)
-            voices, lost = self._ask(voices, asked, now)
-            dead = self._dead_leaders(voices, lost, now)
-            voices = [v for v in voices if v.pod.uid not in dead]
+        if len(supervisors) > 1 or any(s.pod.leader for s in supervisors):
+            asked = self._asked(supervisors, cut_off, now, recheck=ended or answered or self._unchecked > 0)
+            supervisors, lost = self._ask(supervisors, asked, now)
+            dead = self._dead_leaders(supervisors, lost, now)
+            supervisors = [s for s in supervisors if s.pod.uid not in dead]
             places = self._ends.places(self._roster.unclear(now))
-            whole = [replace(v, belief=None) if v.belief and v.belief.brief else v for v in voices]
-            wanted = decide(whole, places, self._recent.buried(now), self._recent.relieved(now), self._led, now)
+            whole = [replace(s, reported=None) if s.reported and s.reported.brief else s for s in supervisors]
+            wanted = decide(whole, places, self._recent.departed(now), self._recent.relieved(now), self._led, now)
             if self._appointed:  # to check that a pod is gone can take a second
                 wanted = [m for m in wanted if m.kind is not Kind.DEPARTURE]
-            told, deaf = self._tell(self._recent.due(wanted, now)[:_TOLD_AT_ONCE], members, now)
-            self._judge(len(voices), len(asked), wrong=bool(wanted or lost) or self._leaders_differ(voices))
-            heard, voices = self._crowd.with_earlier(voices, now), whole
+            told, failed = self._tell(self._recent.due(wanted, now)[:_TOLD_AT_ONCE], members, now)
+            self._judge(len(supervisors), len(asked), wrong=bool(wanted or lost) or self._leaders_differ(supervisors))
+            heard, supervisors = self._votes.with_cached_votes(supervisors, now), whole
             found = dict(standings(heard, members, now, ended=dead, handing_over=self._appointed))
             crashed = self._crashed_leaders(members)
             found = {group: replace(standing, ended=crashed) for group, standing in found.items()}
             leaving = [m for m in members if m.gone and m.uid in connected and m.service in self._appointed]
             found |= {group: replace(found[group], leader="") for group in self._still_led(leaving) if group in found}
         self._await_leaders(found, now, fresh=ended or answered or bool(told))
-        return Look(voices, told, self._roster.silent | deaf, found, self._again(now))
+        return HealResult(supervisors, told, self._roster.silent | failed, found, self._again(now))
 
     def _await_leaders(self, found: Mapping[str, Standing], now: float, *, fresh: bool) -> None:
         """Remember which groups to ask again soon, those that were asked longest ago first."""
@@ -171,35 +171,37 @@ class Healer:
         leaders = min(_MOST_SECONDS, usual * 1.25**waits) if self._unsettled else None
         return min((t for t in (pace, leaders, self._roster.next_call(now)) if t is not None), default=None)
 
-    # -- what the Supervisors believe ---------------------------------------------------------------------------------
-    def _asked(self, voices: Sequence[Voice], cut_off: Collection[str], now: float, *, doubtful: bool) -> list[Member]:
+    # -- what the Supervisors report ---------------------------------------------------------------------------------
+    def _asked(
+        self, supervisors: Sequence[LiveSupervisor], cut_off: Collection[str], now: float, *, recheck: bool
+    ) -> list[Member]:
         """Choose the leaders, one in turn, and one that could hang in an election; in doubt several.
 
         A leader that has lost its quorum steps down, and the others do not notice for some seconds.
         """
-        turn = self._turn % len(voices)
-        in_turn = [*voices[turn:], *voices[:turn]]
+        turn = self._turn % len(supervisors)
+        in_turn = [*supervisors[turn:], *supervisors[:turn]]
         # Anyone who may change pods can label all of them as leaders.
-        first = [v for v in in_turn if v.pod.uid in cut_off] + [v for v in in_turn if v.pod.mark]
-        doubtful = doubtful or bool(cut_off)
-        waiting = [v for v in voices if v.pod.leader and not v.pod.ready]
-        order = [*(voices[:1] if doubtful else ()), *waiting, *in_turn]
-        most = max(2, min(ASKED_AT_ONCE, _LINES_AT_ONCE // len(voices))) if doubtful else 1 + bool(waiting)
-        chosen = list({v.pod.uid: v.pod for v in order}.values())[:most]
-        asked = [v.pod for v in first[:MOST_ASKED]] + chosen + [v.pod for v in self._electors(voices, now)]
+        first = [s for s in in_turn if s.pod.uid in cut_off] + [s for s in in_turn if s.pod.mark]
+        recheck = recheck or bool(cut_off)
+        waiting = [s for s in supervisors if s.pod.leader and not s.pod.ready]
+        order = [*(supervisors[:1] if recheck else ()), *waiting, *in_turn]
+        most = max(2, min(ASKED_AT_ONCE, _LINES_AT_ONCE // len(supervisors))) if recheck else 1 + bool(waiting)
+        chosen = list({s.pod.uid: s.pod for s in order}.values())[:most]
+        asked = [s.pod for s in first[:MOST_ASKED]] + chosen + [s.pod for s in self._electors(supervisors, now)]
         return list({pod.uid: pod for pod in asked}.values())
 
-    def _electors(self, voices: Sequence[Voice], now: float) -> list[Voice]:
+    def _electors(self, supervisors: Sequence[LiveSupervisor], now: float) -> list[LiveSupervisor]:
         """Choose most members of each group whose leader is not certain, and those that may lead it."""
-        found: list[Voice] = []
-        groups = by_group(voices)
+        found: list[LiveSupervisor] = []
+        groups = by_group(supervisors)
         for group in self._unsettled:
             of_group = groups.get(group, [])
-            electors = electorate((v.pod for v in of_group), now)
+            electors = electorate((s.pod for s in of_group), now)
             leader = self._leaders.get(group)
-            known = {v.identity for v in of_group if v.pod.mark or v.identity == leader}
-            ranks = [(v.identity not in known, v.pod.uid not in electors, self._crowd.has_heard(v)) for v in of_group]
-            first = [v for _, v in sorted(zip(ranks, of_group, strict=True), key=itemgetter(0))]
+            known = {s.identity for s in of_group if s.pod.mark or s.identity == leader}
+            ranks = [(s.identity not in known, s.pod.uid not in electors, self._votes.has_vote(s)) for s in of_group]
+            first = [s for _, s in sorted(zip(ranks, of_group, strict=True), key=itemgetter(0))]
             found += first[: max(ASKED_AT_ONCE, min(len(electors) // 2 + 1, MOST_ASKED))]
             if len(found) >= MOST_ASKED:
                 break
@@ -210,36 +212,38 @@ class Healer:
 
         leaving: pods that are being deleted.
         """
-        answers = gather(self._line.belief, leaving, self._map)
+        answers = gather(self._line.fetch_state, leaving, self._map)
         for pod in leaving:
             answer = answers[pod.uid]
-            election = answer.elections.get(pod.service) if isinstance(answer, Belief) else None
+            election = answer.elections.get(pod.service) if isinstance(answer, ReportedState) else None
             if election and election.leader == self._appointed[pod.service].replaces:
                 yield pod.service
 
     def _ask(
-        self, voices: Sequence[Voice], pods: Sequence[Member], now: float
-    ) -> tuple[list[Voice], dict[str, Silence]]:
-        """Return the voices with their beliefs, and which pods have fallen silent: the network may have changed."""
-        answers = gather(self._line.belief, pods, self._map)
-        lost = {uid: answer for uid, answer in answers.items() if isinstance(answer, Silence)}
+        self, supervisors: Sequence[LiveSupervisor], pods: Sequence[Member], now: float
+    ) -> tuple[list[LiveSupervisor], dict[str, ProbeError]]:
+        """Return them with their reports, and the pods that no longer answer: the network may have changed."""
+        answers = gather(self._line.fetch_state, pods, self._map)
+        lost = {uid: answer for uid, answer in answers.items() if isinstance(answer, ProbeError)}
         for uid, why in lost.items():
             self._roster.lose(uid, why, now)
-        heard = {uid: answer for uid, answer in answers.items() if isinstance(answer, Belief)}
-        return [replace(v, belief=heard.get(v.pod.uid)) for v in voices], lost
+        heard = {uid: answer for uid, answer in answers.items() if isinstance(answer, ReportedState)}
+        return [replace(s, reported=heard.get(s.pod.uid)) for s in supervisors], lost
 
-    def _dead_leaders(self, voices: Sequence[Voice], lost: Mapping[str, Silence], now: float) -> set[str]:
+    def _dead_leaders(
+        self, supervisors: Sequence[LiveSupervisor], lost: Mapping[str, ProbeError], now: float
+    ) -> set[str]:
         """Return the pods of leaders that refuse connections now: their Supervisor has ended."""
-        for group, members in by_group(voices).items():
-            said = [e.leader for v in members if v.belief and (e := v.belief.elections.get(group)) and e.leader]
+        for group, members in by_group(supervisors).items():
+            said = [e.leader for s in members if s.reported and (e := s.reported.elections.get(group)) and e.leader]
             if said:
                 [(self._led[group], _)] = Counter(said).most_common(1)
         led = set(self._led.values())
-        leaders = {v.pod.uid: Voice(v.pod, v.identity) for v in voices if v.identity in led}
+        leaders = {s.pod.uid: LiveSupervisor(s.pod, s.identity) for s in supervisors if s.identity in led}
         self._led_in |= leaders
         # A leader that seems to have stepped down may be another Supervisor, after a restart that is not reported yet.
-        self._roster.verify([v for v in voices if v.identity in led and _denies_leading(v)], now)
-        dead = [v.pod for uid, v in leaders.items() if lost.get(uid) is Silence.CLOSED]
+        self._roster.verify([s for s in supervisors if s.identity in led and _denies_leading(s)], now)
+        dead = [s.pod for uid, s in leaders.items() if lost.get(uid) is ProbeError.CLOSED]
         for pod in dead:
             self._ends.refuse(pod, now)
         return {pod.uid for pod in dead}
@@ -249,25 +253,25 @@ class Healer:
         self._led_in = {m.uid: self._led_in[m.uid] for m in members if m.uid in self._led_in and not m.gone}
         return frozenset(uid for uid, former in self._led_in.items() if self._roster.has_ended(former))
 
-    def _leaders_differ(self, voices: Sequence[Voice]) -> bool:
+    def _leaders_differ(self, supervisors: Sequence[LiveSupervisor]) -> bool:
         """Return whether one follows another leader than the one that was asked before: a calm look asks one alone."""
-        groups = by_group(voices)
-        said = [v.belief.elections for v in voices if v.belief]
+        groups = by_group(supervisors)
+        said = [s.reported.elections for s in supervisors if s.reported]
         leaders = {group: held[group].leader for held in said for group in groups if group in held}
         before, self._leaders = self._leaders, leaders
         return any(before.get(group, leader) != leader for group, leader in leaders.items())
 
     # -- what they are told -------------------------------------------------------------------------------------------
     def _tell(
-        self, messages: Sequence[Message], members: Sequence[Member], now: float
-    ) -> tuple[list[Message], dict[str, Silence]]:
+        self, messages: Sequence[Repair], members: Sequence[Member], now: float
+    ) -> tuple[list[Repair], dict[str, ProbeError]]:
         """Tell what still holds: addresses go from pod to pod, so each one is asked again right before.
 
         Return what was told, and who could not be told anything.
         """
         pods = {pod.uid: pod for m in messages for pod in self._concerned(m)}
-        answers = dict(zip(pods, self._map(self._line.speaker, pods.values()), strict=True))
-        told, deaf = [], {}
+        answers = dict(zip(pods, self._map(self._line.identify, pods.values()), strict=True))
+        told, failed = [], {}
         appointed = {m.to.pod.service: m.rumor for m in messages if isinstance(m.rumor, ElectionRumor)}
         stale = {group for group in appointed if not self._current([m for m in members if m.service == group])}
         self._tell_leaving([m for m in members if m.gone and m.service in appointed.keys() - stale], appointed)
@@ -278,7 +282,7 @@ class Healer:
                 continue
             if not self._holds(message, answers, now):
                 continue
-            trouble = self._line.tell(message.to.pod, message.rumor)
+            trouble = self._line.send(message.to.pod, message.rumor)
             if trouble is None:
                 self._recent.say(message, now)
                 told.append(message)
@@ -286,17 +290,17 @@ class Healer:
                     about = message.about.pod.uid, message.replaces
                     self._appointed[message.to.pod.service] = _Appointment(*about, now)
             else:
-                deaf[message.to.pod.uid] = trouble
-        return told, deaf
+                failed[message.to.pod.uid] = trouble
+        return told, failed
 
     def _tell_leaving(self, pods: Iterable[Member], appointed: Mapping[str, ElectionRumor]) -> None:
         """Tell members whose pod is being deleted, too: they would go on to tell the others of the former leader."""
         running = [pod for pod in pods if pod.running_since is not None]
-        for pod, answer in zip(running, self._map(self._line.speaker, running), strict=True):
+        for pod, answer in zip(running, self._map(self._line.identify, running), strict=True):
             if isinstance(answer, Speaker) and is_in(pod, answer.hostname) and self._allowed():
-                self._line.tell(pod, appointed[pod.service])
+                self._line.send(pod, appointed[pod.service])
 
-    def _concerned(self, message: Message) -> Iterator[Member]:
+    def _concerned(self, message: Repair) -> Iterator[Member]:
         """Yield the pods at the addresses that the message relies on."""
         yield message.to.pod
         if message.about is not None:
@@ -306,18 +310,20 @@ class Healer:
         if replaced := self._replaced(message):
             yield replaced
 
-    def _replaced(self, message: Message) -> Member | None:
+    def _replaced(self, message: Repair) -> Member | None:
         """Return the pod in which the container of the leader until now is said to have ended."""
-        if message.kind is not Kind.SUCCESSION:
+        if message.kind is not Kind.FAILOVER:
             return None
-        known = message.to.belief and message.to.belief.members.get(message.replaces)
+        known = message.to.reported and message.to.reported.members.get(message.replaces)
         return self._ends.ended_at(known.address) if known else None
 
-    def _holds(self, message: Message, answers: Mapping[str, Speaker | Silence], now: float) -> bool:
-        for voice in filter(None, (message.to, message.about)):
-            answer = answers[voice.pod.uid]
-            if not isinstance(answer, Speaker) or answer.identity != voice.identity:
-                self._roster.lose(voice.pod.uid, answer if isinstance(answer, Silence) else Silence.CLOSED, now)
+    def _holds(self, message: Repair, answers: Mapping[str, Speaker | ProbeError], now: float) -> bool:
+        for supervisor in filter(None, (message.to, message.about)):
+            answer = answers[supervisor.pod.uid]
+            if not isinstance(answer, Speaker) or answer.identity != supervisor.identity:
+                self._roster.lose(
+                    supervisor.pod.uid, answer if isinstance(answer, ProbeError) else ProbeError.CLOSED, now
+                )
                 return False
         replaced = self._replaced(message)
         if replaced and _still_runs(message.replaces, replaced, answers[replaced.uid]):
@@ -327,16 +333,16 @@ class Healer:
         pod = self._ends.pod_at(message.rumor.at)
         answer = answers[pod.uid]
         # Any pod can invent members. The message must not show what has an address that the ring no longer has.
-        if isinstance(answer, Silence) and self._ends.is_held(message.rumor.at):
-            return answer in (Silence.CLOSED, Silence.UNREACHABLE)
+        if isinstance(answer, ProbeError) and self._ends.is_held(message.rumor.at):
+            return answer in (ProbeError.CLOSED, ProbeError.UNREACHABLE)
         return not _still_runs(message.rumor.member, pod, answer)
 
 
-def _denies_leading(voice: Voice) -> bool:
-    election = voice.belief and voice.belief.elections.get(voice.pod.service)
-    return voice.belief is not None and not (election and election.leader == voice.identity)
+def _denies_leading(supervisor: LiveSupervisor) -> bool:
+    election = supervisor.reported and supervisor.reported.elections.get(supervisor.pod.service)
+    return supervisor.reported is not None and not (election and election.leader == supervisor.identity)
 
 
-def _still_runs(identity: str, pod: Member, answer: Speaker | Silence) -> bool:
+def _still_runs(identity: str, pod: Member, answer: Speaker | ProbeError) -> bool:
     """Return whether a member answers in its pod, and not in another one that has its address now."""
     return isinstance(answer, Speaker) and answer.identity == identity and is_in(pod, answer.hostname)

@@ -15,10 +15,10 @@ from typing import Any, TypeVar
 
 import orjson
 
-from webhook.controller.rings.gossip.beliefs import Belief, Speaker, belief, speaker, speaker_alone
+from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker, belief, speaker, speaker_alone
 from webhook.controller.rings.gossip.message import Rumor, endpoint, frame
 from webhook.controller.rings.gossip.push import push
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.shares import Shares
 from webhook.controller.rings.pods import Member
 
@@ -57,26 +57,26 @@ class Network:
         # Its certificate is for the clients of the service, by names that the controller does not know.
         self._tls = ssl._create_unverified_context()  # noqa: S323, SLF001
 
-    def speaker(self, pod: Member) -> Speaker | Silence:
+    def identify(self, pod: Member) -> Speaker | ProbeError:
         answer = self._ask(pod, "/services", speaker) or self._ask(pod, "/census", speaker_alone)
-        self._count(answer or Silence.HIDDEN)
-        return answer or Silence.HIDDEN
+        self._count(answer or ProbeError.INVALID_RESPONSE)
+        return answer or ProbeError.INVALID_RESPONSE
 
-    def belief(self, pod: Member) -> Belief | Silence:
+    def fetch_state(self, pod: Member) -> ReportedState | ProbeError:
         answer = self._ask(pod, "/butterfly", belief)
         self._count(answer)
         return answer
 
-    def tell(self, pod: Member, rumor: Rumor) -> Silence | None:
+    def send(self, pod: Member, rumor: Rumor) -> ProbeError | None:
         try:
             push(endpoint(pod.address), frame(rumor, self._key(pod)), timeout=CONNECT_SECONDS)
         except KeyUnknownError:
-            return Silence.KEY
+            return ProbeError.KEY
         except OSError:
-            return Silence.UNREACHABLE
+            return ProbeError.UNREACHABLE
         return None
 
-    def _ask(self, pod: Member, path: str, read: Callable[[Any], T]) -> T | Silence:
+    def _ask(self, pod: Member, path: str, read: Callable[[Any], T]) -> T | ProbeError:
         """Return what `read` makes of the answer, or why there is none."""
         try:
             with contextlib.ExitStack() as held:
@@ -84,18 +84,18 @@ class Network:
                 status = head.split(b" ", 2)[1:2]
                 if status == [b"200"]:
                     if sum(map(body.count, (b",", b":", b"[", b"{"))) > ANSWER_VALUES:
-                        return Silence.HIDDEN
+                        return ProbeError.INVALID_RESPONSE
                     if len(body) > _CHUNK:
                         held.enter_context(self._decoding)
                     return read(orjson.loads(body))
         except ConnectionRefusedError:
-            return Silence.CLOSED
+            return ProbeError.CLOSED
         # SSLError: it may want a certificate of its clients. The others: it is no answer of a Supervisor.
         except (ssl.SSLError, ValueError, RecursionError):
-            return Silence.HIDDEN
+            return ProbeError.INVALID_RESPONSE
         except OSError:
-            return Silence.UNREACHABLE
-        return Silence.TOKEN if status == [b"401"] else Silence.HIDDEN
+            return ProbeError.UNREACHABLE
+        return ProbeError.TOKEN if status == [b"401"] else ProbeError.INVALID_RESPONSE
 
     def _get(self, pod: Member, path: str, held: contextlib.ExitStack) -> bytearray:
         """Return head and body. Raises OSError, and ValueError for too much.

@@ -10,9 +10,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.healer import Look
+from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.line import KeyUnknownError
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.view import Identified, Names, View, to_text, view
 from webhook.controller.rings.index import Index
 from webhook.controller.rings.metrics import ControllerMetrics
@@ -67,26 +67,26 @@ class Reports:
         account = self._accounts.get(ring)
         return account.text if account and account.seen != View() else None
 
-    def looked(self, ring: Ring, look: Look) -> None:
+    def looked(self, ring: Ring, look: HealResult) -> None:
         """Take in what came of a look. One thread at a time has a ring."""
         for message in look.told:
             self.metrics.messages[message.kind].inc()
         if look.told:
             kinds = Counter(str(m.kind) for m in look.told)
-            self.log("info", "ring told", ring=str(ring), members=len(look.voices), **kinds)
+            self.log("info", "ring told", ring=str(ring), members=len(look.supervisors), **kinds)
         members = [m for m in self.index.members(ring) if m.injected]
         if not members:
             self._accounts.pop(ring, None)
             return
         now = time.time()
-        locked = {v.pod.uid: Silence.KEY for v in look.voices if self._locked(v.pod)}
+        locked = {s.pod.uid: ProbeError.KEY for s in look.supervisors if self._locked(s.pod)}
         silent = locked | dict(look.silent)
         seen = view(ring, members, replace(look, silent=silent), partial(self._of_others, ring), now)
         before = self._accounts.get(ring)
         split = self._split(ring, members, before.split if before else None, seen, now)
         if split:
             seen = replace(seen, lost=split.lost)
-        keyless = frozenset((v.identity, v.pod.address) for v in look.voices if not v.pod.keyed)
+        keyless = frozenset((s.identity, s.pod.address) for s in look.supervisors if not s.pod.keyed)
         account = _Account(seen, to_text(seen), split, keyless)
         self._accounts[ring] = account
         if before is None or before.text != account.text:

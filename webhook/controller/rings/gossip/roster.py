@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Protocol
 
-from webhook.controller.rings.gossip.beliefs import Belief, Speaker
+from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
 from webhook.controller.rings.gossip.message import Rumor
-from webhook.controller.rings.gossip.voices import Voice, age
+from webhook.controller.rings.gossip.repairs import LiveSupervisor, age
 from webhook.controller.rings.pods import Member
 
 _SOONEST, _LATEST = 0.25, 60.0
@@ -20,26 +20,26 @@ within a second, and one behind a NetworkPolicy costs a question a minute."""
 _STARTING_SECONDS = 5.0
 
 
-class Silence(StrEnum):
+class ProbeError(StrEnum):
     """Why a Supervisor does not answer, or cannot be told anything."""
 
     CLOSED = "closed"
     UNREACHABLE = "unreachable"
     TOKEN = "token"  # noqa: S105 -- the word, not a token
-    HIDDEN = "hidden"
+    INVALID_RESPONSE = "hidden"
     KEY = "key"
 
 
 class Line(Protocol):
     """The way to the Supervisors. Calls block, and come from several threads."""
 
-    def speaker(self, pod: Member) -> Speaker | Silence:
+    def identify(self, pod: Member) -> Speaker | ProbeError:
         """Return which Supervisor answers at the pod's address now."""
 
-    def belief(self, pod: Member) -> Belief | Silence:
-        """Return what it believes."""
+    def fetch_state(self, pod: Member) -> ReportedState | ProbeError:
+        """Return what it knows."""
 
-    def tell(self, pod: Member, rumor: Rumor) -> Silence | None:
+    def send(self, pod: Member, rumor: Rumor) -> ProbeError | None:
         """Send a rumor. Return why that cannot be done, None when it was taken."""
 
 
@@ -51,7 +51,7 @@ class _Entry:
     heard: float
     due: float = 0.0
     speaker: Speaker | None = None
-    silence: Silence = Silence.CLOSED
+    error: ProbeError = ProbeError.CLOSED
 
 
 @dataclass(slots=True)
@@ -66,14 +66,14 @@ class Roster:
         """Ask those that are not known yet who they are, and return whether another one has answered."""
         self._entries = {m.uid: self._entry(m, now) for m in running}
         asked = [e for e in self._entries.values() if e.speaker is None and e.due <= now]
-        answers = self.map(self.line.speaker, [e.pod for e in asked])
+        answers = self.map(self.line.identify, [e.pod for e in asked])
         for entry, answer in zip(asked, answers, strict=True):
-            if isinstance(answer, Silence):
+            if isinstance(answer, ProbeError):
                 self._silent(entry, answer, now)
             elif is_in(entry.pod, answer.hostname):
                 entry.speaker = answer
             else:  # the address has gone to another pod
-                self._silent(entry, Silence.CLOSED, now)
+                self._silent(entry, ProbeError.CLOSED, now)
         return any(e.speaker is not None for e in asked)
 
     def _entry(self, pod: Member, now: float) -> _Entry:
@@ -83,38 +83,40 @@ class Roster:
         known.pod = pod
         return known
 
-    def _silent(self, entry: _Entry, why: Silence, now: float) -> None:
-        entry.speaker, entry.silence = None, why
+    def _silent(self, entry: _Entry, why: ProbeError, now: float) -> None:
+        entry.speaker, entry.error = None, why
         entry.due = now + min(_LATEST, max(_SOONEST, (now - entry.heard) / _PART))
 
-    def lose(self, uid: str, why: Silence, now: float) -> None:
+    def lose(self, uid: str, why: ProbeError, now: float) -> None:
         """Note that a Supervisor does not answer any more, or is another one: who is there is asked anew."""
         self._entries[uid].heard = now
         self._silent(self._entries[uid], why, now)
 
-    def verify(self, voices: Sequence[Voice], now: float) -> None:
+    def verify(self, supervisors: Sequence[LiveSupervisor], now: float) -> None:
         """Read their member ids again, and forget those that have changed."""
-        for voice, answer in zip(voices, self.map(self.line.speaker, [v.pod for v in voices]), strict=True):
-            if isinstance(answer, Speaker) and answer.identity != voice.identity:
-                self.lose(voice.pod.uid, Silence.CLOSED, now)
+        for supervisor, answer in zip(
+            supervisors, self.map(self.line.identify, [s.pod for s in supervisors]), strict=True
+        ):
+            if isinstance(answer, Speaker) and answer.identity != supervisor.identity:
+                self.lose(supervisor.pod.uid, ProbeError.CLOSED, now)
 
-    def has_ended(self, voice: Voice) -> bool:
+    def has_ended(self, supervisor: LiveSupervisor) -> bool:
         """Return whether its container has stopped or restarted, refuses connections, or has another Supervisor."""
-        entry = self._entries.get(voice.pod.uid)
-        if entry is None or entry.pod.running_since != voice.pod.running_since:
+        entry = self._entries.get(supervisor.pod.uid)
+        if entry is None or entry.pod.running_since != supervisor.pod.running_since:
             return True
-        return entry.speaker.identity != voice.identity if entry.speaker else entry.silence is Silence.CLOSED
+        return entry.speaker.identity != supervisor.identity if entry.speaker else entry.error is ProbeError.CLOSED
 
     @property
-    def voices(self) -> list[Voice]:
+    def supervisors(self) -> list[LiveSupervisor]:
         """Return those that have said who they are, the oldest first."""
         known = ((e.pod, e.speaker) for e in self._entries.values() if e.speaker is not None)
-        return sorted((Voice(pod, speaker.identity, speaker.chooses) for pod, speaker in known), key=age)
+        return sorted((LiveSupervisor(pod, speaker.identity, speaker.chooses) for pod, speaker in known), key=age)
 
     @property
-    def silent(self) -> dict[str, Silence]:
+    def silent(self) -> dict[str, ProbeError]:
         """Return those that have not, by pod uid."""
-        return {uid: e.silence for uid, e in self._entries.items() if e.speaker is None}
+        return {uid: e.error for uid, e in self._entries.items() if e.speaker is None}
 
     def unclear(self, now: float) -> Collection[str]:
         """Return the addresses where a Supervisor may live that does not say who it is.
@@ -123,7 +125,7 @@ class Roster:
         """
         silent = (e for e in self._entries.values() if e.speaker is None)
         starts = _STARTING_SECONDS
-        return {e.pod.address for e in silent if e.silence is not Silence.CLOSED or now - e.heard > starts}
+        return {e.pod.address for e in silent if e.error is not ProbeError.CLOSED or now - e.heard > starts}
 
     def next_call(self, now: float) -> float | None:
         """Return the seconds until a silent one is due, None when all have answered."""

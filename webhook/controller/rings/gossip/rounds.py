@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.healer import Healer, Look
+from webhook.controller.rings.gossip.healer import Healer, HealResult
 from webhook.controller.rings.gossip.lifelines import Lifelines
 from webhook.controller.rings.gossip.roster import Line
 from webhook.controller.rings.gossip.shares import Shares
@@ -57,7 +57,7 @@ class Rounds:
     members: Callable[[Ring], Iterable[Member]]
     allowed: Callable[[], bool]
     current: Callable[[Sequence[Member]], bool]
-    looked: Callable[[Ring, Look], None]
+    looked: Callable[[Ring, HealResult], None]
     log: Log
 
     def __post_init__(self) -> None:
@@ -66,7 +66,7 @@ class Rounds:
         self._sizes: dict[Ring, int] = {}
         self._workers = Shares(_OF_ONE_NAMESPACE)
         self._stopping = threading.Event()
-        self._lifelines = Lifelines(self.look_at)
+        self._lifelines = Lifelines(self.enqueue)
         self._askers = ThreadPoolExecutor(_ASKERS, thread_name_prefix="ask")
         self._asked = Shares(_ASKERS_OF_ONE_NAMESPACE)
         self._threads = [threading.Thread(target=self._work, name=f"gossip-{n}", daemon=True) for n in range(WORKERS)]
@@ -90,7 +90,7 @@ class Rounds:
         self._healers, self._sizes = {}, {}
         self._lifelines.clear()
 
-    def look_at(self, ring: Ring) -> None:
+    def enqueue(self, ring: Ring) -> None:
         """Look at a ring, because something has happened to it."""
         if ring.name:
             self._queue.add_after(ring, self._pace(ring))
@@ -127,7 +127,7 @@ class Rounds:
         if healer is None or now < healer.looked_at:
             healer = self._healers[ring] = Healer(self.line, self._several, self.allowed, self.current)
         connected, cut_off = self._lifelines.take(ring)
-        look = healer.look(members, now, cut_off=cut_off, connected=connected)
+        look = healer.heal(members, now, cut_off=cut_off, connected=connected)
         self.looked(ring, look)
         self._lifelines.hold(ring, members)
         if members:

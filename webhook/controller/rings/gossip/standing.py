@@ -14,12 +14,12 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from webhook.controller.rings.gossip.beliefs import Belief
-from webhook.controller.rings.gossip.voices import Voice, by_group
+from webhook.controller.rings.gossip.beliefs import ReportedState
+from webhook.controller.rings.gossip.repairs import LiveSupervisor, by_group
 from webhook.controller.rings.pods import Member, groups
 
 MOST_ASKED = 64
-"""Members of one group in one look. They are a majority of up to 127: see `Crowd`."""
+"""Members of one group in one look. They are a majority of up to 127: see `VoteCache`."""
 
 _REMEMBERED_SECONDS = 30.0
 
@@ -58,7 +58,7 @@ def _joins(pod: Member, now: float) -> bool:
 
 
 def standings(
-    voices: Sequence[Voice],
+    supervisors: Sequence[LiveSupervisor],
     pods: Iterable[Member],
     now: float,
     *,
@@ -71,13 +71,13 @@ def standings(
     was named just now.
     """
     members = groups(pods)
-    for group, those in by_group(voices).items():
+    for group, those in by_group(supervisors).items():
         yield group, _standing(group, those, members.get(group, ()), now, ended, yields=group in handing_over)
 
 
 def _standing(
     group: str,
-    voices: Collection[Voice],
+    supervisors: Collection[LiveSupervisor],
     pods: Collection[Member],
     now: float,
     ended: Collection[str],
@@ -85,49 +85,55 @@ def _standing(
     yields: bool,
 ) -> Standing:
     electors = electorate(pods, now)
-    said = [(v, e.leader if (e := v.belief.elections.get(group)) else None) for v in voices if v.belief]
-    counted = [leader for v, leader in said if v.pod.uid in electors]
+    said = [(s, e.leader if (e := s.reported.elections.get(group)) else None) for s in supervisors if s.reported]
+    counted = [leader for s, leader in said if s.pod.uid in electors]
     needed, votes = len(electors) // 2 + 1, Counter(counted)
-    refuted = {v.pod.uid for v, leader in said if leader != v.identity} | set(ended)
-    leading = {v.pod.uid for v, leader in said if leader == v.identity}
-    votes_for = {v.pod.uid: votes[v.identity] for v in voices}
+    refuted = {s.pod.uid for s, leader in said if leader != s.identity} | set(ended)
+    leading = {s.pod.uid for s, leader in said if leader == s.identity}
+    votes_for = {s.pod.uid: votes[s.identity] for s in supervisors}
     # The member id of a silent pod is not known, so each vote for an unknown member may be for this pod.
     unknown = len(counted) - votes[None] - sum(votes_for.values())
     outvoted = {pod.uid for pod in pods if len(counted) - votes_for.get(pod.uid, unknown) >= needed}
     refuted |= outvoted - leading if yields else outvoted
-    certain = (v.pod.uid for v in voices if v.pod.uid in leading and votes[v.identity] >= needed)
+    certain = (s.pod.uid for s in supervisors if s.pod.uid in leading and votes[s.identity] >= needed)
     leader = "" if yields and len(leading) > 1 else next(certain, "")
     marked = {pod.uid for pod in pods if pod.mark} | ({leader} - {""})
-    followed = {v.pod.uid for v in voices if v.identity in votes}
+    followed = {s.pod.uid for s in supervisors if s.identity in votes}
     settled = bool(marked) and (marked == {leader} or (marked == followed and None not in votes))
     return Standing(leader, frozenset(refuted), settled=settled)
 
 
 @dataclass(slots=True)
-class Crowd:
+class VoteCache:
     """Remembers whom the members of a very large group follow, because each round probes only some of them."""
 
-    _said: dict[str, tuple[float, Belief]] = field(default_factory=dict)
+    _said: dict[str, tuple[float, ReportedState]] = field(default_factory=dict)
     """By member id, when it was asked, and its elections."""
 
-    def has_heard(self, voice: Voice) -> bool:
+    def has_vote(self, supervisor: LiveSupervisor) -> bool:
         """Return whether an answer of this member is remembered."""
-        return voice.identity in self._said
+        return supervisor.identity in self._said
 
-    def with_earlier(self, voices: Sequence[Voice], now: float) -> Sequence[Voice]:
-        """Return the voices with what they said earlier, if they were not asked now.
+    def with_cached_votes(self, supervisors: Sequence[LiveSupervisor], now: float) -> Sequence[LiveSupervisor]:
+        """Return the supervisors with what they said earlier, if they were not asked now.
 
         That a member leads itself has to be heard now. now: seconds since the epoch.
         """
-        if len(voices) < 2 * MOST_ASKED:
+        if len(supervisors) < 2 * MOST_ASKED:
             self._said = {}
-            return voices
+            return supervisors
         said = {
-            identity: (at, belief) for identity, (at, belief) in self._said.items() if now - at < _REMEMBERED_SECONDS
+            identity: (at, reported)
+            for identity, (at, reported) in self._said.items()
+            if now - at < _REMEMBERED_SECONDS
         }
-        for voice in voices:
-            if voice.belief:
-                others = {group: e for group, e in voice.belief.elections.items() if e.leader != voice.identity}
-                said[voice.identity] = now, Belief({}, others)
+        for supervisor in supervisors:
+            if supervisor.reported:
+                others = {
+                    group: e for group, e in supervisor.reported.elections.items() if e.leader != supervisor.identity
+                }
+                said[supervisor.identity] = now, ReportedState({}, others)
         self._said = said
-        return [v if v.belief or v.identity not in said else replace(v, belief=said[v.identity][1]) for v in voices]
+        return [
+            s if s.reported or s.identity not in said else replace(s, reported=said[s.identity][1]) for s in supervisors
+        ]

@@ -16,11 +16,11 @@ from typing import Any
 import orjson
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.beliefs import Belief
-from webhook.controller.rings.gossip.healer import Look
+from webhook.controller.rings.gossip.beliefs import ReportedState
+from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.message import Health
-from webhook.controller.rings.gossip.roster import Silence
-from webhook.controller.rings.gossip.voices import Voice, by_group
+from webhook.controller.rings.gossip.repairs import LiveSupervisor, by_group
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member, short_name
 from webhook.controller.rings.service import STATE_LENGTH
 from webhook.objects.raw import mapping, sequence
@@ -66,7 +66,7 @@ class View:
     unmet: Names = Names()
     merged: Names = Names()
     outside: Names = Names()
-    silent: Mapping[Silence, Names] = field(default_factory=dict)
+    silent: Mapping[ProbeError, Names] = field(default_factory=dict)
 
     @property
     def whole(self) -> bool:
@@ -81,7 +81,7 @@ Identified = tuple[str, str]
 def view(
     ring: Ring,
     members: Iterable[Member],
-    look: Look,
+    look: HealResult,
     others: Callable[[AbstractSet[Identified]], AbstractSet[Identified]],
     now: float,
 ) -> View:
@@ -95,21 +95,21 @@ def view(
     """
     members = list(members)
     silent = _silent(members, look.silent, now)
-    heard = [(v, v.belief) for v in look.voices if v.belief]
+    heard = [(s, s.reported) for s in look.supervisors if s.reported]
     if not heard:
-        # A pod that is alone is not asked what it believes.
-        alone = len(look.voices) == 1 and all(why is Silence.KEY for why in look.silent.values())
+        # A pod that is alone is not asked what it knows.
+        alone = len(look.supervisors) == 1 and all(why is ProbeError.KEY for why in look.silent.values())
         return View(int(alone), silent={why: _pods(pods, ring) for why, pods in silent.items()})
-    speaker, belief = max(heard, key=lambda pair: sum(pair[1].lives(v.identity) for v in look.voices))
+    speaker, reported = max(heard, key=lambda pair: sum(pair[1].lives(s.identity) for s in look.supervisors))
     # A Supervisor need not have itself in its list.
-    living = {speaker.identity: speaker.pod.address} | {i: k.address for i, k in belief.members.items() if k.lives}
-    apart = list(_apart(living, members, look.voices, silent, now))
-    dead = {v.pod.uid for v in look.voices if v.identity in belief.members}
-    strangers = _strangers(belief, members, look.voices)
+    living = {speaker.identity: speaker.pod.address} | {i: k.address for i, k in reported.members.items() if k.lives}
+    apart = list(_apart(living, members, look.supervisors, silent, now))
+    dead = {s.pod.uid for s in look.supervisors if s.identity in reported.members}
+    strangers = _strangers(reported, members, look.supervisors)
     merged = dict(others(strangers))
     return View(
         members=len(living),
-        leaders=_leaders(ring, look.voices, [b for _, b in heard], merged, now),
+        leaders=_leaders(ring, look.supervisors, [b for _, b in heard], merged, now),
         lost=_pods((m for m in apart if m.uid in dead), ring),
         unmet=_pods((m for m in apart if m.uid not in dead), ring),
         merged=_names(set(merged.values())),
@@ -118,8 +118,8 @@ def view(
     )
 
 
-def _silent(members: Iterable[Member], silent: Mapping[str, Silence], now: float) -> dict[Silence, list[Member]]:
-    found: dict[Silence, list[Member]] = defaultdict(list)
+def _silent(members: Iterable[Member], silent: Mapping[str, ProbeError], now: float) -> dict[ProbeError, list[Member]]:
+    found: dict[ProbeError, list[Member]] = defaultdict(list)
     for m in members:
         if m.uid in silent and m.live and (m.ready or _age(m, now) > _ANSWERS_SECONDS):
             found[silent[m.uid]].append(m)
@@ -129,12 +129,12 @@ def _silent(members: Iterable[Member], silent: Mapping[str, Silence], now: float
 def _apart(
     living: Mapping[str, str],
     members: Iterable[Member],
-    voices: Iterable[Voice],
-    silent: Mapping[Silence, Iterable[Member]],
+    supervisors: Iterable[LiveSupervisor],
+    silent: Mapping[ProbeError, Iterable[Member]],
     now: float,
 ) -> Iterator[Member]:
     """Yield the pods that are not among the living members, member id -> address. A silent pod has no known id."""
-    identities = {v.pod.uid: v.identity for v in voices}
+    identities = {s.pod.uid: s.identity for s in supervisors}
     addresses = set(living.values())
     unnamed = {m.uid for pods in silent.values() for m in pods} - identities.keys()
     for m in members:
@@ -144,26 +144,32 @@ def _apart(
                 yield m
 
 
-def _strangers(belief: Belief, members: Iterable[Member], voices: Iterable[Voice]) -> set[Identified]:
+def _strangers(
+    reported: ReportedState, members: Iterable[Member], supervisors: Iterable[LiveSupervisor]
+) -> set[Identified]:
     """Return the living members that are not pods of the ring."""
-    identities, addresses = {v.identity for v in voices}, {m.address for m in members}
-    living = {(identity, known.address) for identity, known in belief.members.items() if known.health is Health.ALIVE}
+    identities, addresses = {s.identity for s in supervisors}, {m.address for m in members}
+    living = {(identity, known.address) for identity, known in reported.members.items() if known.health is Health.ALIVE}
     return {(identity, at) for identity, at in living if identity not in identities and at not in addresses}
 
 
 def _leaders(
-    ring: Ring, voices: Sequence[Voice], beliefs: Sequence[Belief], merged: Mapping[str, str], now: float
+    ring: Ring,
+    supervisors: Sequence[LiveSupervisor],
+    reports: Sequence[ReportedState],
+    merged: Mapping[str, str],
+    now: float,
 ) -> dict[str, str]:
     """Return the leader of each group, "" where the Supervisors that were asked do not agree on one that lives.
 
     Leave out a group that is still coming up. merged: member id -> address.
     """
-    names = {v.identity: short_name(v.pod, ring.namespace) for v in voices} | dict(merged)
+    names = {s.identity: short_name(s.pod, ring.namespace) for s in supervisors} | dict(merged)
     found = {}
-    for group, members in sorted(by_group(voices).items()):
-        said = {b.elections[group].leader for b in beliefs if group in b.elections}
+    for group, members in sorted(by_group(supervisors).items()):
+        said = {b.elections[group].leader for b in reports if group in b.elections}
         leader = names.get(said.pop() or "", "") if len(said) == 1 else ""
-        if leader or any(_age(v.pod, now) > JOINED_SECONDS for v in members):
+        if leader or any(_age(s.pod, now) > JOINED_SECONDS for s in members):
             found[group] = leader
     return found
 
@@ -217,7 +223,9 @@ def from_text(text: str) -> View | None:
     if not isinstance(found, dict):
         return None
     leaders = {group: _word(leader) for group, leader in mapping(found, "leaders").items() if _word(group)}
-    silent = {Silence(why): _read(mapping(found, "silent"), why) for why in Silence if why in mapping(found, "silent")}
+    silent = {
+        ProbeError(why): _read(mapping(found, "silent"), why) for why in ProbeError if why in mapping(found, "silent")
+    }
     names = {part: _read(found, part) for part in ("lost", "unmet", "merged", "outside")}
     return View(members=_count(found.get("members")), leaders=leaders, silent=silent, **names)
 

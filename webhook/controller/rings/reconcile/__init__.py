@@ -66,7 +66,7 @@ class Reconciler:
         self.states.clear()
         self._failed.clear()
 
-    def look(self, ring: Ring) -> Outcome:
+    def reconcile(self, ring: Ring) -> Outcome:
         """Reconcile a ring. The ring "" has the pods of a namespace that are in no ring.
 
         Raises NotLeadingError.
@@ -75,19 +75,19 @@ class Reconciler:
         present = [m for m in members if not m.gone]
         steps = Steps(self._failed.get(ring))
         if ring.name:
-            self.leaders.look(ring, members, steps)
+            self.leaders.reconcile(ring, members, steps)
         wanted: dict[str, str] = {}
         known = steps.run("configurations", lambda: wanted.update(self.configs.wanted(present)))
         well = True
         if not ring.name:
             self._refused(present)
         elif present:
-            batch = self.peers.look([m for m in present if m.managed], wanted)
+            batch = self.peers.reconcile([m for m in present if m.managed], wanted)
             well = batch.well
             if batch.more:
                 steps.times.append(0.0)
             self._guard(ring, present, steps)
-            steps.run("state", lambda: self.states.look(ring, present))
+            steps.run("state", lambda: self.states.reconcile(ring, present))
             self._stranded(ring, present)
             # A pod that is to have its first peers gets its generation with them, in one write.
             told = {m.uid for m in present if m.address}
@@ -98,7 +98,7 @@ class Reconciler:
             self.states.forget(ring)
             steps.run("empty", lambda: self._empty(ring))
         if known:  # otherwise a wave that waits for its pods would be forgotten
-            steps.run("rollout", lambda: self.configs.look(ring, present, wanted))
+            steps.run("rollout", lambda: self.configs.reconcile(ring, present, wanted))
         if steps.failed:
             self._failed[ring] = steps.failed
         else:
@@ -127,7 +127,7 @@ class Reconciler:
             found = self.services.of(ring)
             return found is not None and service.key_revision(found) is not None
 
-        self.keys.look(ring, present, self.services.of(ring), steps, note)
+        self.keys.reconcile(ring, present, self.services.of(ring), steps, note)
 
     def _stranded(self, ring: Ring, members: Sequence[Member]) -> None:
         """Write an Event on the owners of pods with discovery dns that cannot start."""

@@ -70,7 +70,7 @@ class Configs:
         with self._lock:
             self._generations.pop((kind, f"{namespace}/{name}"), None)
 
-    def look(self, ring: Ring, members: Sequence[Member], wanted: Mapping[str, str]) -> float | None:
+    def reconcile(self, ring: Ring, members: Sequence[Member], wanted: Mapping[str, str]) -> float | None:
         """Tell the pods whose turn it is, and return the seconds until the next wave.
 
         members: without those that get their generation with their first peers. A failed write is repeated in the next

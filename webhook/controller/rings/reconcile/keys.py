@@ -90,7 +90,7 @@ class Keys:
         key = self._known.get(member.ring)
         return key.material if key else None
 
-    def look(
+    def reconcile(
         self,
         ring: Ring,
         members: Sequence[Member],

@@ -74,7 +74,7 @@ class Leaders:
         """Set the gauge."""
         self.metrics.leaderless.set(sum(map(len, list(self._vacant.values()))))
 
-    def look(self, ring: Ring, members: Sequence[Member], steps: Steps) -> None:
+    def reconcile(self, ring: Ring, members: Sequence[Member], steps: Steps) -> None:
         """Set and remove the label, in one step for each group: in a shared ring, they belong to different tenants.
 
         members: with those that are ending. Raises NotLeadingError.
@@ -87,9 +87,9 @@ class Leaders:
             self._said.pop(ring, None)
             self._vacant.pop(ring, None)
         for group in found:
-            steps.run(f"leader of {group}", partial(self._look, ring, group, found, vacant))
+            steps.run(f"leader of {group}", partial(self._reconcile, ring, group, found, vacant))
 
-    def _look(
+    def _reconcile(
         self, ring: Ring, group: str, found: Mapping[str, Sequence[Member]], vacant: dict[str, _Vacancy]
     ) -> float | None:
         """Return the seconds until the next attempt, None if none is needed. found: the pods of all groups."""

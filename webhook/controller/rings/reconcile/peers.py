@@ -38,7 +38,7 @@ class Peers:
             self._seen.pop(uid, None)
             self._failing.discard(uid)
 
-    def look(self, members: Sequence[Member], wanted: Mapping[str, str]) -> Batch:
+    def reconcile(self, members: Sequence[Member], wanted: Mapping[str, str]) -> Batch:
         """Write the lists that have to change.
 
         Pods without a live peer come first, because the others have joined and no longer read their list. Pods whose

@@ -43,7 +43,7 @@ class States:
         """Forget a ring that has no pods."""
         self._differs.pop(ring, None)
 
-    def look(self, ring: Ring, members: Sequence[Member]) -> float | None:
+    def reconcile(self, ring: Ring, members: Sequence[Member]) -> float | None:
         """Write the state if it has changed. Return the seconds until that is due. Raises ApiError, NotLeadingError."""
         found, state = self.services.of(ring), self.state(ring)
         if found is None or state is None or service.ring_state(found) == state:

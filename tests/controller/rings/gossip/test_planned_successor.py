@@ -4,22 +4,22 @@ from __future__ import annotations
 
 import pytest
 
-from tests.controller.rings.gossip.voices import voice
+from tests.controller.rings.gossip.supervisors import supervisor
 from tests.controller.rings.members import NOW
-from webhook.controller.rings.gossip.elections import heir
-from webhook.controller.rings.gossip.voices import Kind, Voice
+from webhook.controller.rings.gossip.elections import planned_successor
+from webhook.controller.rings.gossip.repairs import Kind, LiveSupervisor
 from webhook.controller.rings.pods import Owner
 
 
-def made(number: int, template: str = "a", *, kind: str = "ReplicaSet", **fields: object) -> Voice:
+def made(number: int, template: str = "a", *, kind: str = "ReplicaSet", **fields: object) -> LiveSupervisor:
     """A member whose pod a Deployment has made, or a StatefulSet. A pod of template "b" is younger than one of "a"."""
     name = f"web-{template}" if kind == "ReplicaSet" else "web"
     created = {"created": NOW - 100 + number} if template == "b" else {}
-    return voice(number, template=template, owner=Owner("apps/v1", kind, name, name), **(created | fields))
+    return supervisor(number, template=template, owner=Owner("apps/v1", kind, name, name), **(created | fields))
 
 
-def decided(leader: Voice, *others: Voice, relieved: tuple[str, ...] = ()) -> tuple[str, Kind] | None:
-    found = heir(leader, [leader, *others], relieved, NOW)
+def decided(leader: LiveSupervisor, *others: LiveSupervisor, relieved: tuple[str, ...] = ()) -> tuple[str, Kind] | None:
+    found = planned_successor(leader, [leader, *others], relieved, NOW)
     return found and (found[0].identity, found[1])
 
 
@@ -37,18 +37,18 @@ def test_pod_that_an_old_template_gets_during_a_rollout_changes_nothing() -> Non
 
 
 def test_pods_of_another_deployment_in_the_same_group_are_no_rollout() -> None:
-    canary = voice(5, template="c", created=NOW, owner=Owner("apps/v1", "ReplicaSet", "canary-c", "c"))
+    canary = supervisor(5, template="c", created=NOW, owner=Owner("apps/v1", "ReplicaSet", "canary-c", "c"))
     assert decided(made(1), made(2), canary) is None
 
 
-def sick(number: int, seconds: float, after: float | None = 60) -> Voice:
+def sick(number: int, seconds: float, after: float | None = 60) -> LiveSupervisor:
     return made(number, ready=False, unready_since=NOW - seconds, unhealthy_after=after)
 
 
 def test_leader_that_is_not_ready_for_long_is_replaced_by_the_oldest_that_is() -> None:
-    assert decided(sick(1, 61), sick(2, 5), made(4), made(3)) == ("id3", Kind.RELIEF)
+    assert decided(sick(1, 61), sick(2, 5), made(4), made(3)) == ("id3", Kind.REPLACE_UNHEALTHY)
 
 
 @pytest.mark.parametrize("leader", [sick(1, 59), sick(1, 9999, after=None), made(1, unhealthy_after=1)])
-def test_leader_stays_before_its_time_or_without_one(leader: Voice) -> None:
+def test_leader_stays_before_its_time_or_without_one(leader: LiveSupervisor) -> None:
     assert decided(leader, made(2), made(3)) is None

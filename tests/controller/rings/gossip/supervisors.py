@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from tests.controller.rings.members import NOW, member
-from webhook.controller.rings.gossip.beliefs import Belief, Election, Known, Speaker
+from webhook.controller.rings.gossip.beliefs import Election, Known, ReportedState, Speaker
 from webhook.controller.rings.gossip.message import Health, Rumor
-from webhook.controller.rings.gossip.roster import Silence
-from webhook.controller.rings.gossip.voices import Voice
+from webhook.controller.rings.gossip.repairs import LiveSupervisor
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 
 GROUP = "web.default"
@@ -19,37 +19,39 @@ def pod(number: int, **fields: object) -> Member:
     return member(number, **({"leader": True, "running_since": NOW - 1000 + number} | fields))
 
 
-def belief(
+def reported(
     *living: int,
     dead: Mapping[int, Health] | None = None,
     leader: int | None = None,
     term: int = 0,
     incarnation: int = 0,
     candidate: int = 1,
-) -> Belief:
-    """What a Supervisor believes: who lives, who does not, and who leads; without a leader the election is open."""
+) -> ReportedState:
+    """What a Supervisor reports: who lives, who does not, and who leads; without a leader the election is open."""
     health = dict.fromkeys(living, Health.ALIVE) | dict(dead or {})
     members = {f"id{n}": Known(pod(n).address, incarnation, state) for n, state in health.items()}
-    return Belief(members, {GROUP: Election(GROUP, term, f"id{leader or candidate}", finished=leader is not None)})
+    return ReportedState(
+        members, {GROUP: Election(GROUP, term, f"id{leader or candidate}", finished=leader is not None)}
+    )
 
 
-def voice(number: int, says: Belief | None = None, **fields: object) -> Voice:
-    return Voice(pod(number, **fields), f"id{number}", belief=says)
+def supervisor(number: int, says: ReportedState | None = None, **fields: object) -> LiveSupervisor:
+    return LiveSupervisor(pod(number, **fields), f"id{number}", reported=says)
 
 
 class Scripted:
     """Reaches Supervisors that all report the same. blocked: pods that do not answer."""
 
-    def __init__(self, reports: Belief) -> None:
+    def __init__(self, reports: ReportedState) -> None:
         self.reports = reports
         self.blocked: set[str] = set()
         self.sent: list[Rumor] = []
 
-    def speaker(self, there: Member) -> Speaker | Silence:
-        return Silence.UNREACHABLE if there.uid in self.blocked else Speaker(f"id{int(there.uid[1:])}")
+    def identify(self, there: Member) -> Speaker | ProbeError:
+        return ProbeError.UNREACHABLE if there.uid in self.blocked else Speaker(f"id{int(there.uid[1:])}")
 
-    def belief(self, there: Member) -> Belief | Silence:
-        return Silence.UNREACHABLE if there.uid in self.blocked else self.reports
+    def fetch_state(self, there: Member) -> ReportedState | ProbeError:
+        return ProbeError.UNREACHABLE if there.uid in self.blocked else self.reports
 
-    def tell(self, _: Member, rumor: Rumor) -> None:
+    def send(self, _: Member, rumor: Rumor) -> None:
         self.sent.append(rumor)

@@ -1,7 +1,4 @@
-"""The Supervisors of a ring that answer, and the messages that they get.
-
-A Voice is a live Supervisor whose member id is known. A Message is a rumor for one of them, with its purpose.
-"""
+"""The Supervisors of a ring that answer, and the messages that they get."""
 
 from __future__ import annotations
 
@@ -9,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 
-from webhook.controller.rings.gossip.beliefs import Belief
+from webhook.controller.rings.gossip.beliefs import ReportedState
 from webhook.controller.rings.gossip.message import ElectionRumor, Rumor
 from webhook.controller.rings.pods import Member
 
@@ -23,36 +20,36 @@ CHOICE_SECONDS = 10.0
 class Kind(StrEnum):
     """What a message is for."""
 
-    INTRODUCTION = "introduction"
-    SUCCESSION = "succession"
+    JOIN = "introduction"
+    FAILOVER = "succession"
     HANDOVER = "handover"
-    RELIEF = "relief"
+    REPLACE_UNHEALTHY = "relief"
     DEPARTURE = "departure"
     RESULT = "result"
 
 
 @dataclass(frozen=True, slots=True)
-class Voice:
-    """A living Supervisor. chooses: a hook of its package decides who leads. belief: None when it was not asked."""
+class LiveSupervisor:
+    """A living Supervisor. chooses: a hook of its package decides who leads. reported: None when it was not asked."""
 
     pod: Member
     identity: str
     chooses: bool = False
-    belief: Belief | None = None
+    reported: ReportedState | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Message:
+class Repair:
     """to: who is told. about: who is said to live or to lead; None for a departure.
 
-    patience: seconds that it has to be wrong for, since it may come right by itself. replaces: the leader until now.
+    grace_period: seconds that it has to be wrong for, since it may come right by itself. replaces: the former leader.
     """
 
     kind: Kind
-    to: Voice
+    to: LiveSupervisor
     rumor: Rumor
-    about: Voice | None = None
-    patience: float = 0.0
+    about: LiveSupervisor | None = None
+    grace_period: float = 0.0
     replaces: str = ""
 
     @property
@@ -62,15 +59,15 @@ class Message:
         return self.to.identity, self.kind, about
 
 
-def by_group(voices: Iterable[Voice]) -> dict[str, list[Voice]]:
+def by_group(supervisors: Iterable[LiveSupervisor]) -> dict[str, list[LiveSupervisor]]:
     """Return the members of each group that elects a leader."""
-    found: dict[str, list[Voice]] = {}
-    for voice in voices:
-        if voice.pod.leader:
-            found.setdefault(voice.pod.service, []).append(voice)
+    found: dict[str, list[LiveSupervisor]] = {}
+    for supervisor in supervisors:
+        if supervisor.pod.leader:
+            found.setdefault(supervisor.pod.service, []).append(supervisor)
     return found
 
 
-def age(voice: Voice) -> tuple[float, str]:
+def age(supervisor: LiveSupervisor) -> tuple[float, str]:
     """Sort by it to have the oldest first."""
-    return voice.pod.running_since or 0.0, voice.identity
+    return supervisor.pod.running_since or 0.0, supervisor.identity
