@@ -128,7 +128,7 @@ class TestAppointingALeader:
 
     def test_one_that_does_not_exist_is_replaced_by_an_ordinary_election(self) -> None:
         times = []
-        for lab in labs():
+        for lab in labs(40):
             ring = lab.ring(A, B, C)
             began = lab.clock.now
             lab.tell(ring[0], elected("nobody", ring[0], ring))

@@ -61,7 +61,7 @@ class Play:
                 found.append((self.now, [p.name for p in made.patch]))
             if made.next_at is None:
                 return found
-            assert made.next_at > self.now
+            assert self.now < made.next_at < 1000
             self.now = made.next_at
 
 
