@@ -10,9 +10,9 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.healer import Look
+from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.line import KeyUnknownError
-from webhook.controller.rings.gossip.roster import Silence
+from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.view import Identified, Names, View, to_text, view
 from webhook.controller.rings.index import Index
 from webhook.controller.rings.metrics import ControllerMetrics
@@ -44,25 +44,18 @@ class _Account:
     open: frozenset[Identified]
 
 
+@dataclass(eq=False)
 class Reports:
     """key: the ring key of a pod, as `Network` has it. changed: told of a ring whose state is another one now."""
 
-    def __init__(
-        self,
-        index: Index,
-        key: Callable[[Member], bytes | None],
-        *,
-        changed: Callable[[Ring], None],
-        tell: Tell,
-        metrics: ControllerMetrics,
-        log: Log,
-    ) -> None:
-        self._index = index
-        self._key = key
-        self._changed = changed
-        self._tell = tell
-        self._metrics = metrics
-        self._log = log
+    index: Index
+    key: Callable[[Member], bytes | None]
+    changed: Callable[[Ring], None]
+    tell: Tell
+    metrics: ControllerMetrics
+    log: Log
+
+    def __post_init__(self) -> None:
         self._accounts: dict[Ring, _Account] = {}
 
     def clear(self) -> None:
@@ -74,30 +67,30 @@ class Reports:
         account = self._accounts.get(ring)
         return account.text if account and account.seen != View() else None
 
-    def looked(self, ring: Ring, look: Look) -> None:
+    def looked(self, ring: Ring, look: HealResult) -> None:
         """Take in what came of a look. One thread at a time has a ring."""
         for message in look.told:
-            self._metrics.messages[message.kind].inc()
+            self.metrics.messages[message.kind].inc()
         if look.told:
             kinds = Counter(str(m.kind) for m in look.told)
-            self._log("info", "ring told", ring=str(ring), members=len(look.voices), **kinds)
-        members = [m for m in self._index.members(ring) if m.injected]
+            self.log("info", "ring told", ring=str(ring), members=len(look.supervisors), **kinds)
+        members = [m for m in self.index.members(ring) if m.injected]
         if not members:
             self._accounts.pop(ring, None)
             return
         now = time.time()
-        locked = {v.pod.uid: Silence.KEY for v in look.voices if self._locked(v.pod)}
+        locked = {s.pod.uid: ProbeError.KEY for s in look.supervisors if self._locked(s.pod)}
         silent = locked | dict(look.silent)
         seen = view(ring, members, replace(look, silent=silent), partial(self._of_others, ring), now)
         before = self._accounts.get(ring)
         split = self._split(ring, members, before.split if before else None, seen, now)
         if split:
             seen = replace(seen, lost=split.lost)
-        keyless = frozenset((v.identity, v.pod.address) for v in look.voices if not v.pod.keyed)
+        keyless = frozenset((s.identity, s.pod.address) for s in look.supervisors if not s.pod.keyed)
         account = _Account(seen, to_text(seen), split, keyless)
         self._accounts[ring] = account
         if before is None or before.text != account.text:
-            self._changed(ring)
+            self.changed(ring)
 
     def _of_others(self, ring: Ring, strangers: AbstractSet[Identified]) -> set[Identified]:
         """Return which of these are Supervisors of other rings, as those have identified themselves."""
@@ -106,7 +99,7 @@ class Reports:
 
     def _locked(self, pod: Member) -> bool:
         try:
-            self._key(pod)
+            self.key(pod)
         except KeyUnknownError:
             return True
         return False
@@ -115,7 +108,7 @@ class Reports:
         """Return the split that the ring is in, and tell when one is over."""
         if seen.lost:
             if split is None:
-                self._metrics.splits.inc()
+                self.metrics.splits.inc()
                 return _Split(now, seen.lost)
             return _Split(split.since, max(split.lost, seen.lost, key=lambda names: names.count))
         if split is None or not seen.members:  # without members no Supervisor has answered
@@ -124,15 +117,15 @@ class Reports:
         if now - whole < _WHOLE_SECONDS:
             return replace(split, whole=whole)
         seconds = whole - split.since
-        self._metrics.heal_seconds.observe(seconds)
+        self.metrics.heal_seconds.observe(seconds)
         note = f"The ring {ring} was split, and is whole again after {seconds:.0f} seconds."
-        self._tell(ring, members, "Normal", "RingHealed", note)
+        self.tell(ring, members, "Normal", "RingHealed", note)
         return None
 
     def count(self) -> None:
         """Set the gauges."""
         every = [account.seen for account in list(self._accounts.values())]
-        self._metrics.split.set(sum(bool(seen.lost) for seen in every))
-        self._metrics.merged.set(sum(bool(seen.merged) for seen in every))
-        for why, gauge in self._metrics.silent.items():
+        self.metrics.split.set(sum(bool(seen.lost) for seen in every))
+        self.metrics.merged.set(sum(bool(seen.merged) for seen in every))
+        for why, gauge in self.metrics.silent.items():
             gauge.set(sum(why in seen.silent for seen in every))

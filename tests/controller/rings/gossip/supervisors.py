@@ -1,0 +1,57 @@
+"""Supervisors as `decide` and the healer see them: pod N of rings/members.py has the member id "idN"."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from tests.controller.rings.members import NOW, member
+from webhook.controller.rings.gossip.beliefs import Election, Known, ReportedState, Speaker
+from webhook.controller.rings.gossip.message import Health, Rumor
+from webhook.controller.rings.gossip.repairs import LiveSupervisor
+from webhook.controller.rings.gossip.roster import ProbeError
+from webhook.controller.rings.pods import Member
+
+GROUP = "web.default"
+
+
+def pod(number: int, **fields: object) -> Member:
+    """A member of a leader group, the older the smaller its number."""
+    return member(number, **({"leader": True, "running_since": NOW - 1000 + number} | fields))
+
+
+def reported(
+    *living: int,
+    dead: Mapping[int, Health] | None = None,
+    leader: int | None = None,
+    term: int = 0,
+    incarnation: int = 0,
+    candidate: int = 1,
+) -> ReportedState:
+    """What a Supervisor reports: who lives, who does not, and who leads; without a leader the election is open."""
+    health = dict.fromkeys(living, Health.ALIVE) | dict(dead or {})
+    members = {f"id{n}": Known(pod(n).address, incarnation, state) for n, state in health.items()}
+    return ReportedState(
+        members, {GROUP: Election(GROUP, term, f"id{leader or candidate}", finished=leader is not None)}
+    )
+
+
+def supervisor(number: int, says: ReportedState | None = None, **fields: object) -> LiveSupervisor:
+    return LiveSupervisor(pod(number, **fields), f"id{number}", reported=says)
+
+
+class Scripted:
+    """Reaches Supervisors that all report the same. blocked: pods that do not answer."""
+
+    def __init__(self, reports: ReportedState) -> None:
+        self.reports = reports
+        self.blocked: set[str] = set()
+        self.sent: list[Rumor] = []
+
+    def identify(self, there: Member) -> Speaker | ProbeError:
+        return ProbeError.UNREACHABLE if there.uid in self.blocked else Speaker(f"id{int(there.uid[1:])}")
+
+    def fetch_state(self, there: Member) -> ReportedState | ProbeError:
+        return ProbeError.UNREACHABLE if there.uid in self.blocked else self.reports
+
+    def send(self, _: Member, rumor: Rumor) -> None:
+        self.sent.append(rumor)
