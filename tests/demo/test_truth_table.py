@@ -1,4 +1,4 @@
-"""The truth table of docs/who-is-injected.md, row by row, on a real API server."""
+"""The table in truth_table.md, row by row, on a real API server."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.support.server import WebhookServer, webhook_server
 from tests.support.webhook_config import registration, unannotated_too
 from webhook.inject import Reason, Situation, inject
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "who-is-injected.md"
+PAGE = Path(__file__).with_name("truth_table.md")
 LABEL = "habitat.sh/injection"
 LABELS = {"enabled": {LABEL: "enabled"}, "none": {}, "on": {LABEL: "on"}, "disabled": {LABEL: "disabled"}}
 HEADER = "| namespace |"
