@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ipaddress
 import json
+import socket
 import sys
 import threading
 from collections import Counter
@@ -29,6 +30,11 @@ class Gateway(ThreadingHTTPServer):
         self._lock = threading.Lock()
         self._content: dict[tuple[str, str], bytes] = {}
         self._thread = threading.Thread(target=self.serve_forever, name="gateway", daemon=True)
+
+    def server_bind(self) -> None:
+        """Listen on every loopback address, and on no other."""
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"lo")
+        super().server_bind()
 
     @property
     def port(self) -> int:

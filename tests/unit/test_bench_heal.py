@@ -10,7 +10,7 @@ from bench.heal import pods, trials
 from bench.heal.gateway import Gateway, butterfly, identity
 from bench.rings.scale import Scale
 from tests.standin.trials import Outcome
-from webhook.controller.rings.gossip.beliefs import belief, speaker
+from webhook.controller.rings.gossip.reported import reported_state, speaker
 
 
 def test_gateway_answers_for_the_address_that_was_called() -> None:
@@ -24,7 +24,7 @@ def test_gateway_answers_for_the_address_that_was_called() -> None:
         said = speaker(ask("127.0.0.2", "/services"))
         assert said is not None
         assert said.identity == identity("127.0.0.2")
-        believed = belief(ask("127.0.0.2", "/butterfly"))
+        believed = reported_state(ask("127.0.0.2", "/butterfly"))
         assert [known.address for known in believed.members.values()] == ["127.0.0.1", "127.0.0.2"]
         assert believed.elections["web.default"].leader == identity("127.0.0.1")
         assert gateway.asked == {"/services": 1, "/butterfly": 1}

@@ -1,4 +1,4 @@
-"""Who is injected: the truth table of docs/who-is-injected.md, and each reason on its own."""
+"""Who is injected: the rules of docs/who-is-injected.md, and each reason on its own."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ from tests.controller.rings.model.lab import (
     whole,
 )
 from tests.controller.rings.model.supervisor import Supervisor
-from webhook.controller.rings.gossip.beliefs import Speaker, belief, speaker, speaker_alone
+from webhook.controller.rings.gossip.reported import Speaker, reported_state, speaker, speaker_alone
 
 KEY = b"1" * 32
 
@@ -59,7 +59,7 @@ class TestFrames:
 
 def test_the_controller_can_read_what_the_gateway_answers() -> None:
     a, b = Lab(0).ring(A, B)
-    said = belief(a.butterfly())
+    said = reported_state(a.butterfly())
     assert {identity: known.address for identity, known in said.members.items()} == {a.identity: A, b.identity: B}
     assert said.elections["web.default"].leader == leader(a, b)
     assert speaker(a.services()) == speaker_alone(a.census()) == Speaker(a.identity)

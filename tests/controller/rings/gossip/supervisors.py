@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from tests.controller.rings.members import NOW, member
-from webhook.controller.rings.gossip.beliefs import Election, Known, ReportedState, Speaker
 from webhook.controller.rings.gossip.message import Health, Rumor
 from webhook.controller.rings.gossip.repairs import LiveSupervisor
+from webhook.controller.rings.gossip.reported import Election, Known, ReportedState, Speaker
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 

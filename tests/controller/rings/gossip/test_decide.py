@@ -8,11 +8,11 @@ from dataclasses import replace
 import pytest
 
 from tests.controller.rings.gossip.supervisors import GROUP, pod, reported, supervisor
-from webhook.controller.rings.gossip.beliefs import ReportedState
 from webhook.controller.rings.gossip.decide import decide
 from webhook.controller.rings.gossip.ends import Places
 from webhook.controller.rings.gossip.message import ElectionRumor, Health, MemberRumor
 from webhook.controller.rings.gossip.repairs import CHOICE_SECONDS, SETTLE_SECONDS, Kind, Repair
+from webhook.controller.rings.gossip.reported import ReportedState
 from webhook.controller.rings.pods import Owner
 
 PLACES = Places()

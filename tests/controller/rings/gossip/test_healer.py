@@ -12,10 +12,10 @@ from tests.controller.rings.members import NOW
 from tests.controller.rings.model.lab import STEP, A, B, C, D, Lab, leader
 from tests.controller.rings.model.supervisor import Supervisor
 from webhook.controller.rings.gossip.answers import MOST_LINES
-from webhook.controller.rings.gossip.beliefs import Election, ReportedState, Speaker, belief, speaker
 from webhook.controller.rings.gossip.healer import Healer, HealResult
 from webhook.controller.rings.gossip.message import Rumor, frame
 from webhook.controller.rings.gossip.repairs import Kind
+from webhook.controller.rings.gossip.reported import Election, ReportedState, Speaker, reported_state, speaker
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.standing import MOST_ASKED
 from webhook.controller.rings.pods import Member
@@ -34,9 +34,9 @@ class Line:
         return (speaker(found.services()) or ProbeError.INVALID_RESPONSE) if found else ProbeError.CLOSED
 
     def fetch_state(self, there: Member) -> ReportedState | ProbeError:
-        self.asked["belief"] += 1
+        self.asked["reported_state"] += 1
         found = self._at(there)
-        return belief(found.butterfly()) if found else ProbeError.CLOSED
+        return reported_state(found.butterfly()) if found else ProbeError.CLOSED
 
     def send(self, there: Member, rumor: Rumor) -> ProbeError | None:
         found = self._at(there)
@@ -86,8 +86,8 @@ def ring() -> Ring:
 def test_a_calm_look_asks_the_leader_and_one_in_turn(ring: Ring) -> None:
     looks = [ring.look() for _ in range(6)]
     assert all(not look.told and look.again is None for look in looks)
-    assert ring.line.asked.keys() == {"belief"}
-    assert 6 <= ring.line.asked["belief"] <= 12
+    assert ring.line.asked.keys() == {"reported_state"}
+    assert 6 <= ring.line.asked["reported_state"] <= 12
 
 
 def test_a_pod_without_a_ring_costs_no_question(ring: Ring) -> None:

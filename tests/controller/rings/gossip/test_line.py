@@ -16,11 +16,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.controller.rings.gossip.supervisors import pod
-from webhook.controller.rings.gossip import beliefs, line
-from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
+from webhook.controller.rings.gossip import line, reported
 from webhook.controller.rings.gossip.line import KeyUnknownError, Network
 from webhook.controller.rings.gossip.message import Health, MemberRumor, frame
 from webhook.controller.rings.gossip.push import push
+from webhook.controller.rings.gossip.reported import ReportedState, Speaker
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 
@@ -127,7 +127,7 @@ def test_answer_that_cannot_be_read_is_one_pods_silence(monkeypatch: pytest.Monk
     def unreadable(_: object) -> ReportedState:
         raise RecursionError
 
-    monkeypatch.setattr(line, "belief", unreadable)
+    monkeypatch.setattr(line, "reported_state", unreadable)
     with answering(http(200, b"{}")) as there:
         assert NETWORK.fetch_state(there) is ProbeError.INVALID_RESPONSE
 
@@ -135,8 +135,8 @@ def test_answer_that_cannot_be_read_is_one_pods_silence(monkeypatch: pytest.Monk
 @given(ANSWERS)
 def test_any_answer_is_read_as_far_as_it_is_one_of_a_supervisor(answer: object) -> None:
     """`Network` catches no bug of ours, and one pod's answer must not end the look at its ring."""
-    assert isinstance(beliefs.belief(answer), ReportedState)
-    for read in (beliefs.speaker, beliefs.speaker_alone):
+    assert isinstance(reported.reported_state(answer), ReportedState)
+    for read in (reported.speaker, reported.speaker_alone):
         assert isinstance(read(answer), Speaker | None)
 
 
@@ -144,7 +144,7 @@ def test_bug_of_ours_does_not_count_as_a_closed_gateway(monkeypatch: pytest.Monk
     def broken(_: object) -> ReportedState:
         raise TypeError
 
-    monkeypatch.setattr(line, "belief", broken)
+    monkeypatch.setattr(line, "reported_state", broken)
     with answering(http(200, b"{}")) as there, pytest.raises(TypeError):
         NETWORK.fetch_state(there)
 
@@ -187,7 +187,7 @@ def test_large_answers_in_memory_are_limited_until_they_are_decoded(monkeypatch:
             asking.start()
             return ProbeError.INVALID_RESPONSE if received.wait(0.5) else ProbeError.TOKEN
 
-        monkeypatch.setattr(line, "belief", decoded)
+        monkeypatch.setattr(line, "reported_state", decoded)
         assert network.fetch_state(one) is ProbeError.TOKEN, (
             "the second answer was received before the first was decoded"
         )
@@ -229,7 +229,7 @@ def test_small_answer_does_not_wait_until_a_large_one_is_decoded(monkeypatch: py
             asking.start()
             return heard.get(timeout=5)
 
-        monkeypatch.setattr(line, "belief", decoded)
+        monkeypatch.setattr(line, "reported_state", decoded)
         assert network.fetch_state(other) == Speaker("id1", "web-1")  # type: ignore[comparison-overlap]
         asking.join()
 

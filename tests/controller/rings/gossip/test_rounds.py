@@ -13,8 +13,8 @@ import pytest
 from tests.controller.rings.members import member
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip import rounds as rounds_module
-from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
 from webhook.controller.rings.gossip.message import Rumor
+from webhook.controller.rings.gossip.reported import ReportedState, Speaker
 from webhook.controller.rings.gossip.roster import Line, ProbeError
 from webhook.controller.rings.gossip.rounds import WORKERS, Rounds
 from webhook.controller.rings.gossip.shares import Shares

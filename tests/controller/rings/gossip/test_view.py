@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 
 from tests.support.ring_pods import NOW, a_member
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.beliefs import Election, Known, ReportedState
 from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.message import Health
 from webhook.controller.rings.gossip.repairs import LiveSupervisor
+from webhook.controller.rings.gossip.reported import Election, Known, ReportedState
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.view import Names, View, from_text, to_text, view
 from webhook.controller.rings.pods import Member

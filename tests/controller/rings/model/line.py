@@ -10,8 +10,8 @@ from random import Random
 from tests.controller.rings.model.gossip import ALIVE
 from tests.controller.rings.model.kubelet import Nodes
 from tests.controller.rings.model.supervisor import Supervisor
-from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker, belief, speaker
 from webhook.controller.rings.gossip.message import ElectionRumor, Rumor, frame
+from webhook.controller.rings.gossip.reported import ReportedState, Speaker, reported_state, speaker
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 
@@ -34,7 +34,7 @@ class Line:
 
     def fetch_state(self, pod: Member) -> ReportedState | ProbeError:
         there = self._reach(pod)
-        return there if isinstance(there, ProbeError) else belief(there.butterfly())
+        return there if isinstance(there, ProbeError) else reported_state(there.butterfly())
 
     def send(self, pod: Member, rumor: Rumor) -> ProbeError | None:
         there = self._reach(pod)

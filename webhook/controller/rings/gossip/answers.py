@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterable
 from typing import Any
 
-from webhook.controller.rings.gossip.beliefs import ReportedState
+from webhook.controller.rings.gossip.reported import ReportedState
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member
 

@@ -22,11 +22,11 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import MappingProxyType
 
-from webhook.controller.rings.gossip.beliefs import Known, ReportedState
 from webhook.controller.rings.gossip.elections import elections
 from webhook.controller.rings.gossip.ends import Places
 from webhook.controller.rings.gossip.message import Health, MemberRumor
 from webhook.controller.rings.gossip.repairs import SETTLE_SECONDS, Kind, LiveSupervisor, Repair, age
+from webhook.controller.rings.gossip.reported import Known, ReportedState
 
 _DEPARTURES = 16
 """In one look. Any program can invent members, and each message is checked and sent on its own."""

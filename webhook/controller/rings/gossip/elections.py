@@ -19,7 +19,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from webhook.controller.rings.gossip.beliefs import Election, ReportedState
 from webhook.controller.rings.gossip.ends import Places
 from webhook.controller.rings.gossip.message import ElectionRumor, Health
 from webhook.controller.rings.gossip.repairs import (
@@ -31,6 +30,7 @@ from webhook.controller.rings.gossip.repairs import (
     age,
     by_group,
 )
+from webhook.controller.rings.gossip.reported import Election, ReportedState
 from webhook.controller.rings.pods import Member
 
 

@@ -12,12 +12,12 @@ from operator import itemgetter
 from typing import Any
 
 from webhook.controller.rings.gossip.answers import gather
-from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
 from webhook.controller.rings.gossip.decide import decide
 from webhook.controller.rings.gossip.ends import Ends
 from webhook.controller.rings.gossip.message import ElectionRumor, MemberRumor
 from webhook.controller.rings.gossip.recent import Recent
 from webhook.controller.rings.gossip.repairs import SETTLE_SECONDS, Kind, LiveSupervisor, Repair, by_group
+from webhook.controller.rings.gossip.reported import ReportedState, Speaker
 from webhook.controller.rings.gossip.roster import Line, ProbeError, Roster, is_in
 from webhook.controller.rings.gossip.standing import MOST_ASKED, Standing, VoteCache, electorate, standings
 from webhook.controller.rings.pods import Member

@@ -15,9 +15,9 @@ from typing import Any, TypeVar
 
 import orjson
 
-from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker, belief, speaker, speaker_alone
 from webhook.controller.rings.gossip.message import Rumor, endpoint, frame
 from webhook.controller.rings.gossip.push import push
+from webhook.controller.rings.gossip.reported import ReportedState, Speaker, speaker, speaker_alone
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.shares import Shares
 from webhook.controller.rings.pods import Member
@@ -63,7 +63,7 @@ class Network:
         return answer or ProbeError.INVALID_RESPONSE
 
     def fetch_state(self, pod: Member) -> ReportedState | ProbeError:
-        answer = self._ask(pod, "/butterfly", belief)
+        answer = self._ask(pod, "/butterfly", reported_state)
         self._count(answer)
         return answer
 

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 
-from webhook.controller.rings.gossip.beliefs import ReportedState
 from webhook.controller.rings.gossip.message import ElectionRumor, Rumor
+from webhook.controller.rings.gossip.reported import ReportedState
 from webhook.controller.rings.pods import Member
 
 SETTLE_SECONDS = 2.5

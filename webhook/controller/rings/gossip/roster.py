@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, Protocol
 
-from webhook.controller.rings.gossip.beliefs import ReportedState, Speaker
 from webhook.controller.rings.gossip.message import Rumor
 from webhook.controller.rings.gossip.repairs import LiveSupervisor, age
+from webhook.controller.rings.gossip.reported import ReportedState, Speaker
 from webhook.controller.rings.pods import Member
 
 _SOONEST, _LATEST = 0.25, 60.0

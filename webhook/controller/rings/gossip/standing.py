@@ -14,8 +14,8 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from webhook.controller.rings.gossip.beliefs import ReportedState
 from webhook.controller.rings.gossip.repairs import LiveSupervisor, by_group
+from webhook.controller.rings.gossip.reported import ReportedState
 from webhook.controller.rings.pods import Member, groups
 
 MOST_ASKED = 64

@@ -16,10 +16,10 @@ from typing import Any
 import orjson
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.beliefs import ReportedState
 from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.message import Health
 from webhook.controller.rings.gossip.repairs import LiveSupervisor, by_group
+from webhook.controller.rings.gossip.reported import ReportedState
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member, short_name
 from webhook.controller.rings.service import STATE_LENGTH

@@ -78,7 +78,7 @@ class ReportedState:
         return known is not None and known.lives
 
 
-def belief(answer: Any) -> ReportedState:
+def reported_state(answer: Any) -> ReportedState:
     """Read the answer to GET /butterfly. Raises ValueError if it has more entries than a Supervisor can report."""
     if not isinstance(answer, dict):
         return ReportedState({}, {})
