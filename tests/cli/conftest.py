@@ -1,9 +1,12 @@
-"""Rings on the API server that the tests share."""
+"""Rings on the API server that the tests share, and an address without a server."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 import pytest
 
+from tests.cli.running import refusing
 from tests.controlplane.client import Cluster
 from tests.support.ring_on_server import Place
 
@@ -20,3 +23,11 @@ def pair(place: Place) -> dict[str, str]:
     place.tell_everybody(pods)
     place.service()
     return pods
+
+
+@pytest.fixture(autouse=True)
+def nowhere(monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
+    """An address that refuses connections. It also stands in for the public Builder."""
+    with refusing() as address:
+        monkeypatch.setenv("HAB_BLDR_URL", f"https://{address}")
+        yield address

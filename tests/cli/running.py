@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from click.testing import CliRunner, Result
@@ -24,6 +27,14 @@ def run(*arguments: str | Path, stdin: str | bytes | None = None, **environment:
     if result.exception is not None and not isinstance(result.exception, SystemExit):
         raise result.exception
     return result
+
+
+@contextmanager
+def refusing() -> Iterator[str]:
+    """Yield an address that refuses connections. Its port is reserved, so no other program can be there."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
 def ring_codes(found: dict[str, Any]) -> list[str]:

@@ -9,29 +9,26 @@ import signal
 import socket
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
-import yaml
+import pytest
 
 from tests.controlplane.client import wait_for
+from tests.kube.server import Request, scripted
 from tests.support.controller import controller
 
 
-def kubeconfig(path: Path) -> Path:
-    content = {
-        "current-context": "here",
-        "clusters": [{"name": "here", "cluster": {"server": "http://127.0.0.1:1"}}],
-        "contexts": [{"name": "here", "context": {"cluster": "here", "user": "me", "namespace": "shop"}}],
-        "users": [{"name": "me", "user": {}}],
-    }
-    path.write_text(yaml.safe_dump(content))
-    return path
+@pytest.fixture
+def kubeconfig(tmp_path: Path) -> Iterator[Path]:
+    with scripted(Request.hang_up) as server:
+        yield server.kubeconfig(tmp_path / "config")
 
 
-def test_port_that_is_taken_is_named_with_what_to_do(tmp_path: Path) -> None:
+def test_port_that_is_taken_is_named_with_what_to_do(kubeconfig: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         listen = f"127.0.0.1:{taken.getsockname()[1]}"
-        flags = [f"--kubeconfig={kubeconfig(tmp_path / 'config')}", f"--metrics-listen={listen}"]
+        flags = [f"--kubeconfig={kubeconfig}", f"--metrics-listen={listen}"]
         # In a process of its own: it takes over the signals.
         command = [sys.executable, "-m", "webhook", "controller", *flags]
         ended = subprocess.run(command, capture_output=True, text=True, timeout=60)
@@ -40,9 +37,9 @@ def test_port_that_is_taken_is_named_with_what_to_do(tmp_path: Path) -> None:
     assert "Traceback" not in ended.stderr
 
 
-def test_controller_answers_probes_on_an_ipv6_address(tmp_path: Path) -> None:
+def test_controller_answers_probes_on_an_ipv6_address(tmp_path: Path, kubeconfig: Path) -> None:
     """As with `listenAddress="[::]"` of the chart."""
-    with controller(tmp_path / "process", kubeconfig(tmp_path / "config"), "--metrics-listen=[::1]:0") as process:
+    with controller(tmp_path / "process", kubeconfig, "--metrics-listen=[::1]:0") as process:
         said = process.line("controlling")
         assert said is not None
         assert said["metrics_listen"] == f"[::1]:{process.metrics_port}"
@@ -51,9 +48,9 @@ def test_controller_answers_probes_on_an_ipv6_address(tmp_path: Path) -> None:
             assert client.getresponse().status == 200
 
 
-def test_sighup_has_everything_logged_and_again_what_was(tmp_path: Path) -> None:
+def test_sighup_has_everything_logged_and_again_what_was(tmp_path: Path, kubeconfig: Path) -> None:
     """Also while no API server answers, which is when one wants to know more."""
-    with controller(tmp_path / "process", kubeconfig(tmp_path / "config"), "--log-level=error") as process:
+    with controller(tmp_path / "process", kubeconfig, "--log-level=error") as process:
 
         def levels() -> list[str]:
             return [line["log_level"] for line in process.lines() if line["message"] == "log level"]

@@ -226,11 +226,11 @@ def test_wrong_usage(arguments: tuple[str, ...], message: str) -> None:
 
 
 @pytest.fixture
-def place(cluster: Cluster) -> Iterator[Place]:
+def place(cluster: Cluster, nowhere: str) -> Iterator[Place]:
     """An enabled namespace with a webhook configuration of its own, behind which nobody is."""
     with cluster.namespace(labels={"habitat.sh/injection": "enabled"}) as namespace:
         name = f"explain-{namespace}"
-        body = registration("https://127.0.0.1:1", b"", name=name, failure_policy="Ignore", namespaces=[namespace])
+        body = registration(f"https://{nowhere}", b"", name=name, failure_policy="Ignore", namespaces=[namespace])
         cluster.apply(json.dumps(body))
         try:
             yield Place(cluster, namespace)

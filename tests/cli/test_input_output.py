@@ -241,15 +241,12 @@ def test_file_that_is_called_json_must_be_json(tmp_path: Path) -> None:
     assert f"{file}:1:2: not JSON: Expecting property name" in result.stderr
 
 
-def test_what_is_not_there_is_said(tmp_path: Path) -> None:
+def test_what_is_not_there_is_said(tmp_path: Path, nowhere: str) -> None:
     for arguments, expected in (
         (("-f", tmp_path / "none.yaml"), "none.yaml: No such file or directory"),
         (("-f", tmp_path), "the directory has no .json, .yaml, .yml file; use -R to include subdirectories"),
         (("-f", tmp_path, "-R"), "the directory has no .json, .yaml, .yml file\n"),
-        (
-            ("-f", "https://example.com/a.yaml"),
-            "URLs are not supported; download it first: curl -fsSLO https://example.com/a.yaml",
-        ),
+        ((f"https://{nowhere}/a",), f"URLs are not supported; download it first: curl -fsSLO https://{nowhere}/a"),
         (("-f", "-", "-f", "-"), "standard input: named twice"),
         ((), "Name a file, a directory, or - for standard input."),
         (("-f", "-", "-o", "xml"), "'xml' is not one of 'yaml', 'json', 'patch', 'diff', 'report'"),

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from click.testing import Result
 
-from tests.cli.running import run, template
+from tests.cli.running import refusing, run, template
 from tests.controlplane.client import Cluster, wait_for
 from tests.demo.server import Webhook, development_certificates
 from tests.diagnosis.doctor.test_examine import earlier
@@ -101,10 +101,10 @@ class Ward:
 
 @pytest.fixture
 def ward(cluster: Cluster, webhook: Webhook) -> Iterator[Ward]:
-    with cluster.namespace(labels={"habitat.sh/injection": "enabled"}) as namespace:
+    with cluster.namespace(labels={"habitat.sh/injection": "enabled"}) as namespace, refusing() as nowhere:
         made = Ward(cluster, namespace, webhook)
         try:
-            made.register("https://127.0.0.1:1")  # nobody is there, so that pods slip through
+            made.register(f"https://{nowhere}")  # so that pods slip through
             yield made
         finally:
             cluster.kubectl("delete", "mutatingwebhookconfiguration", made.name, "--ignore-not-found")
