@@ -1,11 +1,13 @@
-"""Rings on the API server that the tests share, and an address without a server."""
+"""A real API server, one with fixed answers, and an address without any."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
+from tests.cli.api import Api, answering
 from tests.cli.running import refusing
 from tests.controlplane.client import Cluster
 from tests.support.ring_on_server import Place
@@ -17,12 +19,9 @@ def place(cluster: Cluster, namespace: str) -> Place:
 
 
 @pytest.fixture
-def pair(place: Place) -> dict[str, str]:
-    """A ring of two that is well: name -> address."""
-    pods = place.pods("web-0", "web-1")
-    place.tell_everybody(pods)
-    place.service()
-    return pods
+def api(tmp_path: Path) -> Iterator[Api]:
+    with answering(tmp_path) as running:
+        yield running
 
 
 @pytest.fixture(autouse=True)

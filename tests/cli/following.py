@@ -12,8 +12,10 @@ import subprocess
 import tempfile
 import termios
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import IO
+
+from tests.cli.running import SCRIPTS
 
 PATIENCE_SECONDS = 60
 
@@ -58,10 +60,9 @@ class Following:
 
 
 @contextlib.contextmanager
-def following(
-    command: Sequence[str], *, terminal: tuple[int, int] | None = None, **environment: str
-) -> Iterator[Following]:
-    """The running process. terminal: lines and columns of the terminal that it writes to, None for a pipe."""
+def following(*arguments: str, terminal: tuple[int, int] | None = None, **environment: str) -> Iterator[Following]:
+    """Run the program. terminal: lines and columns of the terminal that it writes to, None for a pipe."""
+    command = [SCRIPTS / "habitat-webhook", *arguments]
     if terminal is None:
         ours, theirs = os.pipe()
     else:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import socket
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from pathlib import Path
+from typing import Any
 
 from click.testing import CliRunner, Result
 
@@ -15,18 +17,19 @@ from webhook.inject import Situation, apply
 from webhook.inject import inject as inject_pod
 from webhook.manifests.nodes import read_stream, value_of
 
-if TYPE_CHECKING:
-    from pathlib import Path
+SCRIPTS = Path(sys.executable).parent
 
 
 def run(*arguments: str | Path, stdin: str | bytes | None = None, **environment: str) -> Result:
     """One run of `habitat-webhook`; an exception that is no exit of click's fails the test."""
-    result = CliRunner(env=environment).invoke(
-        cli, [str(a) for a in arguments], input=stdin, prog_name="habitat-webhook"
-    )
-    if result.exception is not None and not isinstance(result.exception, SystemExit):
-        raise result.exception
-    return result
+    words = list(map(str, arguments))
+    return CliRunner(env=environment).invoke(cli, words, stdin, catch_exceptions=False, prog_name="habitat-webhook")
+
+
+def failure(result: Result) -> str:
+    """The message of a command that must end with status 2 and without output."""
+    assert (result.exit_code, result.stdout) == (2, ""), result.stderr
+    return result.stderr
 
 
 @contextmanager
@@ -80,6 +83,16 @@ def template(name: str = "redis", /, **annotations: str) -> dict[str, Any]:
         "metadata": {"labels": {"app": name}, "annotations": {f"habitat.sh/{k}": v for k, v in said.items()}},
         "spec": {"containers": [{"name": name, "image": "core/redis:7"}]},
     }
+
+
+def workload(
+    pod: dict[str, Any], kind: str = "Deployment", version: str = "apps/v1", path: str = "spec.template"
+) -> dict[str, Any]:
+    """The workload shop/redis, with its pod template at a path."""
+    for step in filter(None, reversed(path.split("."))):
+        pod = {step: pod}
+    metadata = {"name": "redis", "namespace": "shop", **pod.get("metadata", {})}
+    return {"apiVersion": version, "kind": kind, **pod, "metadata": metadata}
 
 
 DEPLOYMENT = """\

@@ -4,23 +4,21 @@ from __future__ import annotations
 
 import json
 import re
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from functools import cache
+from typing import Any
 
 import pytest
 
 from tests.cli.running import run
 from webhook.annotations.options import ON_WORKLOADS, PREFIX, REGISTRY, WRITTEN, Option
 
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-
 EXPLAINED = (*REGISTRY, *ON_WORKLOADS.values())
 
 
-def schema() -> dict[str, Any]:
-    value: dict[str, Any] = json.loads(run("annotations", "-o", "schema").stdout)
-    return value
+@cache
+def schema() -> Any:
+    return json.loads(run("annotations", "-o", "schema").stdout)
 
 
 def holds(rule: dict[str, Any], text: str) -> bool:
@@ -111,18 +109,3 @@ def test_every_annotation_can_be_explained(option: Option) -> None:
     text = " ".join(run("annotations", option.name).stdout.split())
     assert option.doc in text
     assert f"{option.key}: " in text
-
-
-@pytest.mark.parametrize(
-    ("arguments", "message"),
-    [
-        (("grup",), "There is no annotation 'grup'. Did you mean 'group'?"),
-        (("zzz",), "There is no annotation 'zzz'. `habitat-webhook annotations` lists them."),
-        (("peers",), "habitat.sh/peers is written by the system."),
-        (("group", "-o", "schema"), "-o schema always has all annotations; leave out group."),
-    ],
-)
-def test_an_annotation_that_cannot_be_explained(arguments: tuple[str, ...], message: str) -> None:
-    result = run("annotations", *arguments)
-    assert result.exit_code == 2
-    assert message in " ".join(result.stderr.split())

@@ -1,15 +1,14 @@
-"""`habitat-webhook convert`: what is read, what is written where, and how it ends."""
+"""`habitat-webhook convert`: options, and objects beside the Habitats. tests/convert has the goldens."""
 
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import Any
 
 import pytest
 from click.testing import Result
 
-from tests.cli.running import SERVICE, inject, jsons, run, values
+from tests.cli.running import SERVICE, jsons, run, values
 
 HABITAT: dict[str, Any] = {
     "apiVersion": "habitat.sh/v1beta1",
@@ -18,61 +17,16 @@ HABITAT: dict[str, Any] = {
     "customVersion": "v1beta2",
     "spec": {"v1beta2": {"image": "acme/redis:4", "count": 1, "service": {"name": "redis", "topology": "standalone"}}},
 }
-BROKEN = {"apiVersion": "habitat.sh/v1beta1", "kind": "Habitat", "metadata": {"name": "b"}, "spec": {}}
 
 
 def convert(text: str, *options: str) -> Result:
     return run("convert", "-f", "-", *options, stdin=text)
 
 
-def annotations(workload: dict[str, Any]) -> dict[str, str]:
-    found: dict[str, str] = workload["spec"]["template"]["metadata"]["annotations"]
-    return found
-
-
-def test_manifests_go_to_standard_output_and_the_report_to_standard_error() -> None:
-    result = convert(json.dumps(HABITAT))
-    assert result.exit_code == 0
-    assert [w["kind"] for w in jsons(result.stdout)] == ["Deployment"]
-    assert result.stderr.startswith(
-        "Habitat/cache: converted to Deployment/cache; fields: 7 converted, 1 dropped, 0 by"
-    )
-
-
-@pytest.mark.parametrize(("output", "read"), [("yaml", values), ("json", jsons)])
-def test_output_comes_in_the_format_that_is_asked_for(output: str, read: Any) -> None:
-    text = convert(json.dumps(HABITAT) + "\n", "-o", output).stdout
-    assert text.startswith("{") is (output == "json")
-    assert [w["metadata"]["name"] for w in read(text)] == ["cache"]
-
-
-def test_report_alone_goes_to_standard_output() -> None:
-    result = convert(json.dumps(HABITAT), "-o", "report")
-    assert result.stdout.startswith("Habitat/cache: converted")
-    assert result.stderr == ""
-
-
-def test_there_is_no_patch_of_one_kind_into_another() -> None:
-    assert convert(json.dumps(HABITAT), "-o", "patch").exit_code == 2
-
-
-def test_one_habitat_that_cannot_be_converted_holds_back_all_output() -> None:
-    result = convert(json.dumps(HABITAT) + json.dumps(BROKEN))
-    assert (result.exit_code, result.stdout) == (1, "")
-    assert "spec.service.name: it is missing" in result.stderr
-    assert "Nothing was written. Fix the errors above first." in result.stderr
-
-
-def test_license_is_the_user_s_word_alone() -> None:
-    without = convert(json.dumps(HABITAT))
-    [workload] = jsons(without.stdout)
-    assert "habitat.sh/license" not in annotations(workload)
-    assert "Chef's license is not accepted" in without.stderr
-    given = convert(json.dumps(HABITAT), "--license", "accept-no-persist")
-    [workload] = jsons(given.stdout)
-    assert annotations(workload)["habitat.sh/license"] == "accept-no-persist"
+def test_convert_accepts_the_license_on_request() -> None:
+    given = convert(json.dumps(HABITAT), "--license", "accept-no-persist", "-o", "yaml")
+    assert "habitat.sh/license: accept-no-persist\n" in given.stdout
     assert "license is not accepted" not in given.stderr
-    assert convert(json.dumps(HABITAT), "--license", "yes").exit_code == 2
 
 
 def test_what_is_no_habitat_passes_through_as_it_came() -> None:
@@ -83,11 +37,6 @@ def test_what_is_no_habitat_passes_through_as_it_came() -> None:
     assert [value["kind"] for value in values(result.stdout)] == ["Service", "Deployment", "Service"]
 
 
-def test_manifests_without_any_habitat_come_out_byte_for_byte() -> None:
-    result = convert(SERVICE)
-    assert (result.exit_code, result.stdout) == (0, SERVICE)
-
-
 def test_other_items_of_a_list_keep_their_text() -> None:
     items = "".join(f"- {block}\n" for block in (json.dumps(HABITAT), "kind: Secret # ours\n  data: {a: YQ==}"))
     text = f"# from the cluster\nkind: List\napiVersion: v1\nitems:\n# the cache\n{items}"
@@ -95,13 +44,6 @@ def test_other_items_of_a_list_keep_their_text() -> None:
     assert result.startswith("# from the cluster\nkind: List\napiVersion: v1\nitems:\n")
     assert result.endswith("- kind: Secret # ours\n  data: {a: YQ==}\n")
     assert [item["kind"] for item in values(result)[0]["items"]] == ["Deployment", "Secret"]
-
-
-def test_output_is_what_inject_takes() -> None:
-    converted = convert(json.dumps(HABITAT), "--license", "accept")
-    injected = inject(converted.stdout)
-    assert injected.exit_code == 0
-    assert "injected into container habitat-service" in injected.stderr
 
 
 def test_items_of_nested_lists_are_converted_in_their_place() -> None:
@@ -118,14 +60,6 @@ def test_items_of_nested_lists_are_converted_in_their_place() -> None:
     middle = outer["items"][1]
     assert (middle["apiVersion"], middle["kind"]) == ("v1", "List")
     assert [item["kind"] for item in middle["items"]] == ["Service", "StatefulSet"]
-
-
-def test_every_file_of_a_directory_is_read(tmp_path: Path) -> None:
-    (tmp_path / "a.yml").write_text(json.dumps(HABITAT))
-    (tmp_path / "b.yaml").write_text(SERVICE)
-    result = run("convert", "-f", tmp_path)
-    assert [value["kind"] for value in values(result.stdout)] == ["Deployment", "Service"]
-    assert "2 objects: 1 converted, 1 skipped" in result.stderr
 
 
 @pytest.mark.parametrize(("namespace", "said"), [("", False), ("shop", True), ("other", False)])

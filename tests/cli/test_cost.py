@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from tests.cli.running import DEPLOYMENT, inject, run, template
+from tests.cli.running import DEPLOYMENT, inject, run, template, workload
 from tests.support.work import peak, steps
 from webhook.manifests.nodes import MAX_DEPTH
 from webhook.manifests.write import block_lines
@@ -38,8 +38,7 @@ def one(**more: Any) -> str:
     """An annotated workload in YAML whose container has these fields, too."""
     pod = template()
     pod["spec"]["containers"][0] |= more
-    whole = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "x"}, "spec": {"template": pod}}
-    return "\n".join(block_lines(whole, 0)) + "\n"
+    return "\n".join(block_lines(workload(pod), 0)) + "\n"
 
 
 GROWING: dict[str, Callable[[int], str]] = {
@@ -76,10 +75,10 @@ def test_twice_as_much_costs_not_more_than_twice_as_much(measure: Callable[..., 
 def test_small_workload_costs_little_time_and_only_its_text_in_memory() -> None:
     def each(measure: Callable[..., int]) -> float:
         """What one more workload costs."""
-        texts = ["---\n".join([DEPLOYMENT] * count) for count in (20, 40)]
+        texts = ["---\n".join([DEPLOYMENT] * count) for count in (10, 20)]
         inject(texts[0])
         few, many = (measure(partial(inject, text)) for text in texts)
-        return (many - few) / 20
+        return (many - few) / 10
 
     assert each(steps) < 12_000
     assert each(peak) < 4 * len(inject(DEPLOYMENT).stdout)

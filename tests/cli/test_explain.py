@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from click.testing import Result
 
-from tests.cli.running import DEPLOYMENT, SERVICE, run, template
-from tests.controlplane.client import Cluster
-from tests.support.ring_on_server import Place
-from tests.support.ring_pods import injected_pod
-from tests.support.webhook_config import registration, shipped
+from tests.cli.api import Api
+from tests.cli.running import DEPLOYMENT, failure, run, template, workload
+from tests.support.ring_pods import injected_pod, stored
+from tests.support.webhook_config import shipped
 from webhook import __version__
 from webhook.annotations.options import INJECTED
 from webhook.cli.explain import _is_file
@@ -35,16 +33,11 @@ def said(text: str, *options: str | Path) -> dict[str, Any]:
 
 
 def deployment(**annotations: str) -> str:
-    made = template("redis", **annotations)
-    return json.dumps(
-        {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "redis"}, "spec": {"template": made}}
-    )
+    return json.dumps(workload(template(**annotations)))
 
 
-# without a cluster ----------------------------------------------------------------------------------------------------
-
-
-def test_what_is_injected_and_who_has_said_each_value() -> None:
+def test_what_is_injected_and_who_has_said_each_value(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "cel", None)  # a plain installation does not have it
     result = offline(DEPLOYMENT, ENABLED)
     assert result.exit_code == 0, result.stderr
     lines = [" ".join(line.split()) for line in result.stdout.splitlines()]
@@ -54,6 +47,7 @@ def test_what_is_injected_and_who_has_said_each_value() -> None:
     assert "group default built-in default" in lines
     assert "args --peer-watch-file=/habitat/peers" in lines
     assert result.stderr == ""
+    assert "namespace shop is assumed to be labeled habitat.sh/injection=enabled" in offline(DEPLOYMENT).stderr
 
 
 def test_args_and_env_say_values_too() -> None:
@@ -73,21 +67,16 @@ def test_args_and_env_say_values_too() -> None:
     ("labels", "annotations", "result", "reason", "deciding"),
     [
         ("", {}, "left alone", "NamespaceNotEnabled", ["namespaceSelector", "matchConditions"]),
-        ("habitat.sh/injection=disabled", {}, "left alone", "NamespaceDisabled", ["namespaceSelector"] * 2),
-        (
-            "habitat.sh/injection=enabled",
-            {"inject": "false"},
-            "left alone",
-            "OptedOut",
-            ["matchConditions", "namespaceSelector"],
-        ),
+        ("disabled", {}, "left alone", "NamespaceDisabled", ["namespaceSelector"] * 2),
+        ("enabled", {"inject": "false"}, "left alone", "OptedOut", ["matchConditions", "namespaceSelector"]),
         ("", {"inject": "true"}, "injected", "Injected", ["namespaceSelector", None]),
-        ("habitat.sh/injection=enabled", {"group": "a b"}, "refused", "Invalid", [None, "namespaceSelector"]),
+        ("enabled", {"group": "a b"}, "refused", "Invalid", [None, "namespaceSelector"]),
     ],
 )
 def test_the_first_reason_decides(
     labels: str, annotations: dict[str, str], result: str, reason: str, deciding: list[str | None]
 ) -> None:
+    labels = labels and f"habitat.sh/injection={labels}"
     found = said(deployment(**annotations), f"--namespace-labels={labels}")
     assert (found["result"], found["reason"]) == (result, reason)
     assert [entry["decidedBy"] for entry in found["entries"] if entry["resource"] == "pods"] == deciding
@@ -130,15 +119,6 @@ def test_a_namespace_among_the_files_says_its_own_labels() -> None:
     assert said(DEPLOYMENT + namespace)["reason"] == "NamespaceDisabled"
 
 
-def test_a_workload_that_does_not_ask_for_the_supervisor_is_no_mistake() -> None:
-    plain = json.loads(deployment())
-    del plain["spec"]["template"]["metadata"]["annotations"]
-    assert offline(json.dumps(plain)).exit_code == 0
-    assert offline(deployment(inject="false")).exit_code == 0
-    plain["metadata"]["annotations"] = {"habitat.sh/service": "redis"}
-    assert offline(json.dumps(plain)).exit_code == 1
-
-
 def test_names_of_workloads_and_files_are_told_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "deploy").mkdir()
@@ -155,11 +135,9 @@ def test_an_annotation_on_the_workload_itself_is_warned_about() -> None:
     found = said(json.dumps(made), ENABLED)
     assert found["reason"] == "NotAnnotated"
     assert found["warnings"][0] == "habitat.sh/service does nothing in metadata.annotations of the Deployment"
-
-
-def test_what_is_assumed_is_said() -> None:
-    assert "namespace shop is assumed to be labeled habitat.sh/injection=enabled" in offline(DEPLOYMENT).stderr
-    assert offline(DEPLOYMENT, ENABLED).stderr == ""
+    assert offline(json.dumps(made)).exit_code == 1
+    del made["metadata"]["annotations"]
+    assert offline(json.dumps(made)).exit_code == 0, "it does not ask for the Supervisor"
 
 
 def test_webhook_configurations_of_a_file(tmp_path: Path) -> None:
@@ -170,8 +148,6 @@ def test_webhook_configurations_of_a_file(tmp_path: Path) -> None:
     found = said(DEPLOYMENT, ENABLED, "--webhooks", tmp_path / "webhooks.json")
     assert (found["result"], found["reason"]) == ("left alone", "NotAsked")
     assert found["entries"][0]["message"] == "it wants team=web; the Pod has no label team"
-    (tmp_path / "none.yaml").write_text(SERVICE)
-    assert "it has no webhook configuration" in offline(DEPLOYMENT, "--webhooks", tmp_path / "none.yaml").stderr
 
 
 @pytest.mark.parametrize(
@@ -197,140 +173,57 @@ def test_a_malformed_webhook_configuration_is_refused(tmp_path: Path, changed: d
     assert where + message in result.stderr
 
 
-def test_a_plain_installation_answers_without_a_cel_library(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(sys.modules, "cel", None)
-    found = said(DEPLOYMENT, ENABLED)
-    assert (found["result"], found["reason"]) == ("injected", "Injected")
-    assert offline(DEPLOYMENT, ENABLED).exit_code == 0
-
-
-@pytest.mark.parametrize(
-    ("arguments", "message"),
-    [
-        ((), "Name workloads, such as deployment/web, or files; not both."),
-        (("deployment/web", "-f", "x"), "Name workloads, such as deployment/web, or files; not both."),
-        (("deployment/web", "--offline"), "deployment/web: No such file"),
-        (("deploymnt/web",), "'deploymnt/web' is neither a file nor a workload. Write KIND/NAME"),
-        (("-f", "/none", "--offline"), "/none"),
-        (("-f", "-", "--offline", "--namespace-labels=x"), "'x' is not a label"),
-        (("-f", "-", "--offline"), "it has no workload to explain"),
-    ],
-)
-def test_wrong_usage(arguments: tuple[str, ...], message: str) -> None:
-    result = run("explain", *arguments, stdin=SERVICE)
-    assert result.exit_code == 2
-    assert message in result.stderr
-
-
-# in a cluster ---------------------------------------------------------------------------------------------------------
-
-
 @pytest.fixture
-def place(cluster: Cluster, nowhere: str) -> Iterator[Place]:
-    """An enabled namespace with a webhook configuration of its own, behind which nobody is."""
-    with cluster.namespace(labels={"habitat.sh/injection": "enabled"}) as namespace:
-        name = f"explain-{namespace}"
-        body = registration(f"https://{nowhere}", b"", name=name, failure_policy="Ignore", namespaces=[namespace])
-        cluster.apply(json.dumps(body))
-        try:
-            yield Place(cluster, namespace)
-        finally:
-            cluster.kubectl("delete", "mutatingwebhookconfiguration", name)
+def api(api: Api) -> Api:
+    """With the webhook configuration. tests/diagnosis/explain/test_agreement.py has a real API server."""
+    api["mutatingwebhookconfigurations"] = [shipped()]
+    api["namespaces/shop"]["metadata"]["labels"] = {"habitat.sh/injection": "enabled"}
+    return api
 
 
-def explained(place: Place, *names: str, **options: str) -> dict[str, Any]:
-    flags = [f"--{name.replace('_', '-')}={text}" for name, text in options.items()]
-    result = run(
-        *("explain", *names, "-n", place.namespace, "--kubeconfig", place.cluster.kubeconfig, "-o", "json", *flags)
-    )
-    assert result.exit_code in (0, 1), result.stderr
-    [found] = json.loads(result.stdout)["objects"]
-    return dict(found)
-
-
-def test_a_workload_by_each_of_its_names(place: Place) -> None:
-    body = json.loads(deployment(discovery="none"))
-    body["spec"]["selector"] = {"matchLabels": {"app": "redis"}}
-    place.cluster.apply(json.dumps(body | {"metadata": {"name": "redis", "namespace": place.namespace}}))
-    for words in (
-        ["deployment/redis"],
-        ["deploy/redis"],
-        ["deployments/redis"],
-        ["deployment.apps/redis"],
-        ["deployment", "redis"],
-    ):
-        found = explained(place, *words)
-        assert (found["object"], found["result"]) == ("Deployment/redis", "injected")
+def test_explain_finds_a_workload_by_each_of_its_names(api: Api) -> None:
+    api["apis/apps/v1/namespaces/shop/deployments/redis"] = workload(template())
+    for words in ("deployment/redis", "deploy/redis", "deployments/redis", "deployment.apps/redis", "deployment redis"):
+        [found] = api.json("explain", *words.split())["objects"]
+        assert (found["object"], found["result"], found["live"]) == ("Deployment/redis", "injected", None)
         assert found["namespaceLabels"]["habitat.sh/injection"] == "enabled"
-        assert found["live"] is None
+    assert "has no Deployment none; -n names another one" in failure(api.run("explain", "deployment/none"))
 
 
-def test_a_pod_that_was_injected_is_the_same_today(place: Place) -> None:
-    pods = place.pods("web-0", "web-1")
-    place.tell_everybody(pods)
-    found = explained(place, "pod/web-0", shared_rings="")
-    assert found["live"]["sameToday"] is True
-    assert found["live"]["injected"]["version"] == __version__
+def test_explain_compares_a_pod_with_a_new_injection(api: Api) -> None:
+    api["pods/web"] = pod = stored(injected_pod("web", group="live"), peers=["10.0.0.2"])
+    [found] = api.json("explain", "pod/web")["objects"]
+    assert (found["live"]["sameToday"], found["live"]["injected"]["version"]) == (True, __version__)
     assert "--peer-watch-file=/habitat/peers" in found["injected"]["args"]
-
-
-def test_a_pod_that_was_injected_otherwise(place: Place) -> None:
-    made = injected_pod("web", place.namespace, group="live")
-    record = json.loads(made["metadata"]["annotations"][INJECTED]) | {"version": "0.0.9", "digest": "0" * 16}
-    made["metadata"]["annotations"] |= {INJECTED: json.dumps(record), "habitat.sh/group": "today"}
-    place.create(made, "pods")
-    live = explained(place, "pod/web")["live"]
-    assert (live["injected"]["version"], live["injected"]["digest"]) == ("0.0.9", "0" * 16)
-    assert live["sameToday"] is False
+    record = json.loads(pod["metadata"]["annotations"][INJECTED]) | {"version": "0.0.9", "digest": "0" * 16}
+    pod["metadata"]["annotations"] |= {INJECTED: json.dumps(record), "habitat.sh/group": "today"}
+    live = api.json("explain", "pod/web")["objects"][0]["live"]
+    assert (live["sameToday"], live["injected"]["version"], live["injected"]["digest"]) == (False, "0.0.9", "0" * 16)
     assert "/metadata/annotations/habitat.sh~1injected" in live["differs"]
-    text = run("explain", "pod/web", "-n", place.namespace, "--kubeconfig", place.cluster.kubeconfig).stdout
+    text = api.run("explain", "pod/web").stdout
     assert "injected by version 0.0.9 into container web, settings 0000000000000000" in text
     assert f"version {__version__} would inject other settings" in text
 
 
-def test_a_pod_that_slipped_through(place: Place) -> None:
-    made = template("web", discovery="none")
-    place.create({"metadata": {"name": "web", **made["metadata"]}, "spec": made["spec"]}, "pods")
-    found = explained(place, "pod/web")
+def test_explain_finds_that_a_pod_slipped_through(api: Api) -> None:
+    api["pods/redis"] = workload(template(), "Pod", "v1", "")
+    [found] = api.json("explain", "pod/redis")["objects"]
     assert (found["result"], found["reason"]) == ("left alone", "SlippedThrough")
     assert found["advice"].startswith("Delete the pod, and create it again"), "nothing can restart a bare pod"
-    assert found["live"] == {
-        "injected": None,
-        "digestToday": found["live"]["digestToday"],
-        "sameToday": None,
-        "differs": found["live"]["differs"],
-    }
-
-
-def test_a_namespace_that_is_not_there_yet(place: Place) -> None:
-    result = run("explain", "-f", "-", "--kubeconfig", place.cluster.kubeconfig, "-n", "not-yet", stdin=deployment())
-    assert result.exit_code == 1
-    assert "NamespaceNotEnabled" in result.stdout
-    assert "namespace not-yet does not exist yet and is assumed to have no labels" in result.stderr
+    assert (found["live"]["injected"], found["live"]["sameToday"]) == (None, None)
 
 
 @pytest.mark.parametrize(
-    ("name", "message"),
+    ("answers", "reason", "note"),
     [
-        ("deployment/none", "has no Deployment none; -n names another one"),
-        ("service/web", "'service/web' is neither a file nor a workload"),
-        ("web", "'web' is neither a file nor a workload"),
+        ({"namespaces/shop": 404}, "NamespaceNotEnabled", "shop does not exist yet and is assumed to have no labels"),
+        ({"namespaces/shop": 403}, "NotKnown", "the labels of namespace shop are not known"),
+        ({"mutatingwebhookconfigurations": 403}, "Injected", "so an installation with default settings"),
     ],
 )
-def test_what_is_not_there(place: Place, name: str, message: str) -> None:
-    result = run("explain", name, "-n", place.namespace, "--kubeconfig", place.cluster.kubeconfig)
-    assert result.exit_code == 2
-    assert message in result.stderr
-
-
-def test_developer_who_may_not_read_webhook_configurations_gets_an_answer_with_a_note(place: Place) -> None:
-    place.pods("web")
-    place.cluster.kubectl(
-        *("create", "rolebinding", "developer", "--clusterrole=edit", "-n", place.namespace),
-        f"--serviceaccount={place.namespace}:default",
-    )
-    kubeconfig = place.cluster.kubeconfig_for(place.namespace, "default")
-    result = run("explain", "pod/web", "-n", place.namespace, "--kubeconfig", kubeconfig)
-    assert result.exit_code == 0, result.stderr
-    assert result.stdout.startswith(f"Pod/web in namespace {place.namespace}: injected")
-    assert "you may not list webhook configurations, so an installation with default settings" in result.stderr
+def test_explain_says_what_it_cannot_read(api: Api, answers: dict[str, int], reason: str, note: str) -> None:
+    api.update(answers)
+    result = api.run("explain", "-", stdin=DEPLOYMENT)
+    assert result.exit_code == (reason != "Injected")
+    assert f"({reason})\n" in result.stdout
+    assert note in result.output

@@ -1,76 +1,96 @@
-"""`habitat-webhook inject`: which objects are changed, how, and what is said of each."""
+"""`habitat-webhook inject`: which objects are changed, how, and what is said. tests/golden has more."""
 
 from __future__ import annotations
 
-import copy
 import json
 from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
-from tests.cli.running import DEPLOYMENT, SERVICE, by_engine, inject, jsons, run, template, uninject, values
-from tests.cli.test_scalars import TEXTS
-from webhook.inject import Reason
+from tests.cli.running import DEPLOYMENT, SERVICE, by_engine, inject, jsons, run, template, uninject, values, workload
 
-WORKLOADS: dict[str, tuple[str, tuple[str, ...]]] = {
-    "Pod": ("v1", ()),
-    "PodTemplate": ("v1", ("template",)),
-    "ReplicationController": ("v1", ("spec", "template")),
-    "Deployment": ("apps/v1", ("spec", "template")),
-    "StatefulSet": ("apps/v1", ("spec", "template")),
-    "DaemonSet": ("apps/v1", ("spec", "template")),
-    "ReplicaSet": ("apps/v1", ("spec", "template")),
-    "Job": ("batch/v1", ("spec", "template")),
-    "CronJob": ("batch/v1", ("spec", "jobTemplate", "spec", "template")),
-}
-
-
-def workload(kind: str, pod_template: dict[str, Any]) -> dict[str, Any]:
-    api_version, path = WORKLOADS[kind]
-    inner: Any = pod_template
-    for step in reversed(path):
-        inner = {step: inner}
-    whole: dict[str, Any] = {"apiVersion": api_version, "kind": kind, **inner}
-    whole["metadata"] = {"name": "redis", "namespace": "shop"} | whole.get("metadata", {})
-    return whole
+WORKLOADS = [
+    ("Pod", "v1", ""),
+    ("PodTemplate", "v1", "template"),
+    ("ReplicationController", "v1"),
+    *((kind, "apps/v1") for kind in ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")),
+    ("Job", "batch/v1"),
+    ("CronJob", "batch/v1", "spec.jobTemplate.spec.template"),
+    ("Rollout", "argoproj.io/v1alpha1"),
+    ("StatefulSet", "apps.kruise.io/v1beta1"),
+    ("DeploymentConfig", "apps.openshift.io/v1"),
+    ("ScaledJob", "example.com/v1", "spec.jobTargetRef.template"),
+    ("UnitedDeployment", "example.com/v1", "spec.template.statefulSetTemplate.spec.template"),
+    ("LeaderWorkerSet", "example.com/v1", "spec.leaderWorkerTemplate.workerTemplate"),
+    ("Fleet", "example.com/v1", "spec.template.spec.template"),
+]
 
 
-def within(value: dict[str, Any], path: tuple[str, ...]) -> Any:
-    for step in path:
-        value = value[step]
-    return value
+@pytest.mark.parametrize("kind", WORKLOADS, ids=" ".join)
+def test_inject_changes_the_template_as_the_webhook_changes_pods(kind: tuple[str, ...]) -> None:
+    result = inject(json.dumps(workload(template(), *kind)))
+    assert (result.exit_code, json.loads(result.stdout)) == (0, workload(by_engine(template()), *kind))
+    assert result.stderr.startswith(f"{kind[0]}/redis: injected into container redis: ")
+    assert json.loads(uninject(result.stdout).stdout) == workload(template(), *kind)
+    refused = inject(json.dumps(workload(template(topology="ring", group="a b"), *kind)))
+    assert (refused.exit_code, refused.stdout) == (1, "")
+    assert refused.stderr.endswith("\nNothing was written. Fix the errors above first.\n")
 
 
-@pytest.mark.parametrize("kind", WORKLOADS)
-def test_pod_template_of_every_workload_becomes_what_the_webhook_makes_of_its_pods(kind: str) -> None:
-    before = workload(kind, template())
-    result = inject(json.dumps(before))
-    (after,) = jsons(result.stdout)
-    path = WORKLOADS[kind][1]
-    assert within(after, path) == by_engine(within(before, path))
-    assert result.exit_code == 0
-    assert result.stderr.startswith(f"{kind}/redis: injected into container redis: ")
-    if path:
-        within(after, path[:-1])[path[-1]] = template()
-        assert after == before
+def test_inject_prefers_the_template_in_the_usual_place() -> None:
+    rollout = workload(template(), "Rollout", "argoproj.io/v1alpha1")
+    rollout["spec"]["analysis"] = {"template": template()}
+    (after,) = jsons(inject(json.dumps(rollout)).stdout)
+    assert after["spec"] == rollout["spec"] | {"template": by_engine(template())}
 
 
-def test_statefulset_s_claim_templates_count_as_volumes() -> None:
-    pod_template = template(data_volume="data")
-    stateful = workload("StatefulSet", pod_template)
-    stateful["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": "data"}}]
-    result = inject(json.dumps(stateful))
-    (after,) = jsons(result.stdout)
-    assert after["spec"]["template"] == by_engine(pod_template, claims=frozenset({"data"}))
-    del stateful["spec"]["volumeClaimTemplates"]
-    assert inject(json.dumps(stateful)).exit_code == 1
+@pytest.mark.parametrize(
+    ("spec", "reason"),
+    [
+        ({"leaderWorkerTemplate": {"leaderTemplate": template(), "workerTemplate": template()}}, "NotChecked"),
+        ({"replicatedJobs": [{"template": {"spec": {"template": template()}}}]}, "NotChecked"),
+        ({"template": {"type": "Opaque", "metadata": template()["metadata"]}}, "NotAWorkload"),  # SealedSecret
+        ({"template": {"spec": {"project": "default", "source": {}}}}, "NotAWorkload"),  # ApplicationSet
+        ({"template": {"spec": {"containers": {"redis": {}}}}}, "NotAWorkload"),
+        ({"template": {"spec": {"containers": []}}}, "NotAWorkload"),
+        ({"template": ["containers"]}, "NotAWorkload"),
+        ({"workloadRef": {"kind": "Deployment", "name": "redis"}}, "NotAWorkload"),
+    ],
+)
+def test_inject_skips_objects_without_exactly_one_pod_template(spec: dict[str, Any], reason: str) -> None:
+    other = workload(spec, "Other", "example.com/v1", "spec")
+    result = inject(json.dumps(other))
+    assert f"Other/redis: skipped: {reason}: an Other has " in result.stderr
+    assert json.loads(result.stdout) == other
+
+
+@pytest.mark.parametrize("kind", [("StatefulSet", "apps/v1"), ("CloneSet", "apps.kruise.io/v1alpha1")])
+def test_inject_counts_claim_templates_as_volumes(kind: tuple[str, str]) -> None:
+    made = workload(template(data_volume="data"), *kind)
+    assert inject(json.dumps(made)).exit_code == 1
+    made["spec"]["volumeClaimTemplates"] = [{"metadata": {"name": "data"}}]
+    (after,) = jsons(inject(json.dumps(made)).stdout)
+    assert after["spec"]["template"] == by_engine(made["spec"]["template"], claims=frozenset({"data"}))
+
+
+@pytest.mark.parametrize("kind", ["Service", "Configuration"])
+def test_inject_only_checks_a_template_of_knative(kind: str) -> None:
+    """Knative refuses variables from fields, and a second port. It names containers itself, and adds a proxy."""
+    pod = template()
+    del pod["spec"]["containers"][0]["name"]
+    assert inject(json.dumps(workload(pod, kind, "example.com/v1"))).exit_code == 1
+    service = workload(pod, kind, "serving.knative.dev/v1")
+    result = inject(json.dumps(service))
+    assert (result.exit_code, json.loads(result.stdout)) == (0, service)
+    assert f"{kind}/redis: skipped: InjectedLater: " in result.stderr
+    assert inject(json.dumps(workload(template(group="a b"), kind, "serving.knative.dev/v1"))).exit_code == 1
+    pod["spec"]["containers"] = [{"name": "user-container", "image": "a"}, {"name": "queue-proxy", "image": "b"}]
+    assert ["args" in each for each in by_engine(pod)["spec"]["containers"]] == [True, False]
 
 
 def test_ring_of_another_namespace_is_taken_with_a_warning_where_it_is_not_said_what_is_shared() -> None:
-    result = inject(json.dumps(workload("Deployment", template(ring="shared.infra"))))
+    result = inject(json.dumps(workload(template(ring="shared.infra"))))
     assert result.exit_code == 0
     assert "the webhook refuses shared.infra unless its --shared-rings lists it" in result.stderr
     (after,) = jsons(result.stdout)
@@ -79,29 +99,11 @@ def test_ring_of_another_namespace_is_taken_with_a_warning_where_it_is_not_said_
 
 @pytest.mark.parametrize(("listed", "status"), [("shared.infra,logs.platform", 0), ("logs.platform", 1), ("", 1)])
 def test_with_the_list_of_shared_rings_inject_decides_as_the_webhook_does(listed: str, status: int) -> None:
-    text = json.dumps(workload("Deployment", template(ring="shared.infra")))
+    text = json.dumps(workload(template(ring="shared.infra")))
     result = inject(text, "--shared-rings", listed)
     assert result.exit_code == status
     assert ("that is not shared" in result.stderr) == bool(status)
     assert "warning" not in result.stderr
-
-
-def test_list_of_shared_rings_that_cannot_be_is_wrong_usage() -> None:
-    result = inject(json.dumps(workload("Deployment", template())), "--shared-rings", "shared")
-    assert result.exit_code == 2
-    assert "allowed: name.namespace, such as shared.infra" in " ".join(result.stderr.split())
-
-
-def test_comments_and_quoting_of_the_changed_document_stay_and_others_are_untouched() -> None:
-    text = f"# licence\n---\n{SERVICE}---\n# the ring\n{DEPLOYMENT}# the end\n"
-    result = inject(text)
-    assert result.exit_code == 0
-    lines = iter(result.stdout.splitlines())
-    assert all(line in lines for line in text.splitlines()), "a line of the input is gone or moved"
-    assert result.stdout.startswith(f"# licence\n---\n{SERVICE}---\n# the ring\n")
-    before, after = values(text), values(result.stdout)
-    assert after[0] == before[0]
-    assert after[1]["spec"]["template"] == by_engine(before[1]["spec"]["template"])
 
 
 SHARED = """\
@@ -156,28 +158,12 @@ def test_comments_in_lists_braces_and_beside_anchors_stay() -> None:
     assert uninject(result.stdout).stdout == own.replace(same, same + "            app: redis\n")
 
 
-PARTS = "Supervisor args, 10 variables, 3 ports, 3 probes, 1 volume, 4 labels"
-
-
-def test_report_names_every_object_with_its_reason() -> None:
-    bare = {"metadata": {}, "spec": {"containers": [{"name": "a", "image": "b"}]}}
-    parts = [json.dumps(workload("Deployment", t)) for t in (template(), bare, template(inject="false"))]
-    text = "\n---\n".join([*parts, "{a: 1}", SERVICE, ""])
-    result = inject(text)
-    assert result.stderr.splitlines() == [
-        f"Deployment/redis: injected into container redis: {PARTS}",
-        f"Deployment/redis: skipped: NotAnnotated: {Reason.NOT_ANNOTATED.sentence} {Reason.NOT_ANNOTATED.advice}",
-        f"Deployment/redis: skipped: OptedOut: {Reason.OPTED_OUT.sentence} {Reason.OPTED_OUT.advice}",
-        "standard input, document 4: skipped: NotAnObject: it has no kind, so it is not a Kubernetes object.",
-        "Service/redis: skipped: NotAWorkload: a Service has no pod template.",
-        "5 objects: 1 injected, 4 skipped",
-    ]
-
-
 def test_an_older_injection_is_updated() -> None:
     license_line = "        habitat.sh/license: accept-no-persist\n"
     edited = inject(DEPLOYMENT).stdout.replace(license_line, license_line + "        habitat.sh/group: blue\n")
-    assert f"Deployment/redis: updated in container redis: {PARTS}\n" in inject(edited).stderr
+    assert (
+        "Deployment/redis: updated in container redis: Supervisor args, 10 variables, 3 ports" in inject(edited).stderr
+    )
 
 
 NAMESPACE = """\
@@ -221,28 +207,13 @@ def test_rules_of_a_policy_select_a_namespace_in_the_input(tmp_path: Path) -> No
     assert "web  applies" in explained.stdout
 
 
-def test_invalid_annotations_are_all_said_and_nothing_is_written() -> None:
-    wrong = workload("Deployment", template(group="a b", gossip_port="99999", topology="ring"))
-    result = inject(f"{DEPLOYMENT}---\n{json.dumps(wrong)}\n")
-    assert result.exit_code == 1
-    assert result.stdout == ""
-    lines = result.stderr.splitlines()
-    assert lines[0].startswith("Deployment/redis: injected")
-    assert lines[1] == "Deployment/redis: cannot be injected, 3 problems:"
-    problems = {line.split(": ")[1]: line for line in lines[2:5]}
-    assert problems.keys() == {"habitat.sh/group", "habitat.sh/topology", "habitat.sh/gossip-port"}
-    assert '"a b"' in problems["habitat.sh/group"]
-    assert "annotations.md#group" in problems["habitat.sh/group"]
-    assert lines[-2] == "2 objects: 1 injected, 0 skipped, 1 with errors"
-    assert lines[-1] == "Nothing was written. Fix the errors above first."
-
-
 def test_workload_without_a_pod_template_is_an_error_with_its_place() -> None:
     result = inject(
         f"{SERVICE}---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: x}}\nspec: {{template: }}\n"
     )
     assert result.exit_code == 1
     assert "Deployment/x: error" in result.stderr
+    assert "2 objects: 0 injected, 1 skipped, 1 with errors" in result.stderr
     assert "spec.template: the pod template is missing; add it, or remove the object (standard input, document 2)" in (
         result.stderr
     )
@@ -259,7 +230,7 @@ def test_annotations_that_are_a_list_are_an_error_and_not_a_pod_without_any() ->
 
 
 def test_annotation_above_the_pod_template_is_warned_of() -> None:
-    cron = workload("CronJob", template())
+    cron = workload(template(), "CronJob", "batch/v1", "spec.jobTemplate.spec.template")
     cron["metadata"]["annotations"] = {"habitat.sh/group": "prod", "other": "x"}
     cron["spec"]["jobTemplate"]["metadata"] = {"annotations": {"habitat.sh/ring": "a"}}
     report = inject(json.dumps(cron), "-o", "report").stdout
@@ -269,27 +240,8 @@ def test_annotation_above_the_pod_template_is_warned_of() -> None:
     assert "other" not in report
 
 
-def test_annotation_above_a_template_that_is_not_annotated_is_warned_of_too() -> None:
-    text = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: x, annotations: {habitat.sh/service: redis}}\n"
-    result = inject(text + "spec: {template: {spec: {containers: [{name: a}]}}}\n")
-    assert "skipped: NotAnnotated" in result.stderr
-    assert "habitat.sh/service does nothing in metadata.annotations of the Deployment" in result.stderr
-
-
-def test_annotations_of_a_pod_itself_are_in_their_place() -> None:
-    assert "does nothing" not in inject(json.dumps(workload("Pod", template()))).stderr
-
-
-def test_engine_s_warnings_are_in_the_report() -> None:
-    spec = template()
-    spec["spec"]["hostNetwork"] = True
-    result = inject(json.dumps(workload("Deployment", spec)))
-    assert result.exit_code == 0
-    assert "\n  warning: " in result.stderr
-
-
 def test_items_of_lists_are_injected_where_they_stand() -> None:
-    bare = workload("Deployment", template())
+    bare = workload(template())
     untyped = {k: v for k, v in bare.items() if k not in ("kind", "apiVersion")}
     typed = {"apiVersion": "apps/v1", "kind": "DeploymentList", "items": [untyped]}
     whole = {"apiVersion": "v1", "kind": "List", "items": [values(SERVICE)[0], bare, typed, None]}
@@ -300,6 +252,7 @@ def test_items_of_lists_are_injected_where_they_stand() -> None:
     assert after["items"][1]["spec"]["template"] == injected
     assert after["items"][2]["items"][0]["spec"]["template"] == injected
     assert after["items"][3] is None
+    assert "standard input, document 1: skipped: NotAnObject: it has no kind" in result.stderr
     assert "4 objects: 2 injected, 2 skipped" in result.stderr
 
 
@@ -331,23 +284,3 @@ def test_injecting_twice_is_injecting_once() -> None:
     twice = inject(once.stdout)
     assert twice.stdout == once.stdout
     assert "Deployment/redis: skipped: AlreadyCurrent" in twice.stderr
-
-
-@given(texts=st.lists(TEXTS.filter(lambda text: "\0" not in text), min_size=1, max_size=5), flow=st.booleans())
-def test_texts_of_the_user_s_survive_with_their_types(texts: list[str], flow: bool) -> None:
-    pod_template = template()
-    pod_template["spec"]["containers"][0]["env"] = [{"name": f"V{n}", "value": text} for n, text in enumerate(texts)]
-    pod_template["metadata"]["annotations"] |= {f"note-{n}": text for n, text in enumerate(texts)}
-    whole = workload("Deployment", pod_template)
-    text = inject(json.dumps(whole), "-o", "yaml").stdout if flow else json.dumps(whole)
-    after = values(inject(text, "-o", "yaml").stdout)[0]["spec"]["template"]
-    assert after == by_engine(copy.deepcopy(pod_template))
-
-
-def test_aliases_of_an_annotated_template_are_expanded() -> None:
-    text = DEPLOYMENT.replace(
-        "metadata:\n      labels:\n        app: redis", "metadata:\n      labels: *labels"
-    ).replace("selector: {matchLabels: {app: redis}}", "selector: {matchLabels: &labels {app: redis}}")
-    after = values(inject(text).stdout)[0]
-    assert after["spec"]["selector"] == {"matchLabels": {"app": "redis"}}
-    assert after["spec"]["template"] == by_engine(values(DEPLOYMENT)[0]["spec"]["template"])

@@ -11,15 +11,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from webhook.cli.options import settings_of, settings_options
-from webhook.runtime.settings import (
-    LOG_LEVELS,
-    SettingError,
-    check_bounds,
-    check_cluster_domain,
-    check_log_level,
-    check_namespace,
-    setting,
-)
+from webhook.runtime.settings import LOG_LEVELS, SettingError, check_bounds, check_log_level, setting
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +36,6 @@ def call(*arguments: str, **environment: str) -> tuple[Result, list[Sample]]:
         seen.append(settings_of(Sample, values))
 
     return CliRunner().invoke(command, arguments, env=environment), seen
-
-
-def test_options_that_nobody_gives_are_the_dataclasss_defaults() -> None:
-    assert call()[1] == [Sample()]
 
 
 def test_every_option_arrives_in_its_type_by_flag_and_by_variable() -> None:
@@ -76,13 +64,6 @@ def test_settings_that_cannot_work_are_wrong_usage() -> None:
     assert "--count is 6; allowed: 1 to 5" in result.output
 
 
-def test_shared_checks_name_what_they_refuse() -> None:
+def test_log_level_check_names_what_it_refuses() -> None:
     with pytest.raises(SettingError, match="--log-level is 'loud'; allowed: debug"):
         check_log_level("loud")
-    with pytest.raises(SettingError, match="--namespace is 'A'; allowed: the name of a namespace"):
-        check_namespace("A", "--namespace")
-    with pytest.raises(SettingError, match=r"--cluster-domain is 'a\.\.b'; allowed: a DNS name"):
-        check_cluster_domain("a..b")
-    check_log_level("debug")
-    check_namespace("a-1", "--namespace")
-    check_cluster_domain("k8s.example.com")

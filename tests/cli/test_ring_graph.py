@@ -1,4 +1,4 @@
-"""`habitat-webhook ring graph`: rings as text and DOT, and the command on a real API server."""
+"""`habitat-webhook ring graph`: rings as text and DOT."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 import pytest
 
-from tests.cli.running import run
-from tests.support.ring_on_server import Place
+from tests.cli.api import Api
+from tests.cli.running import failure
 from tests.support.ring_pods import a_member, injected_pod, stored
 from webhook.cli.drawing import as_dot, as_text
 from webhook.controller.rings.pods import Member, member
@@ -19,8 +19,8 @@ QUOTED = r'"(?:[^"\\]|\\.)*"'
 ATTRIBUTES = rf"\[\w+={QUOTED}(?:, \w+={QUOTED})*\]"
 
 
-def rings(*members: Member, scope: Scope | None = None) -> Sequence[RingStatus]:
-    return build(members, [], {}, scope or Scope("shop")).rings
+def rings(*members: Member) -> Sequence[RingStatus]:
+    return build(members, [], {}, Scope("shop")).rings
 
 
 def islands() -> Sequence[RingStatus]:
@@ -43,9 +43,6 @@ def test_control_characters_of_others_are_escaped() -> None:
     for text in (as_text(found), as_dot(found)):
         assert r"\x1b[2J" in text
         assert "\x1b" not in text
-
-
-# text -----------------------------------------------------------------------------------------------------------------
 
 
 def test_text_has_each_ring_s_groups_and_whom_each_pod_names() -> None:
@@ -78,17 +75,11 @@ def test_text_does_not_call_an_address_nobody_s_that_may_be_in_another_namespace
     ]
 
 
-# DOT ------------------------------------------------------------------------------------------------------------------
-
-
 def test_dot_has_a_cluster_for_each_ring_and_an_edge_for_each_entry() -> None:
     lines = as_dot(islands()).splitlines()
     assert lines[0] == "digraph rings {"
     assert lines[-1] == "}"
-    assert [line for line in lines if "subgraph" in line] == [
-        '  subgraph "cluster_0" {',
-        '  subgraph "cluster_1" {',
-    ]
+    assert [line for line in lines if "subgraph" in line] == ['  subgraph "cluster_0" {', '  subgraph "cluster_1" {']
     edges = {tuple(re.findall(QUOTED, line)) for line in lines if "->" in line}
     assert edges == {
         ('"shop/web-1"', '"shop/web-2"'),
@@ -117,40 +108,10 @@ def test_dot_is_what_the_language_allows_whatever_a_pod_is_called(name: str) -> 
     assert drawn.count("{") == drawn.count("}")
 
 
-# the command ----------------------------------------------------------------------------------------------------------
-
-
-def test_command_draws_the_rings_of_a_namespace_or_one_of_them(place: Place) -> None:
-    web, cache = place.pods("web-0", "web-1"), place.pods("cache-0", "cache-1", ring="cache")
-    place.tell_everybody(web)
-    place.tell_everybody(cache)
-    where = ["--kubeconfig", str(place.cluster.kubeconfig), "-n", place.namespace]
-
-    both = run("ring", "graph", *where)
-    assert both.exit_code == 0, both.stderr
-    assert both.stdout.split("\n\n")[1].splitlines() == [
-        f"ring default in namespace {place.namespace}: 2 live pods, 1 group",
-        "group 1: 2 pods",
-        f"  web-0  {web['web-0']:{max(map(len, web.values()))}}  -> web-1",
-        f"  web-1  {web['web-1']:{max(map(len, web.values()))}}  -> web-0",
-    ]
-    for name in ("cache", f"cache.{place.namespace}"):
-        one = run("ring", "graph", *where, name)
-        assert one.stdout == both.stdout.partition("\n\n")[0] + "\n"
-    everywhere = run("ring", "graph", "-A", "--kubeconfig", str(place.cluster.kubeconfig), f"cache.{place.namespace}")
-    assert f"ring cache in namespace {place.namespace}: 2 live pods" in everywhere.stdout
-
-    dot = run("ring", "graph", *where, "-o", "dot").stdout
-    assert f'"{place.namespace}/web-0" -> "{place.namespace}/web-1";' in dot
-
-    unknown = run("ring", "graph", *where, "other")
-    assert (unknown.exit_code, unknown.stdout) == (2, "")
-    assert (
-        f"no ring other in namespace {place.namespace}; there are: cache.{place.namespace}, default." in unknown.stderr
-    )
-
-
-def test_command_without_any_ring_says_where_to_look(place: Place) -> None:
-    result = run("ring", "graph", "--kubeconfig", str(place.cluster.kubeconfig), "-n", place.namespace)
-    assert (result.exit_code, result.stdout) == (2, "")
-    assert f"no ring in namespace {place.namespace}; -n NAME selects another namespace" in result.stderr
+def test_ring_graph_draws_all_rings_or_the_named_one(api: Api) -> None:
+    api["pods"] = [stored(injected_pod("a", ring="cache"), "10.0.0.1"), stored(injected_pod("b"), "10.0.0.2")]
+    both = rings(*map(member, api["pods"]))
+    assert api.run("ring", "graph").stdout == as_text(both) + "\n"
+    assert api.run("ring", "graph", "cache").stdout == as_text(both[:1]) + "\n"
+    assert api.run("ring", "graph", "-A", "cache.shop", "-o", "dot").stdout == as_dot(both[:1]) + "\n"
+    assert "no ring x in namespace shop; there are: cache.shop, default.shop" in failure(api.run("ring", "graph", "x"))

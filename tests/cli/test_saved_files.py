@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.cli.running import DEPLOYMENT, SERVICE, inject, jsons, run, template, values
+from tests.cli.running import DEPLOYMENT, SERVICE, failure, inject, jsons, run, template, values, workload
 
 POD = """\
 apiVersion: v1
@@ -80,7 +80,8 @@ def test_byte_order_marks_inside_values_and_before_json_are_read() -> None:
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"])
 def test_every_encoding_of_windows_is_read(encoding: str) -> None:
-    assert inject(SERVICE.encode(encoding)).stdout == SERVICE
+    text = SERVICE.replace("how", "hów 😀")
+    assert inject(text.encode(encoding)).stdout == text
 
 
 CAUSES = {
@@ -99,9 +100,7 @@ CAUSES = {
 @pytest.mark.parametrize("cause", CAUSES)
 def test_message_names_the_cause(cause: str) -> None:
     text, expected = CAUSES[cause]
-    result = inject(text)
-    assert (result.exit_code, result.stdout) == (2, "")
-    assert expected in result.stderr
+    assert expected in failure(inject(text))
 
 
 def test_comma_too_many_in_a_json_file_is_named(tmp_path: Path) -> None:
@@ -193,3 +192,20 @@ def test_pods_from_a_cluster_are_injected_with_the_reason_why_they_cannot_be_app
     pod["metadata"]["ownerReferences"] = [{"kind": "ReplicaSet", "name": "web-1", "controller": True}]
     listed = json.dumps({"apiVersion": "v1", "kind": "List", "items": [pod]})
     assert "it was created by ReplicaSet/web-1, which replaces it: change the manifest of" in inject(listed).stderr
+
+
+def test_policy_test_finds_its_cases_among_any_files(tmp_path: Path) -> None:
+    (tmp_path / "date.yaml").write_text("kind: ConfigMap\nreleased: 2020-99-99\n")
+    (tmp_path / "deep.yaml").write_text("a: " + "[" * 5000)
+    (tmp_path / ".#suite.yaml").symlink_to("me@host.1234")  # Emacs locks a file that has changes with such a link
+    (tmp_path / "charts.yaml").mkdir()
+    assert "no test found" in failure(run("policy", "test", tmp_path))
+    (tmp_path / "suite.yaml").write_text("kind: ConfigMap\n---\nkind: PolicyTest\n")
+    assert "suite.yaml:2:1: the file has 2 documents; write one policy test" in failure(run("policy", "test", tmp_path))
+    (tmp_path / "p.yaml").write_text("apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: []\n")
+    (tmp_path / "rollout.json").write_text(json.dumps(workload(template(), "Rollout", "argoproj.io/v1alpha1")))
+    (tmp_path / "suite.yaml").write_text(
+        "{apiVersion: policy.habitat.sh/v1, kind: PolicyTest, policy: p.yaml, cases: ["
+        "{name: a rollout, file: rollout.json, expect: {decision: inject, values: {service: redis}}}]}"
+    )
+    assert run("policy", "test", tmp_path).stdout == "ok    a rollout\n1 passed\n"

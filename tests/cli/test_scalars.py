@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 import yaml
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
-from webhook.manifests.nodes import read_stream, value_of
+from tests.cli.running import values
 from webhook.manifests.scalars import key_text, literal_lines, render_scalar, resolve_plain
 from webhook.manifests.write import block_lines
 
@@ -37,9 +37,8 @@ JSON_VALUES = st.recursive(
 
 
 def read(text: str) -> Any:
-    (part,) = read_stream(text, "test")
-    assert part.root is not None
-    return value_of(part.root, "test")
+    (value,) = values(text)
+    return value
 
 
 def test_plain_scalar_has_the_value_that_kubernetes_gives_it() -> None:
@@ -66,13 +65,11 @@ def test_key_that_kubernetes_refuses_is_refused(answer: dict[str, Any]) -> None:
         key_text(resolve_plain(answer["text"]))
 
 
-@settings(deadline=None)
 @given(JSON_VALUES)
 def test_every_json_value_survives_being_written_and_read(value: Any) -> None:
     assert read("\n".join(block_lines(value, 0)) + "\n") == value
 
 
-@settings(deadline=None)
 @given(TEXTS)
 def test_every_text_stays_a_text_for_other_yaml_parsers_too(text: str) -> None:
     """PyYAML reads YAML 1.1 in full: base 60, dates and all."""

@@ -29,7 +29,7 @@ STYLE = Style(now=NOW.timestamp())
 PAGE = Path(__file__).parents[2] / "docs" / "diagnose.md"
 
 
-def shop(scope: Scope | None = None) -> RingReport:
+def shop() -> RingReport:
     """Two rings of one namespace: one is well, with a rollout under way; much is wrong with the other."""
     drifted = service.desired(Ring("shop", "default"))
     drifted["spec"]["publishNotReadyAddresses"] = True
@@ -50,7 +50,7 @@ def shop(scope: Scope | None = None) -> RingReport:
         ],
         [drifted, cache],
         secrets,
-        scope or Scope("shop"),
+        Scope("shop"),
     )
 
 
@@ -107,20 +107,11 @@ def test_report_is_a_tree_with_aligned_columns() -> None:
 
 
 def test_wide_has_group_owner_and_node_and_nothing_shortened() -> None:
-    text = render(shop(), Style(now=NOW.timestamp(), wide=True))
-    lines = text.splitlines()
-    assert (
-        "│  POD      STATE    READY  SEEDED  AGE  IP        PEERS     CONFIG            GROUP        OWNER             "
-        "NODE"
-    ) in lines
-    assert (
-        "├─ cache-0  running  yes    yes     25h  10.0.1.1  10.0.1.2  0123456789abcdef  web.default  ReplicaSet/cache  "
-        "node-1"
-    ) in lines
-    (web_3,) = [line for line in lines if line.startswith("├─ web-3")]
-    assert web_3.split()[-3:] == ["web.default", "-", "node-2"]
-    (by_hand,) = [line for line in lines if line.startswith("├─ hand")]
-    assert by_hand.split()[-3:] == ["-", "-", "node-1"]
+    rows = {line.split()[1]: line.split() for line in render(shop(), replace(STYLE, wide=True)).splitlines() if line}
+    assert rows["POD"][-3:] == ["GROUP", "OWNER", "NODE"]
+    assert rows["cache-0"][-4:] == ["0123456789abcdef", "web.default", "ReplicaSet/cache", "node-1"]
+    assert rows["web-3"][-3:] == ["web.default", "-", "node-2"]
+    assert rows["hand"][-3:] == ["-", "-", "node-1"]
 
 
 def test_narrow_terminal_gets_wrapped_sentences_and_peers_counted() -> None:
@@ -131,10 +122,7 @@ def test_narrow_terminal_gets_wrapped_sentences_and_peers_counted() -> None:
     assert "├─ web-2  running       no     yes     5m   10.0.0.2  1\n" in text
     words = " ".join(re.sub(r"[│├└─]", " ", text).split())
     assert "the name leads to pods that end, or whose node is dead" in words
-
-
-def test_terminal_that_is_wide_enough_gets_the_addresses() -> None:
-    assert "10.0.0.2,10.0.0.9(no pod)" in render(shop(), Style(now=NOW.timestamp(), width=100))
+    assert "10.0.0.2,10.0.0.9(no pod)" in render(shop(), replace(STYLE, width=100))
 
 
 def test_colour_changes_nothing_but_the_colour() -> None:
@@ -142,12 +130,6 @@ def test_colour_changes_nothing_but_the_colour() -> None:
     assert "\x1b[31merror NoPeer:\x1b[0m" in coloured
     assert "\x1b[33mnote  ConfigurationRollsOut:\x1b[0m" in coloured
     assert re.sub("\x1b\\[[0-9;]*m", "", coloured) == WHOLE
-
-
-def test_ring_that_is_well_ends_with_so() -> None:
-    members = [a_member("a", "10.0.0.1", peers=["10.0.0.2"]), a_member("b", "10.0.0.2", peers=["10.0.0.1"])]
-    text = render(build(members, [service.desired(Ring("shop", "default"))], {}, Scope("shop")), STYLE)
-    assert text.splitlines()[-1] == "1 ring, 2 pods: nothing is wrong"
 
 
 def test_what_could_not_be_looked_at_is_said() -> None:

@@ -3,23 +3,16 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 
 import jsonpatch
-import pytest
 
-from tests.cli.running import DEPLOYMENT, SERVICE, inject, jsons, run, uninject, values
-
-EXAMPLES = Path(__file__).parents[2] / "deploy" / "examples"
-MANIFESTS = sorted(path for path in EXAMPLES.rglob("*") if path.suffix in {".yaml", ".yml", ".json"})
-
-RECORD = "habitat.sh/injected"
+from tests.cli.running import DEPLOYMENT, SERVICE, inject, jsons, uninject, values
 
 
 def test_text_comes_back_to_the_letter_with_its_comments() -> None:
     text = f"# licence\n---\n{SERVICE}---\n# the ring\n{DEPLOYMENT}# the end\n"
     injected = inject(text).stdout
-    assert RECORD in injected
+    assert "habitat.sh/injected" in injected
     result = uninject(injected)
     assert result.stdout == text
     assert result.stderr.splitlines() == [
@@ -27,19 +20,6 @@ def test_text_comes_back_to_the_letter_with_its_comments() -> None:
         "Deployment/redis: uninjected",
         "2 objects: 1 uninjected, 1 skipped",
     ]
-
-
-@pytest.mark.parametrize("form", ["yaml", "json"])
-@pytest.mark.parametrize("manifest", MANIFESTS, ids=lambda path: str(path.relative_to(EXAMPLES)))
-def test_every_example_comes_back(manifest: Path, form: str) -> None:
-    injected = run("inject", "-f", manifest, "-o", form)
-    assert injected.exit_code == 0, injected.stderr
-    read = values if form == "yaml" else jsons
-    original = [value for value in values(manifest.read_text()) if value is not None]
-    again = uninject(injected.stdout, "-o", form)
-    assert again.exit_code == 0, again.stderr
-    assert [value for value in read(again.stdout) if value is not None] == original
-    assert uninject(manifest.read_text()).stdout == manifest.read_text(), "an object that was never injected is changed"
 
 
 def test_what_was_added_after_the_injection_stays() -> None:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import copy
 import re
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
@@ -12,6 +12,7 @@ import yaml
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from tests.cli.running import values
 from tests.cli.test_scalars import JSON_VALUES, TEXTS
 from webhook.manifests.edit import rewrite
 from webhook.manifests.nodes import read_stream, value_of
@@ -20,17 +21,19 @@ from webhook.manifests.unreadable import Unreadable
 from webhook.manifests.write import block_lines
 
 
+def rewritten(text: str, change: Callable[[Any], Any]) -> str:
+    """The text with a changed value, which it must read back as."""
+    (part,) = read_stream(text, "f.yaml")
+    old = value_of(part.root, "f.yaml", [])
+    new = change(old)
+    edited = rewrite(part, old, new)
+    assert [value_of(again.root, "f.yaml", []) for again in read_stream(edited, "f.yaml")] == [new]
+    return edited
+
+
 def edit(text: str, /, **changes: Any) -> str:
     """The text after top-level keys have been set, or removed with `...`."""
-    (part,) = read_stream(text, "f.yaml")
-    assert part.root is not None
-    old = value_of(part.root, "f.yaml", [])
-    new = {k: v for k, v in (old | changes).items() if v is not ...}
-    edited = rewrite(part, old, new)
-    (again,) = read_stream(edited, "f.yaml")
-    assert again.root is not None
-    assert value_of(again.root, "f.yaml", []) == new
-    return edited
+    return rewritten(text, lambda old: {k: v for k, v in (old | changes).items() if v is not ...})
 
 
 TEXT = """\
@@ -55,12 +58,45 @@ number: 0x1F
 """
 
 
-def test_unchanged_value_leaves_the_text_alone() -> None:
-    assert edit(TEXT) == TEXT
+A, B, NEW = {"name": "a", "image": "x"}, {"name": "b", "args": [1, 2]}, {"name": "new"}
 
 
-def test_new_key_goes_to_the_end_before_what_is_only_a_comment() -> None:
-    assert edit(TEXT, new={"a": ["yes"]}) == TEXT.replace("# the end", 'new:\n  a:\n  - "yes"\n# the end')
+@pytest.mark.parametrize(
+    ("changes", "before", "after"),
+    [
+        ({}, "", ""),
+        ({"new": {"a": ["yes"]}}, "# the end", 'new:\n  a:\n  - "yes"\n# the end'),
+        ({"text": ...}, "text: |\n  l1\n\n  l2\n\n", ""),
+        ({"kind": ...}, "kind: Pod # what it is\n", ""),
+        ({"kind": "Job"}, "Pod", "Job"),
+        ({"number": 7}, "0x1F", "7"),
+        ({"text": "other\nlines\n"}, "|\n  l1\n\n  l2\n", "|\n  other\n  lines\n"),
+        ({"list": [NEW, A, B]}, "- name: a", "- name: new\n- name: a"),
+        ({"list": [A, NEW, B]}, "# between", "- name: new\n# between"),
+        ({"list": [A, B, NEW]}, "# after", "- name: new\n# after"),
+    ],
+)
+def test_edit_changes_one_place(changes: dict[str, Any], before: str, after: str) -> None:
+    assert edit(TEXT, **changes) == TEXT.replace(before, after)
+
+
+LAYOUTS = {
+    "empty list grows": ("a: [] # none\nb: 1\n", {"a": ["x"]}, "a: # none\n- x\nb: 1\n"),
+    "list becomes empty": ("a:\n- x\nb: 1\n", {"a": []}, "a: []\nb: 1\n"),
+    "null grows": ("a:\nb: 1\n", {"a": {"c": 1}}, "a:\n  c: 1\nb: 1\n"),
+    "indented lists": ("a:\n    - b\n", {"c": [{"d": ["e"]}]}, "a:\n    - b\nc:\n    - d:\n          - e\n"),
+    "windows": ("a: 1\r\nb:\r\n- c\r\n", {"b": ["c", "d"], "e": 1}, "a: 1\r\nb:\r\n- c\r\n- d\r\ne: 1\r\n"),
+    "no last line break": ("a: 1\nb: [2]", {"c": 3}, "a: 1\nb: [2]\nc: 3\n"),
+    "document end": ("a: 1\n...\n", {"b": 2}, "a: 1\nb: 2\n...\n"),
+    "document end after braces": ("--- {a: 1}\n...\n", {"b": 2}, "--- {a: 1, b: 2}\n...\n"),
+    "duplicate key changes": ("a: 1 # first\na: 2 # last\n", {"a": 3}, "a: 1 # first\na: 3 # last\n"),
+    "duplicate key goes": ("a: 1\nb: 0\na: 2\n", {"a": ...}, "b: 0\n"),
+}
+
+
+@pytest.mark.parametrize(("text", "changes", "expected"), LAYOUTS.values(), ids=LAYOUTS)
+def test_edit_follows_the_layout(text: str, changes: dict[str, Any], expected: str) -> None:
+    assert edit(text, **changes) == expected
 
 
 def test_comments_beside_explicit_keys_stay_when_something_is_added() -> None:
@@ -68,53 +104,10 @@ def test_comments_beside_explicit_keys_stay_when_something_is_added() -> None:
     assert edit(text, list=[{"b": 2, "c": 3}], new=[4]) == f"{text}    c: 3\nnew:\n- 4\n"
 
 
-def test_removed_key_takes_its_lines_along() -> None:
-    assert edit(TEXT, text=...) == TEXT.replace("text: |\n  l1\n\n  l2\n\n", "")
-    assert edit(TEXT, kind=...) == TEXT.replace("kind: Pod # what it is\n", "")
-
-
-def test_scalar_is_changed_in_its_place() -> None:
-    assert edit(TEXT, kind="Job", number=7) == TEXT.replace("Pod", "Job").replace("0x1F", "7")
-
-
-def test_block_text_is_changed_in_its_place() -> None:
-    assert edit(TEXT, text="other\nlines\n") == TEXT.replace("|\n  l1\n\n  l2\n", "|\n  other\n  lines\n")
-
-
-def test_item_is_added_inside_and_at_both_ends_of_a_list() -> None:
-    a, b = {"name": "a", "image": "x"}, {"name": "b", "args": [1, 2]}
-    assert edit(TEXT, list=[{"name": "new"}, a, b]) == TEXT.replace("- name: a", "- name: new\n- name: a")
-    assert edit(TEXT, list=[a, {"name": "new"}, b]) == TEXT.replace("# between", "- name: new\n# between")
-    assert edit(TEXT, list=[a, b, {"name": "new"}]) == TEXT.replace("# after", "- name: new\n# after")
-
-
 def test_items_are_removed_and_changed_together() -> None:
     assert edit(TEXT, list=[{"name": "b", "args": [1], "z": None}]) == TEXT.replace(
         "- name: a   # first\n  image: 'x' # quoted\n", ""
     ).replace("args: [1, 2] # flow", "args: [1] # flow\n  z: null")
-
-
-def test_empty_list_becomes_a_block_and_a_block_an_empty_list() -> None:
-    assert edit("a: [] # none\nb: 1\n", a=["x"]) == "a: # none\n- x\nb: 1\n"
-    assert edit("a:\n- x\nb: 1\n", a=[]) == "a: []\nb: 1\n"
-    assert edit("a:\nb: 1\n", a={"c": 1}) == "a:\n  c: 1\nb: 1\n"
-
-
-def test_new_lists_are_indented_as_the_document_indents_its_own() -> None:
-    assert edit("a:\n    - b\n", c=[{"d": ["e"]}]) == "a:\n    - b\nc:\n    - d:\n          - e\n"
-
-
-def test_windows_line_ends_stay() -> None:
-    assert edit("a: 1\r\nb:\r\n- c\r\n", b=["c", "d"], e=1) == "a: 1\r\nb:\r\n- c\r\n- d\r\ne: 1\r\n"
-
-
-def test_missing_last_line_break_is_added() -> None:
-    assert edit("a: 1\nb: [2]", c=3) == "a: 1\nb: [2]\nc: 3\n"
-
-
-def test_document_end_stays() -> None:
-    assert edit("a: 1\n...\n", b=2) == "a: 1\nb: 2\n...\n"
-    assert edit("--- {a: 1}\n...\n", b=2) == "--- {a: 1, b: 2}\n...\n"
 
 
 def test_alias_of_a_changed_anchor_keeps_its_value() -> None:
@@ -135,11 +128,6 @@ def test_later_aliases_share_what_the_first_one_keeps() -> None:
 def test_key_that_comes_by_a_merge_is_overridden_below_it() -> None:
     text = "base: &b {x: 1, w: 2} # base\na: # a\n  <<: *b # merged\n  z: 3\n"
     assert edit(text, a={"x": 9, "w": 2, "z": 3}) == text + "  x: 9\n"
-
-
-def test_of_a_key_that_stands_twice_the_one_that_counts_is_changed() -> None:
-    assert edit("a: 1 # first\na: 2 # last\n", a=3) == "a: 1 # first\na: 3 # last\n"
-    assert edit("a: 1\nb: 0\na: 2\n", a=...) == "b: 0\n"
 
 
 def test_text_between_braces_is_changed_in_its_place() -> None:
@@ -253,9 +241,10 @@ def test_every_change_of_what_another_writer_wrote_reads_back(
     """Flow style, folded lines, plain scalars over several lines: as PyYAML writes."""
     text = yaml.safe_dump(value, default_flow_style=flow, allow_unicode=True, width=20, sort_keys=False)
     try:
-        assert_changes_read_back(text, data)
+        values(text)
     except Unreadable:  # a plain `y:` is a text to PyYAML and the key "true" to Kubernetes: maybe a duplicate
         assume(False)
+    assert_changes_read_back(text, data)
 
 
 @given(PLAIN, PLAIN, st.data())
@@ -266,10 +255,4 @@ def test_every_change_beside_anchors_and_aliases_reads_back(one: Any, other: Any
 
 
 def assert_changes_read_back(text: str, data: st.DataObject) -> None:
-    (part,) = read_stream(text, "f.yaml")
-    assert part.root is not None
-    old = value_of(part.root, "f.yaml")
-    new = _changed(copy.deepcopy(old), data)
-    (again,) = read_stream(rewrite(part, old, new), "f.yaml")
-    assert again.root is not None
-    assert value_of(again.root, "f.yaml") == new
+    assert len(values(rewritten(text, partial(_changed, data=data)))) == 1  # `values` refuses duplicate keys

@@ -36,21 +36,11 @@ STREAMS = {
 
 
 @pytest.mark.parametrize("text", STREAMS.values(), ids=STREAMS.keys())
-def test_texts_of_the_documents_joined_are_the_text(text: str) -> None:
-    assert "".join(part.text for part in read_stream(text, "f.yaml")) == text
-
-
-def test_each_document_is_read_alone_as_well_as_in_its_stream() -> None:
-    for text in STREAMS.values():
-        parts = read_stream(text, "f.yaml")
-        assert [read(part.text) for part in parts] == [[value_of(part.root, "")] for part in parts if part.root]
-
-
-@pytest.mark.parametrize("text", STREAMS.values(), ids=STREAMS.keys())
 def test_documents_are_those_of_the_whole_stream(text: str) -> None:
     """They are parsed one by one, but libyaml finds the same in one go."""
     documents = parse(text, "f.yaml", [])
     parts = read_stream(text, "f.yaml")
+    assert "".join(part.text for part in parts) == text
     assert [document.text for document in documents] == [part.text for part in parts]
     assert [document.value for document in documents] == [part.root and value_of(part.root, "") for part in parts]
     assert [document.part and document.part.line for document in documents] == [part.line for part in parts]

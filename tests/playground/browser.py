@@ -86,6 +86,15 @@ class Page:
     def until(self, holds: Callable[[], Any]) -> Any:
         return WebDriverWait(self.driver, SECONDS, 0.1).until(lambda _: holds())
 
+    def texts(self, selector: str) -> list[str]:
+        """Read in one step, because the page may replace what it has drawn at any time."""
+        script = "return [...document.querySelectorAll(arguments[0])].map((each) => each.textContent)"
+        return list(self.driver.execute_script(script, selector))
+
+    def errors(self) -> list[str]:
+        """What the browser's console has got since the last call."""
+        return [entry["message"] for entry in self.driver.get_log("browser") if entry["level"] == "SEVERE"]
+
     def press(self, *keys: str) -> None:
         ActionChains(self.driver).send_keys(*keys).perform()
 

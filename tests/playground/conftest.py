@@ -1,18 +1,14 @@
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
+import flask
 import pytest
+from selenium.webdriver import Chrome
 
 from tests.playground import browser
 from webhook.playground.page import page
 from webhook.playground.server import WebhookClient, computing, listening, serving
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    import flask
-    from selenium.webdriver import Chrome
 
 
 @pytest.fixture(scope="session")

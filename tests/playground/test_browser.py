@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Iterator
 
 import pytest
+from selenium.webdriver import Chrome
 from selenium.webdriver.common.actions.action_builder import ActionBuilder
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.ui import Select
 
 from tests.playground import browser
 from tests.playground.browser import Page
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from selenium.webdriver import Chrome
-    from selenium.webdriver.remote.webelement import WebElement
 
 pytestmark = browser.needed
 PAINTED = """
@@ -50,8 +46,8 @@ class Playground(Page):
 
     def write(self, text: str) -> None:
         """Replace the text in the editor, as by pasting."""
-        self.editor.send_keys(Keys.CONTROL, "a")
-        self.driver.execute_script("document.execCommand('insertText', false, arguments[0])", text)
+        script = "arguments[0].value = arguments[1]; arguments[0].dispatchEvent(new Event('input'))"
+        self.driver.execute_script(script, self.editor, text)
 
     def click_before(self, text: str) -> str:
         """Click on the painted text in the editor, and return what is behind the cursor."""
@@ -77,7 +73,7 @@ def page(driver: Chrome, address: str) -> Iterator[Playground]:
     opened = Playground(driver)
     opened.until(lambda: "created" in opened.text("said"))
     yield opened
-    assert [entry["message"] for entry in driver.get_log("browser") if entry["level"] == "SEVERE"] == []
+    assert opened.errors() == []
 
 
 def test_typing_changes_the_pods(page: Playground) -> None:
@@ -92,42 +88,37 @@ def test_typing_changes_the_pods(page: Playground) -> None:
     assert page["why"].find_element(By.TAG_NAME, "a").get_attribute("href").endswith("/docs/annotations.md#group")
     assert "ms" in page.text("time")
     assert "habitat.sh/group: blue" in page.driver.find_element(By.CSS_SELECTOR, ".cause").text
+    assert_accessible(page)
 
 
 @pytest.mark.parametrize("width", [1280, 390])
-def test_the_cursor_is_where_one_clicks(page: Playground, width: int) -> None:
+def test_editor_fits_the_window_and_puts_the_cursor_where_one_clicks(page: Playground, width: int) -> None:
     browser.resize(page.driver, width, 800)
+    assert page.driver.execute_script("return document.documentElement.scrollWidth") == width
+    left, right = (section.rect["x"] for section in page.driver.find_elements(By.TAG_NAME, "section"))
+    assert (left == right) is (width == 390), "a phone shows one column"
     assert page.click_before("nd").startswith("nd: Deployment")
     page.press("X")
     assert "kiXnd: Deployment" in page.editor.get_property("value")
-
-
-def test_the_cursor_is_where_one_clicks_below_a_message(page: Playground) -> None:
-    page.example("mistake")
-    page.until(lambda: page.driver.find_elements(By.CSS_SELECTOR, "#workload .note"))
-    assert page.click_before("core/redis").startswith("core/redis")
-
-
-@pytest.mark.parametrize("width", [1280, 390])
-def test_the_cursor_is_where_one_clicks_at_the_end_of_a_long_text(page: Playground, width: int) -> None:
-    browser.resize(page.driver, width, 800)
     page.write(LONG)
     page.driver.execute_script("arguments[0].scrollTo(1e6, 1e6)", page.editor)
     page.until(lambda: page.driver.execute_script("return document.querySelector('.paint').scrollTop"))
     assert page.click_before("d99").startswith("d99")
 
 
-def test_every_example_is_in_the_menu_and_works(page: Playground) -> None:
-    names = [option.get_attribute("value") for option in Select(page["examples"]).options][1:]
-    assert {"standalone", "leader", "restricted", "mistake"} <= set(names)
-    for name in names:
-        page.example(name)
-        first = page.until(lambda: page.editor.get_property("value")).splitlines()[0]
-        page.until(lambda first=first: page.text("result").startswith(first))
-        assert ("is invalid" in page.text("said")) is (name == "mistake")
+def assert_accessible(page: Playground) -> None:
+    for dark in (True, False):
+        browser.resize(page.driver, 1280, 800, dark=dark)
+        assert page.contrasts() == {}
+    assert page.stuck() == []
 
 
-def test_a_mistake_is_shown_where_it_is_with_the_words_of_kubectl(page: Playground) -> None:
+def test_playground_marks_a_mistake_and_moves_nothing(page: Playground) -> None:
+    places = (
+        "return [...document.querySelectorAll('section, .bar, .panel, .editor, #result')]"
+        ".map((element) => JSON.stringify(element.getBoundingClientRect()))"
+    )
+    before = page.driver.execute_script(places)
     page.example("mistake")
     page.until(lambda: 'The Deployment "redis" is invalid' in page.text("said"))
     marked = page.driver.find_element(By.CSS_SELECTOR, "#workload .line.error")
@@ -135,6 +126,9 @@ def test_a_mistake_is_shown_where_it_is_with_the_words_of_kubectl(page: Playgrou
     assert "allowed: standalone, leader" in marked.text
     assert page.editor.get_attribute("aria-invalid") == "true"
     assert page["said"].find_element(By.TAG_NAME, "a").get_attribute("href").endswith("/docs/annotations.md#topology")
+    assert page.driver.execute_script(places) == before
+    assert_accessible(page)
+    assert page.click_before("core/redis").startswith("core/redis"), "the cursor is right below a message, too"
 
 
 def test_half_typed_yaml_keeps_the_last_result(page: Playground) -> None:
@@ -166,25 +160,20 @@ def test_the_namespace_has_switches(page: Playground) -> None:
     assert "Set by namespace default." in page.text("why")
 
 
-def test_the_address_holds_what_is_on_the_page(page: Playground) -> None:
+def test_address_holds_the_page_and_back_undoes_an_example(page: Playground) -> None:
+    page.editor.send_keys("# mine")
+    page.until(lambda: "# mine" in page.text("result"))
     page.example("leader")
     page.injected("--topology=leader")
     page["enabled"].click()
     page.until(lambda: "habitat.sh/injection=enabled" in page.text("said"))
     shared = page.until(lambda: page.driver.current_url)
+    page.driver.back()
+    page.until(lambda: "# mine" in page.text("result"))
     page.driver.get("about:blank")
     page.driver.get(shared)
     page.until(lambda: "redis-leader" in page.text("result"))
     assert not page["enabled"].is_selected()
-
-
-def test_back_returns_to_the_text_before_an_example(page: Playground) -> None:
-    page.editor.send_keys("# mine")
-    page.until(lambda: "# mine" in page.text("result"))
-    page.example("leader")
-    page.injected("--topology=leader")
-    page.driver.back()
-    page.until(lambda: "# mine" in page.text("result"))
 
 
 def test_everything_works_with_the_keyboard_alone(page: Playground) -> None:
@@ -205,23 +194,6 @@ def test_everything_works_with_the_keyboard_alone(page: Playground) -> None:
 
 
 @pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
-def test_text_has_enough_contrast(page: Playground, dark: bool) -> None:
-    browser.resize(page.driver, 1280, 800, dark=dark)
-    page.injected("--peer-watch-file").click()
-    assert page.contrasts() == {}
-    page.example("mistake")
-    page.until(lambda: "is invalid" in page.text("said"))
-    assert page.contrasts() == {}
-
-
-def test_text_without_buttons_is_scrolled_with_the_keyboard(page: Playground) -> None:
-    assert page.stuck() == []
-    page.example("mistake")
-    page.until(lambda: "is invalid" in page.text("said"))
-    assert page.stuck() == []
-
-
-@pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
 def test_colors_of_the_users_own_hide_nothing(page: Playground, dark: bool) -> None:
     browser.resize(page.driver, 1280, 800, dark=dark, forced=True)
     assert page.shows(page["enabled"])
@@ -238,27 +210,6 @@ def test_colors_of_the_users_own_hide_nothing(page: Playground, dark: bool) -> N
         for at in page.driver.execute_script(others, added)
     ]
     assert edges[0] != edges[1], "added lines look like others"
-
-
-def test_a_phone_shows_one_column_without_sideways_scrolling(page: Playground) -> None:
-    browser.resize(page.driver, 390, 844)
-    width, left, right = page.driver.execute_script(
-        "return [document.documentElement.scrollWidth,"
-        "...[...document.querySelectorAll('section')].map((section) => section.getBoundingClientRect().x)]"
-    )
-    assert width == 390
-    assert left == right
-
-
-def test_nothing_moves_while_someone_types(page: Playground) -> None:
-    places = (
-        "return [...document.querySelectorAll('section, .bar, .panel, .editor, #result')]"
-        ".map((element) => JSON.stringify(element.getBoundingClientRect()))"
-    )
-    before = page.driver.execute_script(places)
-    page.example("mistake")
-    page.until(lambda: "is invalid" in page.text("said"))
-    assert page.driver.execute_script(places) == before
 
 
 def test_a_button_that_is_clicked_twice_gets_its_name_back(page: Playground) -> None:

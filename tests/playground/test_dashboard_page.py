@@ -3,28 +3,25 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from dataclasses import replace
 from itertools import combinations
 from math import dist
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 import pytest
+from selenium.webdriver import Chrome
+from selenium.webdriver.common.keys import Keys
 
 from tests.playground import browser
 from tests.playground.browser import Page
 from tests.playground.clusters import busy, healthy, ring, shown
+from webhook.admission.budget import Budget
 from webhook.playground.dashboard import dashboard
 from webhook.playground.feed import Feed
+from webhook.playground.review import Ask
 from webhook.playground.server import listening
 from webhook.playground.web import application
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from selenium.webdriver import Chrome
-
-    from webhook.admission.budget import Budget
-    from webhook.playground.review import Ask
 
 pytestmark = browser.needed
 WIDTHS = (334, 600)
@@ -34,8 +31,6 @@ LAYOUT = """
 const [groups, width, done] = arguments;
 import("/static/layout.js").then(({ layout }) => done(layout(groups, width)));
 """
-HEADLINE = "return document.getElementById('headline').textContent"
-OPEN = "return [...document.querySelectorAll('.ring[open] h3')].map((each) => each.textContent)"
 
 
 @pytest.fixture
@@ -52,7 +47,7 @@ def page(driver: Chrome, feed: Feed) -> Iterator[Page]:
         driver.get(f"http://127.0.0.1:{port}/")
         yield Page(driver)
         driver.get("about:blank")
-    assert [entry["message"] for entry in driver.get_log("browser") if entry["level"] == "SEVERE"] == []
+    assert Page(driver).errors() == []
 
 
 def layout(driver: Chrome, width: int, **sizes: int) -> dict[str, Any]:
@@ -90,34 +85,30 @@ def test_groups_that_do_not_fit_beside_each_other_stand_below(files: Chrome) -> 
             assert beside or abs(one["top"] - other["top"]) > one["above"] + one["below"] or one["top"] > other["top"]
 
 
-def test_problems_come_first_and_what_is_well_is_closed(page: Page, feed: Feed) -> None:
+def test_dashboard_opens_problems_filters_and_sums_up(page: Page, feed: Feed) -> None:
     feed.publish(busy())
-    page.until(lambda: page.driver.execute_script(HEADLINE) == "1 of 6 rings needs attention")
-    assert page.driver.execute_script(OPEN) == ["paymentsdefault"]
+    page.until(lambda: page.texts("#headline") == ["1 of 6 rings needs attention"])
+    assert page.texts(".ring[open] h3") == ["paymentsdefault"]
+    search = page.driver.find_element("id", "filter")
+    search.send_keys("ledger-1")
+    assert page.texts(".ring:not([hidden]) h3") == ["paymentsdefault"]
+    search.send_keys(Keys.BACKSPACE * len("ledger-1"))
     feed.publish(shown(healthy(6)))
-    page.until(lambda: page.driver.execute_script(HEADLINE) == "All 6 rings are healthy")
-    assert page.driver.execute_script(OPEN) == []
+    page.until(lambda: page.texts("#headline") == ["All 6 rings are healthy"])
+    assert page.texts(".ring[open] h3") == []
     feed.publish(shown(ring(redis=3)))
-    page.until(lambda: page.driver.execute_script(HEADLINE) == "The ring is healthy")
+    page.until(lambda: page.texts("#headline") == ["The ring is healthy"])
     feed.publish(shown([]))
-    page.until(lambda: page.driver.execute_script(HEADLINE) == "No ring yet in any namespace")
+    page.until(lambda: page.texts("#headline") == ["No ring yet in any namespace"])
 
 
 def test_a_graph_shows_who_came_and_who_left(page: Page, feed: Feed) -> None:
     *others, last = ring(redis=3)
     feed.publish(shown([*others, last]))
-    states = "return [...document.querySelectorAll('.member .state')].map((each) => each.textContent)"
-    page.until(lambda: page.driver.execute_script(states) == ["leader", "", ""])
+    page.until(lambda: page.texts(".member .state") == ["leader", "", ""])
     feed.publish(shown([*others, replace(last, name="redis-9", uid="9", created=last.created + 9)]))
-    page.until(lambda: page.driver.execute_script(states) == ["leader", "", "gone", "new"])
-    page.until(lambda: page.driver.execute_script(states) == ["leader", "", ""])  # after a while
-
-
-def test_a_filter_finds_a_pod(page: Page, feed: Feed) -> None:
-    feed.publish(busy())
-    page.until(lambda: page.driver.find_elements("css selector", "#filter:not([hidden])"))[0].send_keys("ledger-1")
-    left = "return [...document.querySelectorAll('.ring:not([hidden]) h3')].map((each) => each.textContent)"
-    assert page.driver.execute_script(left) == ["paymentsdefault"]
+    page.until(lambda: page.texts(".member .state") == ["leader", "", "gone", "new"])
+    page.until(lambda: page.texts(".member .state") == ["leader", "", ""])  # after a while
 
 
 @pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
@@ -131,17 +122,11 @@ def test_text_has_enough_contrast_and_a_phone_does_not_scroll_sideways(page: Pag
     assert page.driver.execute_script("return document.documentElement.scrollWidth") == 390
 
 
-def test_the_headline_is_a_heading_that_is_announced(page: Page, feed: Feed) -> None:
-    feed.publish(busy())
-    page.until(lambda: "attention" in page.driver.execute_script(HEADLINE))
-    headline = page.driver.find_element("id", "headline")
-    assert headline.aria_role == "heading"
-    assert headline.find_element("xpath", "..").aria_role == "status"
-
-
-def test_a_member_is_called_by_the_words_below_it(page: Page, feed: Feed) -> None:
+def test_dashboard_announces_its_headline_and_names_members_as_they_are_shown(page: Page, feed: Feed) -> None:
     feed.publish(busy())
     members = page.until(lambda: page.driver.find_elements("css selector", ".member"))
+    headline = page.driver.find_element("id", "headline")
+    assert (headline.aria_role, headline.find_element("xpath", "..").aria_role) == ("heading", "status")
     assert len(members) == 8
     for member in members:
         below = member.find_elements("css selector", ".name, .state")

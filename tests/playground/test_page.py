@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import socket
 import time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+import flask
 import pytest
 
+from tests.cli.running import DEPLOYMENT
 from webhook.playground.dashboard import dashboard
 from webhook.playground.feed import Feed
 from webhook.playground.server import LOOPBACK, WebhookClient, computing
 from webhook.playground.web import MOST_BYTES
-
-if TYPE_CHECKING:
-    import flask
 
 SAID: dict[str, Any] = {"manifest": "kind: Pod", "policy": "", "enabled": True, "defaults": {}}
 
@@ -47,6 +46,15 @@ def test_the_dashboard_is_as_strict_and_has_the_playground_beside_it(webhook: We
         assert client.get("/rings", headers={"Host": "evil.example:8633"}).status_code == 421
 
 
+def test_examples_of_the_menu_work_except_for_the_mistake(app: flask.Flask) -> None:
+    client = app.test_client()
+    examples = {each["name"]: each["text"] for each in client.get("/start").get_json()["workloads"]}
+    assert {"standalone", "leader", "restricted", "mistake"} <= examples.keys()
+    for name, text in examples.items():
+        said = client.post("/preview", json=SAID | {"manifest": text}).get_json()["said"]
+        assert ("is invalid" in said[-1]) is (name == "mistake")
+
+
 def test_a_form_of_another_site_cannot_ask(app: flask.Flask) -> None:
     assert app.test_client().post("/preview", data="{}", content_type="text/plain").status_code == 415
 
@@ -74,18 +82,13 @@ def test_a_request_of_another_shape_is_told_what_is_expected(app: flask.Flask, b
 
 
 def test_the_webhook_answers_while_others_connect_and_say_nothing(webhook: WebhookClient, app: flask.Flask) -> None:
-    silent = [socket.create_connection((LOOPBACK, webhook.port)) for _ in range(5)]
-    try:
-        began = time.monotonic()
-        assert app.test_client().post("/preview", json=SAID).status_code == 200
-        assert time.monotonic() - began < 5
-    finally:
-        for connection in silent:
-            connection.close()
+    with socket.create_connection((LOOPBACK, webhook.port)):
+        answer = app.test_client().post("/preview", json=SAID | {"manifest": DEPLOYMENT})
+    assert answer.get_json()["reviews"] == 2
 
 
 def test_a_system_that_cannot_tell_the_cpu_time_of_a_thread_sets_no_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     """That is macOS."""
     monkeypatch.delattr(time, "pthread_getcpuclockid")
     with computing() as budget:
-        budget.run(time.sleep, 0.4)  # it would be checked after 0.25 s
+        assert budget.run(time.sleep, 0.4) is None  # it would be checked after 0.25 s

@@ -6,7 +6,7 @@ import json
 import re
 import shlex
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
@@ -14,13 +14,10 @@ from tests.playground.clusters import did, ring, shown
 from tests.support.ring_pods import a_member, labelled_pod, stored
 from webhook import controller
 from webhook.cli.connection import as_arguments
-from webhook.controller.rings.pods import member
+from webhook.controller.rings.pods import Member, member
 from webhook.diagnosis.rings.causes import Cause, UnreadyReason
 from webhook.diagnosis.rings.startup import Container
 from webhook.playground.actions import CONTROLLERS, action, once
-
-if TYPE_CHECKING:
-    from webhook.controller.rings.pods import Member
 
 
 def part(name: str, *members: Member, **more: Any) -> dict[str, Any]:
@@ -29,11 +26,8 @@ def part(name: str, *members: Member, **more: Any) -> dict[str, Any]:
 
 def only(*members: Member, **more: Any) -> dict[str, Any]:
     """What is said of the last pod of the ring."""
-    found = part("shop/default", *members, **more)
-    (group,) = [
-        group for group in found["groups"] if any(m["id"] == f"shop/{members[-1].name}" for m in group["members"])
-    ]
-    return next(dict(m) for m in group["members"] if m["id"] == f"shop/{members[-1].name}")
+    groups = part("shop/default", *members, **more)["groups"]
+    return next(dict(m) for group in groups for m in group["members"] if m["id"] == f"shop/{members[-1].name}")
 
 
 def test_a_ring_has_its_groups_with_their_leaders() -> None:

@@ -55,15 +55,10 @@ def causes(made: Preview) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("folder", EXAMPLES, ids=lambda folder: folder.name)
-def test_examples_look_as_the_command_line_writes_them(webhook: WebhookClient, folder: Path) -> None:
-    made = preview(PreviewRequest(source(folder)), webhook.ask)
-    assert without_records(made.text or "") == without_records((folder / "out.yaml").read_text())
-
-
-@pytest.mark.parametrize("folder", EXAMPLES, ids=lambda folder: folder.name)
-def test_every_new_line_has_a_cause_with_a_page_that_exists(webhook: WebhookClient, folder: Path) -> None:
+def test_preview_equals_inject_and_explains_every_new_line(webhook: WebhookClient, folder: Path) -> None:
     text = source(folder)
     made = preview(PreviewRequest(text), webhook.ask)
+    assert without_records(made.text or "") == without_records((folder / "out.yaml").read_text())
     explained = {number for piece in made.pieces for number in range(piece.first, piece.last + 1)}
     lines = (made.text or "").splitlines()
     new = {number for number, line in enumerate(lines, 1) if re.search(r"--\w|HAB_|hab-|habitat-peers|Probe:", line)}
@@ -155,10 +150,7 @@ rules:
 def test_the_annotation_that_caused_a_line_is_found(webhook: WebhookClient) -> None:
     made = preview(PreviewRequest(DEPLOYMENT), webhook.ask)
     assert {piece.said for piece in made.pieces if piece.cause.option == "license"} == {10}
-
-
-def test_a_pod_without_a_security_context_has_no_lines_because_of_one(webhook: WebhookClient) -> None:
-    assert "The pod's security context" not in causes(preview(PreviewRequest(DEPLOYMENT), webhook.ask))
+    assert "The pod's security context" not in causes(made)
 
 
 MERGED = """\
@@ -279,7 +271,7 @@ def test_values_that_kubernetes_does_not_know_are_answered(webhook: WebhookClien
         "a: &a [x]\n" + "b: [*a, *a]\n" * 10_000,
         "kind: Pod\nspec:\n  containers:\n" + "  - {name: a}\n" * 10_000,
         DEPLOYMENT + "          args:\n" + "          - --bind=a\n" * 10_000,
-        DEPLOYMENT.replace("redis\n", "redis\n", 1) + "---\nkind: Deployment\n" * 5_000,
+        DEPLOYMENT + "---\nkind: Deployment\n" * 5_000,
     ],
     ids=["empty", "comment", "deep", "aliases", "containers", "args", "documents"],
 )

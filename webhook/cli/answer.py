@@ -13,7 +13,25 @@ from webhook.runtime.terminal import say
 
 EXIT_WRONG = 1
 
-output_option = click.option("-o", "--output", type=click.Choice(["text", "json"]), default="text", show_default=True)
+EXIT_STATUS = """\b
+Exit status:
+  0  no errors; there may be notes
+  1  errors were found
+  2  wrong usage, or a cluster that does not answer
+"""
+
+
+def format_option(*formats: str, text: str | None = None) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+    """Return -o. The first format is the default. text: its help."""
+    return click.option("-o", "--output", type=click.Choice(formats), default=formats[0], show_default=True, help=text)
+
+
+output_option = format_option("text", "json")
+
+
+def note(*texts: str) -> None:
+    for text in texts:
+        say(f"{click.style('note:', fg='yellow')} {one_line(text)}", err=True)
 
 
 def answer(
@@ -28,7 +46,6 @@ def answer(
         click.echo(dump_json(facts()))
     else:
         say(text(), err=False)
-        for note in notes:
-            say(f"{click.style('note:', fg='yellow')} {one_line(note)}", err=True)
+        note(*notes)
     if wrong:
         click.get_current_context().exit(EXIT_WRONG)

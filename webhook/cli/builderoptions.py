@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
-from typing import Any
 
 import click
 
 from webhook.annotations.kinds import IDENT, ValueKind
-from webhook.annotations.problems import one_line
 from webhook.builder.client import Builder
 from webhook.builder.defaults import PUBLIC_URL, TARGETS, builder_url
-from webhook.cli.connection import together
+from webhook.cli.connection import Callback, parsed, together
 from webhook.cli.errors import Failure
 
 _TOKEN = "HAB_AUTH_TOKEN"  # noqa: S105 - the name of the variable
@@ -21,23 +19,13 @@ ENVIRONMENT = f"""\b
 Environment:
   {_TOKEN}  token for Builder, needed for private packages"""
 
-Checked = Callable[[click.Context, click.Parameter, Any], Any]
-"""A click callback that checks a value."""
 
-
-def checked(check: Callable[[str], str]) -> Checked:
+def checked(check: Callable[[str], str]) -> Callback:
     """Return a callback for a check that raises ValueError. "" means that the option is not given."""
-
-    def callback(_context: click.Context, option: click.Parameter, value: Any) -> Any:
-        try:
-            return tuple(map(check, value)) if option.multiple else value and check(value)
-        except ValueError as error:
-            raise click.BadParameter(one_line(str(error))) from None
-
-    return callback
+    return parsed(lambda value: tuple(map(check, value)) if isinstance(value, tuple) else value and check(value))
 
 
-def of(kind: ValueKind[str]) -> Checked:
+def of(kind: ValueKind[str]) -> Callback:
     """Return a callback for a value of an annotation."""
 
     def check(text: str) -> str:

@@ -5,23 +5,20 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from certs.stores import REQUESTED, Secret, Stored
-from webhook.cli.answer import answer, output_option
-from webhook.cli.connection import connection_options, namespace_option, together
+from webhook.cli.answer import EXIT_STATUS, answer, output_option
+from webhook.cli.connection import connection_options, namespace_option, together, wait_option
 from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.installation import connected, said
 from webhook.diagnosis.certificates import CertificateReport, as_json, as_text, look, signer
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
+from webhook.kube.client import Client
 
 _POLL_SECONDS = 1.0
 _STATUS_EPILOG = f"""\b
@@ -29,39 +26,14 @@ Examples:
   {PROGRAM} certs status
   {PROGRAM} certs status -o json | jq .leaf.secondsLeft
 
-\b
-Exit status:
-  0  no errors; there may be notes
-  1  errors were found
-  2  wrong usage, or a cluster that does not answer
-"""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class CertificateOptions:
-    """The values of the options that `_place` adds."""
-
-    kubeconfig: Path | None
-    context: str
-    namespace: str
-    ca_secret: str
-    tls_secret: str
+{EXIT_STATUS}"""
 
 
 _place = together(
-    namespace_option("Namespace of the installation.", default="habitat-webhook", show_default=True),
+    namespace_option("Namespace of the installation.", default="habitat-webhook"),
     click.option("--ca-secret", default="habitat-webhook-ca", show_default=True, help="Secret of the CA."),
     click.option("--tls-secret", default="habitat-webhook-tls", show_default=True, help="Secret of the certificate."),
     connection_options,
-)
-
-
-_wait = click.option(
-    "--wait",
-    type=click.IntRange(0, 3600),
-    default=0,
-    metavar="SECONDS",
-    help="Wait until it is done, at most this long.",
 )
 
 
@@ -74,49 +46,46 @@ def status(output: str, **place: Any) -> None:
     Reads two Secrets, and the webhook configurations with the label habitat.sh/ca-bundle=managed. Private keys are not
     shown.
     """
-    with _connected(CertificateOptions(**place)) as cluster:
+    with _connected(**place) as cluster:
         found = cluster.report()
     answer(output, lambda: as_json(found), lambda: as_text(found), wrong=not found.well)
 
 
 @click.command(cls=Command)
 @_place
-@_wait
+@wait_option("it is done")
 def rotate(wait: int, **place: Any) -> None:
     """Replace the CA. No call to the webhook fails meanwhile.
 
     The controller publishes the new CA in every caBundle, and signs the webhook's certificate with it about a minute
     later. The old CA stays trusted until its last certificate has expired.
     """
-    with _connected(CertificateOptions(**place)) as cluster:
+    with _connected(**place) as cluster:
         before = cluster.report()
         if before.authorities is not None and before.authorities.next is not None:
             raise Failure(f"the CA is already being replaced; `{PROGRAM} certs status` shows the progress")
         cluster.ask(cluster.authority, before.found.authority)
         click.echo("requested a new CA; the controller publishes it within seconds")
         old = before.authorities.current.certificate if before.authorities else None
+
+        def done(now: CertificateReport) -> bool:
+            kept, leaf = now.authorities, now.leaf
+            return bool(kept and leaf and kept.current.certificate != old and signer(leaf, kept) == "current")
+
         if wait:
-            cluster.wait(
-                wait,
-                lambda now: (
-                    now.authorities is not None
-                    and now.leaf is not None
-                    and now.authorities.current.certificate != old
-                    and signer(now.leaf, now.authorities) == "current"
-                ),
-            )
+            cluster.wait(wait, done)
             click.echo("the new CA has signed the webhook's certificate")
 
 
 @click.command(cls=Command)
 @_place
-@_wait
+@wait_option("it is done")
 def renew(wait: int, **place: Any) -> None:
     """Replace the webhook's certificate. The CA stays the same.
 
     The kubelet brings the new certificate to the webhook's pods within two minutes. They serve it without a restart.
     """
-    with _connected(CertificateOptions(**place)) as cluster:
+    with _connected(**place) as cluster:
         before = cluster.report()
         cluster.ask(cluster.serving, before.found.serving)
         click.echo("requested a new certificate; the controller issues it within seconds")
@@ -129,16 +98,15 @@ def renew(wait: int, **place: Any) -> None:
 class _Cluster:
     """Both Secrets of an installation. Every call raises Failure."""
 
-    def __init__(self, client: Client, place: CertificateOptions) -> None:
+    def __init__(self, client: Client, namespace: str, ca_secret: str, tls_secret: str) -> None:
         self._client = client
-        self._place = place
-        self.authority = Secret(client, place.namespace, place.ca_secret, "Opaque")
-        self.serving = Secret(client, place.namespace, place.tls_secret, "kubernetes.io/tls")
+        self._names = namespace, ca_secret, tls_secret
+        self.authority = Secret(client, namespace, ca_secret, "Opaque")
+        self.serving = Secret(client, namespace, tls_secret, "kubernetes.io/tls")
 
     def report(self) -> CertificateReport:
-        """Examine the certificates."""
         with said(self._client, "read the Secrets of the certificates and list webhook configurations"):
-            return look(self._client, self._place.namespace, self._place.ca_secret, self._place.tls_secret)
+            return look(self._client, *self._names)
 
     def ask(self, store: Secret, found: Stored | None) -> None:
         """Leave a request for the controller at a Secret."""
@@ -163,6 +131,6 @@ class _Cluster:
 
 
 @contextmanager
-def _connected(place: CertificateOptions) -> Iterator[_Cluster]:
-    with connected(place.kubeconfig, place.context) as client:
-        yield _Cluster(client, place)
+def _connected(kubeconfig: Path | None, context: str, **names: str) -> Iterator[_Cluster]:
+    with connected(kubeconfig, context) as client:
+        yield _Cluster(client, **names)

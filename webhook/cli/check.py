@@ -5,22 +5,19 @@ from __future__ import annotations
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
-from webhook.cli.answer import answer, output_option
-from webhook.cli.connection import connection_options, namespace_option
+from webhook.cli.answer import EXIT_STATUS, answer, output_option
+from webhook.cli.connection import connection_options, namespace_option, wait_option
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.installation import connected, said
 from webhook.diagnosis.check import before, checks
-from webhook.diagnosis.check.check import Check, carry_out
+from webhook.diagnosis.check.check import Check
 from webhook.diagnosis.check.seen import ClusterSnapshot
 from webhook.diagnosis.findings import as_json, as_lines, has_errors, total
+from webhook.kube.client import Client
 from webhook.runtime.findings import Finding, Severity
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
 
 VERSION = 2
 
@@ -32,12 +29,7 @@ Examples:
   {PROGRAM} check --wait 120
   {PROGRAM} check --try-in shop -o json
 
-\b
-Exit status:
-  0  no errors; there may be notes
-  1  errors were found
-  2  wrong usage, or a cluster that does not answer
-"""
+{EXIT_STATUS}"""
 
 _NEXT = f"""
 Next:
@@ -49,14 +41,8 @@ Next:
 @click.command(cls=Command, epilog=_EPILOG)
 @click.option("--pre", is_flag=True, help="Check whether habitat-webhook can be installed in this cluster.")
 @namespace_option("Namespace of the installation.  [default: that of its Deployment]")
-@namespace_option("Namespace of the test pod.  [default: one that is enabled]", "--try-in")
-@click.option(
-    "--wait",
-    type=click.IntRange(0, 3600),
-    default=0,
-    metavar="SECONDS",
-    help="Wait until there are no errors, at most this long.",
-)
+@namespace_option("Namespace of the test pod.  [default: one that is enabled]", ["--try-in"])
+@wait_option("there are no errors")
 @connection_options
 @output_option
 def check(
@@ -84,7 +70,8 @@ def _checked(client: Client, wanted: Sequence[Check], namespace: str, try_in: st
     end = time.monotonic() + wait
     while True:
         with said(client, "check the installation"):
-            found = carry_out(wanted, ClusterSnapshot(client, namespace, try_in))
+            seen = ClusterSnapshot(client, namespace, try_in)
+            found = [each.finding(seen) for each in wanted]
         if not has_errors(found) or time.monotonic() >= end:
             return found
         time.sleep(_POLL_SECONDS)

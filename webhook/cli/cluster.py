@@ -9,32 +9,30 @@ from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 import click
 
 from webhook.annotations.options import FOLLOWED
 from webhook.annotations.rings import Ring
-from webhook.cli.connection import connection_options, namespace_option, together
+from webhook.cli.connection import connection_options, namespace_option, shared_option, together
 from webhook.cli.errors import Failure
 from webhook.cli.installation import connected as client_connected
 from webhook.cli.installation import said
-from webhook.cli.manifestoptions import shared_rings_value
 from webhook.cli.podlogs import PodLogs
 from webhook.controller.follow.rollout import KINDS
 from webhook.controller.rings import service
 from webhook.controller.rings.pods import SELECTOR, Member, member
 from webhook.diagnosis.channels import FollowerStatus
+from webhook.diagnosis.reading import items, read_namespace
 from webhook.diagnosis.rings.diagnosis import build, doubtful, managed_keys
 from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.startup import Container, unready
+from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, unless
+from webhook.kube.informer import Informer
 from webhook.kube.paths import path_to
 from webhook.runtime.log import Log
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
-    from webhook.kube.informer import Informer
 
 SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
 """Injected pods, and other pods with the ring's label. A label selector has no "or"."""
@@ -42,6 +40,8 @@ SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
 SECRETS_SECONDS = 5.0
 """How long an answer about a Secret is cached."""
 
+_SYNC_SECONDS = 60
+_DEBOUNCE_SECONDS = 0.2
 _FEW_SECRETS = 3
 """So many are asked for one by one, which takes fewer rights than a list."""
 
@@ -55,11 +55,11 @@ Pod = tuple[Member, Container | None]
 class RingOptions:
     """The values of `place_options`. namespace: "" for that of the context."""
 
-    kubeconfig: Path | None
-    context: str
-    namespace: str
-    all_namespaces: bool
-    shared: frozenset[str] | None
+    kubeconfig: Path | None = None
+    context: str = ""
+    namespace: str = ""
+    all_namespaces: bool = False
+    shared: frozenset[str] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,22 +69,13 @@ class RingObjects:
     pods: list[Pod]
     services: list[Object] | None
 
-    @property
-    def members(self) -> list[Member]:
-        return [m for m, _ in self.pods]
-
 
 place_options = together(
     namespace_option("Namespace of the rings.  [default: that of the context]"),
     click.option("-A", "--all-namespaces", is_flag=True, help="Show the rings of all namespaces."),
-    click.option(
-        "--shared-rings",
-        "shared",
-        default=None,
-        callback=shared_rings_value,
-        metavar="LIST",
-        help="Shared rings of the installation: name.namespace, separated by commas. Needed only to report pods "
-        "that name a ring that is not shared.",
+    shared_option(
+        "Shared rings of the installation: name.namespace, separated by commas. Needed only to report pods "
+        "that name a ring that is not shared."
     ),
     connection_options,
 )
@@ -103,16 +94,15 @@ class Cluster:
     def look(self) -> RingObjects:
         """Read all pods and Services once."""
         with self._said():
-            pods = [pod for labels in SELECTORS for pod in map(_pod, self._every("pods", labels))]
-        services: list[Object] | None = None
-        if self.may_list("services"):
-            with self._said():
-                services = [kept for raw in self._every("services") if (kept := service.projection(raw))]
-        return RingObjects(once(pods), services)
+            pods = [_pod(raw) for labels in SELECTORS for raw in items(self.client, self.path("pods"), labels)]
+            if not self.may_list("services"):
+                return RingObjects(once(pods), None)
+            services = map(service.projection, items(self.client, self.path("services")))
+            return RingObjects(once(pods), list(filter(None, services)))
 
     def report(self, seen: RingObjects, *, explained: bool = True) -> RingReport:
         """Examine what was read, and which Secrets exist. explained: also read logs of pods that are not ready."""
-        members = seen.members
+        members = [m for m, _ in seen.pods]
         doubts = doubtful(members, self.scope)
         elsewhere = frozenset(ring for ring in doubts if self._has_members_elsewhere(ring))
         secrets = self._secrets_of(managed_keys(members))
@@ -125,16 +115,12 @@ class Cluster:
         """Return the API server's time in seconds since the epoch. The clock of this machine may be wrong."""
         return (self.client.clock() or datetime.now(UTC)).timestamp()
 
-    def path(self, resource: str) -> str:
+    def path(self, resource: str, root: str = "/api/v1") -> str:
         """Return the path of a collection."""
-        return (
-            path_to("/api/v1/namespaces", self.scope.namespace, resource)
-            if self.scope.namespace
-            else f"/api/v1/{resource}"
-        )
+        namespace = self.scope.namespace
+        return path_to(f"{root}/namespaces", namespace, resource) if namespace else f"{root}/{resource}"
 
     def may_list(self, resource: str) -> bool:
-        """Return whether the user may list a resource."""
         with self._said():
             return unless(lambda: next(self.client.list(self.path(resource), limit=1)), 403) is not None
 
@@ -147,14 +133,10 @@ class Cluster:
         """Raise Failure if the namespace does not exist. The API server lists one that does not as empty."""
         try:
             if self.scope.namespace:
-                self.client.get(path_to("/api/v1/namespaces", self.scope.namespace), metadata_only=True)
+                read_namespace(self.client, self.scope.namespace)
         except ApiError as error:
             if error.status == 404:
                 raise Failure(f"there is no namespace {self.scope.namespace}") from None
-
-    def _every(self, resource: str, labels: str = "") -> Iterator[Object]:
-        for page, _ in self.client.list(self.path(resource), labels=labels):
-            yield from page
 
     def _secrets_of(self, places: Collection[tuple[str, str]]) -> dict[tuple[str, str], bool | None]:
         """Return which Secrets exist. One list finds those of many rings. The others are asked for one by one."""
@@ -165,8 +147,7 @@ class Cluster:
 
     def _list_secrets(self) -> frozenset[tuple[str, str]]:
         labels = f"{service.MANAGED_BY[0]}={service.MANAGED_BY[1]}"
-        pages = self.client.list(self.path("secrets"), labels=labels, metadata_only=True)
-        about = [raw["metadata"] for page, _ in pages for raw in page]
+        about = (raw["metadata"] for raw in items(self.client, self.path("secrets"), labels, metadata_only=True))
         return frozenset((each["namespace"], each["name"]) for each in about)
 
     def _secret(self, namespace: str, name: str) -> bool | None:
@@ -181,12 +162,10 @@ class Cluster:
         return self._cached("followers", self._list_followers, ())
 
     def _list_followers(self) -> tuple[FollowerStatus, ...]:
-        collections = {kind: self.path(f"{kind.lower()}s").replace("/api/v1", "/apis/apps/v1") for kind in KINDS}
         return tuple(
             found
-            for kind, path in collections.items()
-            for page, _ in self.client.list(path, labels=FOLLOWED, metadata_only=True)
-            for raw in page
+            for kind in KINDS
+            for raw in items(self.client, self.path(f"{kind.lower()}s", "/apis/apps/v1"), FOLLOWED, metadata_only=True)
             if (found := FollowerStatus.read(kind, raw))
         )
 
@@ -261,12 +240,12 @@ class Trouble(Log):
 
 
 class Following:
-    """Pods and Services, kept current by watches. `changed` is set when there may be something new."""
+    """Pods and Services, kept current by watches."""
 
     def __init__(self, cluster: Cluster) -> None:
         cluster.check_pods()
-        self.changed = threading.Event()
-        self.trouble = Trouble(self.changed.set)
+        self._changed = threading.Event()
+        self.trouble = Trouble(self._changed.set)
         self._cluster = cluster
         self._informers: list[Informer[Any]] = []
         self._pods = [
@@ -280,13 +259,11 @@ class Following:
         self, resource: str, project: Callable[[Object], T | None], *, name: str, labels: str = "", fields: str = ""
     ) -> Informer[T]:
         """Watch a resource. Call this before `start`."""
-        from webhook.kube.informer import Informer
-
         made = Informer(
             self._cluster.client,
             self._cluster.path(resource),
             project,
-            lambda _old, _new: self.changed.set(),
+            lambda _old, _new: self._changed.set(),
             name=name,
             labels=labels,
             fields=fields,
@@ -295,20 +272,26 @@ class Following:
         self._informers.append(made)
         return made
 
-    def start(self, seconds: float) -> None:
-        """Start the watches, and wait for their first lists. Raises Failure if that takes longer than `seconds`."""
-        deadline = time.monotonic() + seconds
+    def start(self) -> None:
+        """Start the watches, and wait for their first lists. Raises Failure if that takes too long."""
+        deadline = time.monotonic() + _SYNC_SECONDS
         for informer in self._informers:
             informer.start()
         if not all(informer.wait_synced(max(0.0, deadline - time.monotonic())) for informer in self._informers):
-            raise Failure(f"the API server did not list everything within {seconds:g} s {self.trouble.text}".rstrip())
+            what = f"the API server did not list everything within {_SYNC_SECONDS} s"
+            raise Failure(f"{what} {self.trouble.text}".rstrip())
+        self._changed.clear()
+
+    def wait(self, seconds: float) -> None:
+        """Wait until there may be something new, at most this long."""
+        if self._changed.wait(seconds):
+            time.sleep(_DEBOUNCE_SECONDS)
+        self._changed.clear()
 
     def stop(self) -> None:
-        """Stop all watches."""
         for informer in self._informers:
             informer.stop()
 
     def seen(self) -> RingObjects:
-        """Return the current pods and Services."""
         pods = once(pod for informer in self._pods for pod in informer.store.values())
         return RingObjects(pods, None if self._services is None else list(self._services.store.values()))

@@ -18,6 +18,7 @@ from webhook.convert import GROUP, KIND, Conversion, Fate, foreign, lost_selecto
 from webhook.convert import convert as convert_habitat
 from webhook.manifests.documents import Document, Manifests
 from webhook.objects.workloads import KubeObject, Path, objects
+from webhook.runtime.findings import counted
 
 _EPILOG = """\b
 Examples:
@@ -38,9 +39,6 @@ _NOTE = (
     f"Remove the operator's own objects before you apply the new ones: {DOCS_URL}/migrate-from-the-operator.md"
 )
 
-Key = tuple[str, str]
-"""Namespace, "" when nothing names one, and name."""
-
 
 @click.command(cls=Command, epilog=_EPILOG)
 @manifest_options("yaml", "json", "report")
@@ -48,7 +46,6 @@ Key = tuple[str, str]
     "--license",
     "licence",
     type=click.Choice(_LICENCE.kind.schema["enum"]),
-    default=None,
     help="Accept Chef's license: written as the annotation habitat.sh/license. By default it is not accepted.",
 )
 def convert(
@@ -63,7 +60,7 @@ def convert(
 
     The manifests go to standard output, a report on every field of every Habitat to standard error.
     """
-    manifests = Manifests(files, recursive)
+    manifests = Manifests(files, recursive=recursive)
     secrets = _secrets(manifests.with_word("Secret"), namespace)
     run(manifests, lambda document: _result(document, namespace, licence, secrets), output, "converted")
 
@@ -125,9 +122,8 @@ def _is_habitat(found: KubeObject) -> bool:
 
 
 def _entry(found: KubeObject, conversion: Conversion) -> Entry:
-    count = len(conversion.problems)
-    if count:
-        headline = f"cannot be converted, {count} problem{'s'[: count != 1]}:"
+    if conversion.problems:
+        headline = f"cannot be converted, {counted(len(conversion.problems), 'problem')}:"
         return Entry(found.label, Status.INVALID, headline, conversion.warnings, conversion.problems)
     fates = Counter(row.fate for row in conversion.rows)
     workload = conversion.workload

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import time
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import Any
 
 import click
 
@@ -17,15 +18,13 @@ from webhook.diagnosis.check.checks import replicas
 from webhook.diagnosis.check.seen import ClusterSnapshot
 from webhook.diagnosis.rings.report import Presence, RingReport
 from webhook.kube.errors import ApiError
+from webhook.kube.informer import Informer
 from webhook.playground.actions import CONTROLLERS, Action, action
 from webhook.playground.dashboard import dashboard as application
 from webhook.playground.feed import Feed
 from webhook.playground.picture import Outage, Surroundings, picture
 from webhook.playground.server import computing, serving
 from webhook.runtime.findings import Finding, Severity
-
-if TYPE_CHECKING:
-    from webhook.kube.informer import Informer
 
 _PORT = 8633
 _EPILOG = f"""\b
@@ -40,12 +39,9 @@ Exit status:
   2  wrong usage, or a cluster that does not answer at the start
 """
 
-_FIRST_PICTURE_SECONDS = 60.0
 _INSTALLATION_SECONDS = 30.0
 """How often to look at what is not watched: Secrets, and whether webhook and controller run."""
 
-_PAUSE_SECONDS = 0.2
-"""Debounce interval."""
 
 _SHARE = 0.2
 """The most that pictures of a cluster that changes all the time take of a CPU."""
@@ -91,9 +87,7 @@ class Watching:
     ) -> None:
         self.feed = feed or Feed()
         self._cluster = cluster
-        self._name = name
-        self._program = program
-        self._connection = connection
+        self._around = partial(Surroundings, cluster=name, program=program, connection=connection)
         self._following = Following(cluster)
         self._events: list[Informer[Action]] = []
         if cluster.may_list("events"):
@@ -108,16 +102,14 @@ class Watching:
 
     def start(self) -> None:
         """Take the first picture. Raises Failure."""
-        self._following.start(_FIRST_PICTURE_SECONDS)
+        self._following.start()
         self._show()
 
     def run(self) -> None:
         """Take a new picture when something changes, or may have taken too long."""
         while True:
             starting = any(container for _, container in self._following.seen().pods)
-            if self._following.changed.wait(SECRETS_SECONDS if starting else _INSTALLATION_SECONDS):
-                time.sleep(_PAUSE_SECONDS)
-            self._following.changed.clear()
+            self._following.wait(SECRETS_SECONDS if starting else _INSTALLATION_SECONDS)
             began = time.thread_time()
             self._show()
             time.sleep((time.thread_time() - began) * (1 / _SHARE - 1))
@@ -135,10 +127,7 @@ class Watching:
             self._outage = Outage(trouble, self._outage.since if self._outage else time.time())
         if self._report is None or not trouble:  # the last picture stays while nothing can be read
             self._report = self._cluster.report(seen)
-        around = Surroundings(
-            cluster=self._name,
-            program=self._program,
-            connection=self._connection,
+        around = self._around(
             actions=[each for informer in self._events for each in informer.store.values()] if self._events else None,
             installation=self._installation,
             missing=self._missing(self._report),

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
@@ -18,12 +19,14 @@ from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.installation import Installation, connected, installation, said
 from webhook.controller.rings.findings import Code
-from webhook.diagnosis.doctor.examine import Examiner, ready_endpoints
+from webhook.diagnosis.doctor.examine import Examiner, has_ready_endpoint
 from webhook.diagnosis.doctor.findings import RESTARTED
 from webhook.diagnosis.explain.entries import Entry
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
 from webhook.diagnosis.findings import as_json, as_lines, total
+from webhook.diagnosis.reading import items, read_namespace
 from webhook.diagnosis.restarts import RestartTarget, restart
+from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, unless
 from webhook.kube.paths import path_to
 from webhook.manifests.jsonstream import dump_json
@@ -31,9 +34,6 @@ from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject
 from webhook.runtime.findings import Finding, Severity, counted
 from webhook.runtime.terminal import say
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
 
 VERSION = 2
 
@@ -131,64 +131,49 @@ def _examined(client: Client, found: Installation, namespace: str) -> DoctorRepo
 
 def _namespaces(client: Client, namespace: str, report: DoctorReport) -> dict[str, Namespace]:
     """Return the namespaces that you may read, by name."""
-    try:
-        if namespace:
-            return {namespace: Namespace.of(client.get(path_to("/api/v1/namespaces", namespace), metadata_only=True))}
-        return {
-            raw["metadata"]["name"]: Namespace.of(raw)
-            for page, _ in client.list("/api/v1/namespaces", metadata_only=True)
-            for raw in page
-        }
-    except ApiError as error:
-        if error.status == 404:
-            raise Failure(f"there is no namespace {namespace}") from None
-        with said(client, "get namespaces"):
-            _unseen(error, "the labels of namespaces", report)
-        return {}
+    found: dict[str, Namespace] = {}
+    with said(client, "get namespaces"), _unless_forbidden("the labels of namespaces", report):
+        if not namespace:
+            every = items(client, "/api/v1/namespaces", metadata_only=True)
+            found = {raw["metadata"]["name"]: Namespace.of(raw) for raw in every}
+        elif raw := unless(lambda: read_namespace(client, namespace), 404):
+            found = {namespace: Namespace.of(raw)}
+        else:
+            raise Failure(f"there is no namespace {namespace}")
+    return found
 
 
 def _each(client: Client, resource: Resource, namespace: str, report: DoctorReport) -> Iterator[dict[str, Any]]:
-    """Yield the objects of a kind, with one page in memory at a time."""
-    with said(client, f"list {resource.plural}"):
-        try:
-            for page, _ in client.list(resource.collection(namespace)):
-                yield from page
-        except ApiError as error:
-            _unseen(error, resource.plural, report)
+    with said(client, f"list {resource.plural}"), _unless_forbidden(resource.plural, report):
+        yield from items(client, resource.collection(namespace))
 
 
-def _unseen(error: ApiError, what: str, report: DoctorReport) -> None:
-    """Note what you may not read. Any other error is raised again."""
-    if error.status != 403:
-        raise error
-    report.unseen.append(f"{what}: {error.message}")
+@contextmanager
+def _unless_forbidden(what: str, report: DoctorReport) -> Iterator[None]:
+    """Note what you may not read, and go on after the block."""
+    try:
+        yield
+    except ApiError as error:
+        if error.status != 403:
+            raise
+        report.unseen.append(f"{what}: {error.message}")
 
 
 def _endpoints(client: Client, entry: Entry, examiner: Examiner, report: DoctorReport) -> None:
     namespace, slash, name = entry.service.partition("/")
     if entry.service.startswith("https:") or not slash:
         return  # a URL may lead outside the cluster
-    with said(client, f"look at Service {entry.service}"):
-        try:
-            slices = client.list(
-                path_to("/apis/discovery.k8s.io/v1/namespaces", namespace, "endpointslices"),
-                labels=f"kubernetes.io/service-name={name}",
-            )
-            ready: int | None = ready_endpoints(raw for page, _ in slices for raw in page)
-            if not ready:
-                path = path_to("/api/v1/namespaces", namespace, "services", name)
-                ready = None if unless(lambda: client.get(path, metadata_only=True), 404) is None else 0
-        except ApiError as error:
-            _unseen(error, f"the endpoints of {entry.name}", report)
-            return
-    examiner.endpoints(entry, ready)
+    with said(client, f"look at Service {entry.service}"), _unless_forbidden(f"the endpoints of {entry.name}", report):
+        slices = path_to("/apis/discovery.k8s.io/v1/namespaces", namespace, "endpointslices")
+        if not any(map(has_ready_endpoint, items(client, slices, f"kubernetes.io/service-name={name}"))):
+            path = path_to("/api/v1/namespaces", namespace, "services", name)
+            examiner.down(entry, exists=unless(lambda: client.get(path, metadata_only=True), 404) is not None)
 
 
 def _rings(client: Client, namespace: str, found: Installation) -> list[Finding]:
     """Return the errors that `status` shows, and the rings without a key."""
     shared = found.around.settings.shared_rings
-    place = RingOptions(kubeconfig=None, context="", namespace=namespace, all_namespaces=not namespace, shared=shared)
-    cluster = Cluster(client, place)
+    cluster = Cluster(client, RingOptions(namespace=namespace, all_namespaces=not namespace, shared=shared))
     report = cluster.report(cluster.look())
     in_rings = [
         replace(finding, about=f"Ring/{status.ring.name}", namespace=status.ring.namespace)

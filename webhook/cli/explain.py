@@ -5,20 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
+from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from webhook import __version__
 from webhook.annotations.shape import problems_of
 from webhook.cli.answer import answer, output_option
-from webhook.cli.connection import connection_options, domain_value, namespace_option
+from webhook.cli.connection import connection_options, domain_option, namespace_option, shared_option
 from webhook.cli.errors import Failure
 from webhook.cli.explaintext import VERSION, as_json, as_text
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.installation import Installation, connected, installation, said
-from webhook.cli.manifestoptions import FILE, policy_options, recursive_option, shared_rings_value
+from webhook.cli.manifestoptions import FILE, policy_options, recursive_option
 from webhook.cli.transform import misshapen, readable
 from webhook.diagnosis.explain.entries import CONFIGURATION, KINDS, Entry, entries
 from webhook.diagnosis.explain.explanation import Explanation, Result, Subject
@@ -26,10 +27,11 @@ from webhook.diagnosis.explain.explanation import explain as explained
 from webhook.diagnosis.explain.installed import shipped
 from webhook.diagnosis.explain.resources import BY_KIND, BY_WORD, POD, Resource, of_kind
 from webhook.diagnosis.explain.surroundings import UNKNOWN
+from webhook.diagnosis.reading import read_namespace
 from webhook.inject.decide import INJECTION_LABEL, configured
 from webhook.inject.reasons import Reason
-from webhook.kube.errors import ApiError, unless
-from webhook.kube.paths import path_to
+from webhook.kube.client import Client
+from webhook.kube.errors import unless
 from webhook.manifests.documents import SUFFIXES, read_documents
 from webhook.objects.namespaces import Namespace
 from webhook.objects.raw import mapping
@@ -37,9 +39,6 @@ from webhook.objects.selectors import SelectorError
 from webhook.objects.workloads import KubeObject, objects
 from webhook.policy.policy import Policy
 from webhook.policy.subject import NAME_LABEL
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
 
 _EPILOG = f"""\b
 Examples:
@@ -54,6 +53,9 @@ Exit status:
   1  pods that ask for it are left alone or refused, or the outcome is unknown
   2  wrong usage, input that cannot be read, or a cluster that does not answer
 """
+
+
+Object = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,17 +84,8 @@ class Asked:
     help="Take the webhook configurations from a file, not from the cluster.",
 )
 @click.option("--offline", is_flag=True, help="Use no cluster, but the webhook configurations of this version.")
-@click.option(
-    "--cluster-domain", default="", callback=domain_value, metavar="DOMAIN", help="DNS domain of the cluster."
-)
-@click.option(
-    "--shared-rings",
-    "shared",
-    default=None,
-    callback=shared_rings_value,
-    metavar="LIST",
-    help="Rings that pods of other namespaces may join: name.namespace, separated by commas.",
-)
+@domain_option()
+@shared_option("Rings that pods of other namespaces may join: name.namespace, separated by commas.")
 @connection_options
 @output_option
 def explain(
@@ -127,13 +120,12 @@ def explain(
         around = replace(found.around, settings=replace(found.around.settings, **chosen))
         if policy is not None:
             around = replace(around, policy=policy)
-        places = _Places(request, client)
-        made = [
-            explained(subject, found.entries, around, places.namespace(subject.namespace))
-            for subject in _subjects(request, client, places)
-        ]
-    known = [*places.assumed, *found.notes]
-    notes = [*(f"{text}; use --namespace-labels for others" for text in places.assumed), *found.notes]
+        subjects, written = _subjects(request, client)
+        assumed: list[str] = []
+        namespace = cache(lambda name: _namespace(name, written.get(name, {}), request, client, assumed))
+        made = [explained(subject, found.entries, around, namespace(subject.namespace)) for subject in subjects]
+    known = [*assumed, *found.notes]
+    notes = [*(f"{text}; use --namespace-labels for others" for text in assumed), *found.notes]
     notes += [f"{found.difference}: results may differ"] if found.difference else []
     answer(
         output,
@@ -202,79 +194,40 @@ def _configurations(files: Sequence[str]) -> Iterator[Mapping[str, Any]]:
                 yield found.value
 
 
-class _Places:
-    """The namespaces; each is read once. assumed: notes about what could not be read."""
+def _namespace(name: str, written: Object, asked: Asked, client: Client | None, assumed: list[str]) -> Namespace | None:
+    """Return what is known of a namespace, None for nothing.
 
-    def __init__(self, asked: Asked, client: Client | None) -> None:
-        self._asked = asked
-        self._client = client
-        self._known: dict[str, Namespace | None] = {}
-        self._written: dict[str, Mapping[str, Any]] = {}
-        self.assumed: dict[str, None] = {}
-
-    def write(self, found: KubeObject) -> None:
-        """Remember a Namespace among the files; it counts while the cluster has none of that name."""
-        self._written[found.name] = readable(found).value
-
-    @property
-    def usual(self) -> str:
-        """The namespace of objects that do not name one."""
-        if self._asked.namespace or self._client is None:
-            return self._asked.namespace or "default"
-        return self._client.namespace
-
-    def namespace(self, name: str) -> Namespace | None:
-        """Return what is known of a namespace, None for nothing."""
-        if name not in self._known:
-            raw = self._raw(name)
-            self._known[name] = None if raw is None else Namespace.of({"metadata": {**raw["metadata"], "name": name}})
-        return self._known[name]
-
-    def _raw(self, name: str) -> Mapping[str, Any] | None:
-        try:
-            raw = self._stored(name) or self._written.get(name)
-        except PermissionError:
-            raw = None
-            if self._asked.labels is None:
-                return None
-        if raw is None:
-            raw = {"metadata": {"labels": {} if self._asked.labels is not None else self._assume(name)}}
-        labels = mapping(mapping(raw, "metadata"), "labels") if self._asked.labels is None else self._asked.labels
-        return {"metadata": {**mapping(raw, "metadata"), "labels": {**labels, NAME_LABEL: name}}}
-
-    def _assume(self, name: str) -> dict[str, str]:
-        """Return the labels that a namespace is assumed to have."""
-        if self._client is None:
-            self.assumed[f"namespace {name} is assumed to be labeled {INJECTION_LABEL}=enabled"] = None
-            return {INJECTION_LABEL: "enabled"}
-        self.assumed[f"namespace {name} does not exist yet and is assumed to have no labels"] = None
-        return {}
-
-    def _stored(self, name: str) -> Mapping[str, Any] | None:
-        """Return the namespace that the cluster has, None for none. Raises PermissionError."""
-        client = self._client
-        if client is None:
-            return None
+    written: the Namespace among the files, which counts while the cluster has none. assumed: gets a note.
+    """
+    raw, labels = written, asked.labels
+    if client is not None:
         with said(client, f"get namespace {name}"):
-            try:
-                return unless(lambda: client.get(path_to("/api/v1/namespaces", name), metadata_only=True), 404)
-            except ApiError as error:
-                if error.status == 403:
-                    raise PermissionError from None
-                raise
+            stored = unless(lambda: unless(lambda: read_namespace(client, name), 404) or written, 403)
+        if stored is None and labels is None:
+            return None
+        raw = stored or {}
+    metadata = mapping(raw, "metadata")
+    if labels is None:
+        labels = mapping(metadata, "labels")
+        if not raw and client is None:
+            assumed.append(f"namespace {name} is assumed to be labeled {INJECTION_LABEL}=enabled")
+            labels = {INJECTION_LABEL: "enabled"}
+        elif not raw:
+            assumed.append(f"namespace {name} does not exist yet and is assumed to have no labels")
+    return Namespace.of({"metadata": {**metadata, "name": name, "labels": {**labels, NAME_LABEL: name}}})
 
 
-def _subjects(asked: Asked, client: Client | None, places: _Places) -> list[Subject]:
+def _subjects(asked: Asked, client: Client | None) -> tuple[list[Subject], dict[str, Object]]:
+    """Return the workloads, and the Namespaces among the files by name."""
+    usual = asked.namespace or (client.namespace if client else "default")
     if client is not None and asked.names:
-        return [_named(resource, name, client, places.usual) for resource, name in asked.names]
+        return [_named(resource, name, client, usual) for resource, name in asked.names], {}
     found = [f for document in read_documents(asked.files, recursive=asked.recursive) for f in objects(document.value)]
-    for each in found:
-        if (each.api_version, each.kind) == ("v1", "Namespace"):
-            places.write(each)
-    made = list(_written(found, places.usual))
+    namespaces = {f.name: readable(f).value for f in found if (f.api_version, f.kind) == ("v1", "Namespace")}
+    made = list(_written(found, usual))
     if not made:
         raise Failure(f"{', '.join(asked.files)}: it has no workload to explain")
-    return made
+    return made, namespaces
 
 
 def _written(found: Sequence[KubeObject], usual: str) -> Iterator[Subject]:
@@ -285,33 +238,15 @@ def _written(found: Sequence[KubeObject], usual: str) -> Iterator[Subject]:
             raise Failure(f"{each.label} has no pod template")
         if problems := misshapen(each):
             raise Failure(f"{each.label} cannot be explained: {problems[0]}")
-        yield _subject(each, of_kind(each.api_version, each.kind), each.namespace or usual)
-
-
-def _subject(found: KubeObject, resource: Resource, namespace: str, *, stored: bool = False) -> Subject:
-    return Subject(
-        found.label,
-        resource,
-        found.value,
-        found.pod,
-        namespace,
-        claims=found.claim_templates,
-        misplaced=found.misplaced_annotations(),
-        stored=stored,
-    )
+        yield Subject.of(each, of_kind(each.api_version, each.kind), each.namespace or usual)
 
 
 def _named(resource: Resource, name: str, client: Client, namespace: str) -> Subject:
-    raw = _get(client, resource, namespace, name)
+    with said(client, f"get {resource.plural} of namespace {namespace}"):
+        raw = unless(lambda: client.get(resource.path(namespace, name)), 404)
+    if raw is None:
+        raise Failure(f"namespace {namespace} has no {resource.kind} {name}; -n names another one")
     found = KubeObject(raw, (), resource.api_version, resource.kind)
     if not isinstance(found.template, dict):
         raise Failure(f"{found.label} has no pod template")
-    return _subject(found, resource, namespace, stored=resource is POD)
-
-
-def _get(client: Client, resource: Resource, namespace: str, name: str) -> dict[str, Any]:
-    with said(client, f"get {resource.plural} of namespace {namespace}"):
-        found = unless(lambda: client.get(resource.path(namespace, name)), 404)
-    if found is None:
-        raise Failure(f"namespace {namespace} has no {resource.kind} {name}; -n names another one")
-    return found
+    return Subject.of(found, resource, namespace, stored=resource is POD)

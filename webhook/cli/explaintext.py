@@ -16,7 +16,6 @@ from webhook.diagnosis.explain.parts import PARTS, short
 from webhook.diagnosis.findings import columns, remarks
 
 VERSION = 1
-"""Of the JSON. Raised when something that is there changes its meaning or goes; not when something is added."""
 
 _COLORS = {Result.INJECTED: "green", Result.LEFT_ALONE: "yellow", Result.REFUSED: "red", Result.UNKNOWN: "yellow"}
 _MATCHES = {Match.SENT: "green", Match.REFUSED: "red", Match.UNKNOWN: "yellow"}
@@ -45,19 +44,12 @@ def _lines(made: Explanation) -> Iterator[str]:
     yield from _block("does the API server ask the webhook?", [_verdict(v) for v in made.verdicts])
     if made.live:
         yield from _block("this pod", list(map(one_line, _live(made.live))))
-    yield from _block(
-        "settings, and where they come from",
-        _columns([(v.option, short(v.value), source(v.source)) for v in made.values]),
-    )
+    values = [(v.option, short(v.value), _SOURCES.get(v.source, v.source)) for v in made.values]
+    yield from _block("settings, and where they come from", _columns(values))
     yield from _block("rules of the policy", _columns([(name, why or "matches") for name, why in made.rules]))
     lines = [(part, line) for part in PARTS for line in made.parts.get(part, ())]
     container = f" (container {made.outcome.container})" if made.outcome.container else ""
     yield from _block(f"what is injected{container}", _columns(lines))
-
-
-def source(said: str) -> str:
-    """Return where a value comes from."""
-    return _SOURCES.get(said, said)
 
 
 def problems(made: Explanation) -> list[str]:
@@ -97,7 +89,6 @@ def _columns(rows: Sequence[Sequence[str]]) -> list[str]:
 
 
 def as_json(made: Explanation) -> dict[str, Any]:
-    """Return the explanation as JSON values."""
     return {
         "object": made.subject.label,
         "namespace": made.subject.namespace,

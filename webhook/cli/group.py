@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import importlib
+import pkgutil
 from collections.abc import Mapping
 from typing import Any
 
@@ -19,10 +19,10 @@ class Command(click.Command):
     """A command whose help names the program as it was started, such as `kubectl habitat`."""
 
     def get_help(self, ctx: click.Context) -> str:
-        return _by_name(super().get_help(ctx), ctx)
+        return super().get_help(ctx).replace(PROGRAM + " ", f"{ctx.find_root().info_name} ")
 
 
-class LazyGroup(click.Group):
+class LazyGroup(Command, click.Group):
     """A group that imports a command when it runs.
 
     `inject` therefore starts without Flask, gunicorn and the Kubernetes client. So does the group's help, which shows
@@ -41,10 +41,7 @@ class LazyGroup(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in self.table:
             return super().get_command(ctx, cmd_name)
-        module, _, attribute = self.table[cmd_name][0].partition(":")
-        command = getattr(importlib.import_module(module), attribute)
-        if not isinstance(command, click.Command):
-            raise TypeError(f"{module}:{attribute} is not a command")
+        command: click.Command = pkgutil.resolve_name(self.table[cmd_name][0])
         return command
 
     def resolve_command(
@@ -68,10 +65,3 @@ class LazyGroup(click.Group):
         del ctx
         with formatter.section("Commands"):
             formatter.write_dl([(name, sentence) for name, (_, sentence) in self.table.items()])
-
-    def get_help(self, ctx: click.Context) -> str:
-        return _by_name(super().get_help(ctx), ctx)
-
-
-def _by_name(text: str, ctx: click.Context) -> str:
-    return text.replace(PROGRAM + " ", f"{ctx.find_root().info_name} ")

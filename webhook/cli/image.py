@@ -11,10 +11,12 @@ from pathlib import Path
 
 import click
 
-from webhook.annotations.problems import listed, one_line, shown
+from webhook.annotations.problems import listed, shown
 from webhook.builder.client import BuilderError
 from webhook.builder.release import Package
+from webhook.cli.answer import note
 from webhook.cli.builderoptions import ENVIRONMENT, builder_options, checked, client, package_argument
+from webhook.cli.connection import parsed
 from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.progress import progress
@@ -48,13 +50,6 @@ def _registry(text: str) -> str:
     return text.rstrip("/")
 
 
-def _pins(_context: click.Context, _option: click.Parameter, texts: tuple[str, ...]) -> Pins:
-    try:
-        return Pins(texts)
-    except ValueError as error:
-        raise click.BadParameter(str(error)) from None
-
-
 @click.command(cls=Command, epilog=_EPILOG)
 @package_argument
 @click.option("--output", metavar="FILE", help="Write the image as an archive. - is standard output.")
@@ -86,7 +81,7 @@ def _pins(_context: click.Context, _option: click.Parameter, texts: tuple[str, .
     "--key-fingerprint",
     "pins",
     multiple=True,
-    callback=_pins,
+    callback=parsed(Pins),
     metavar="ORIGIN=SHA256",
     help="Accept packages of this origin only if this key signed them. Repeat it for more keys.",
 )
@@ -116,7 +111,7 @@ def image(
         source = Folder(folder, target, pins) if folder else Depot(client(builder, target), cache, pins, progress)
         built = build(_release(package, source, channel), SUPERVISORS[supervisor], source, target, place, progress)
         if pins.unused:
-            _note(f"--key-fingerprint had no effect for {listed(pins.unused)}, which has no package in the image")
+            note(f"--key-fingerprint had no effect for {listed(pins.unused)}, which has no package in the image")
         if output:
             _write(built, output)
         if registry:
@@ -173,8 +168,4 @@ def _push(built: Built, registry: str, *, plain_http: bool, err: bool) -> None:
     there = f"{result.present} {'was' if result.present == 1 else 'were'} there"
     say(f"{name}: {counted(result.layers, 'layer')}, {there}", err=err)
     if result.sbom_problem:
-        _note(f"the image has no list of its packages: {result.sbom_problem}")
-
-
-def _note(text: str) -> None:
-    say(f"{click.style('note:', fg='yellow')} {one_line(text)}", err=True)
+        note(f"the image has no list of its packages: {result.sbom_problem}")

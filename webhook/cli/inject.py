@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 
 import click
 
 from webhook.annotations.options import INJECTED
 from webhook.annotations.shape import problems_of
-from webhook.cli.connection import domain_value
+from webhook.cli.connection import domain_option, shared_option
 from webhook.cli.group import Command
-from webhook.cli.manifestoptions import manifest_options, policy_options, shared_rings_value
+from webhook.cli.manifestoptions import manifest_options, policy_options
 from webhook.cli.report import Entry, Status
 from webhook.cli.transform import Change, misshapen, namespaces, run, template_changes
 from webhook.diagnosis.explain.surroundings import Surroundings
@@ -24,6 +23,7 @@ from webhook.inject.uninject import PROBES
 from webhook.manifests.documents import Manifests
 from webhook.objects.workloads import KubeObject, descend
 from webhook.policy.policy import Policy
+from webhook.runtime.findings import counted
 
 _EPILOG = """\b
 Examples:
@@ -50,22 +50,10 @@ _LATER = (
 
 @click.command(cls=Command, epilog=_EPILOG)
 @manifest_options("yaml", "json", "patch", "diff", "report")
-@click.option(
-    "--cluster-domain",
-    default=EngineSettings().cluster_domain,
-    callback=domain_value,
-    show_default=True,
-    metavar="DOMAIN",
-    help="DNS domain of the cluster.",
-)
-@click.option(
-    "--shared-rings",
-    "shared",
-    default=None,
-    callback=shared_rings_value,
-    metavar="LIST",
-    help="Rings that pods of other namespaces may join, as the webhook is configured: name.namespace, separated by "
-    'commas; "" for none. By default any ring is accepted with a warning.',
+@domain_option(EngineSettings().cluster_domain)
+@shared_option(
+    "Rings that pods of other namespaces may join, as the webhook is configured: name.namespace, separated by "
+    'commas; "" for none. By default any ring is accepted with a warning.'
 )
 @policy_options()
 def inject(
@@ -89,13 +77,13 @@ def inject(
 
     The manifests go to standard output, a report on every object to standard error.
     """
-    manifests = Manifests(files, recursive)
+    manifests = Manifests(files, recursive=recursive)
     around = Surroundings(EngineSettings(cluster_domain=cluster_domain, shared_rings=shared), policy)
     known = namespaces(manifests.with_word("Namespace"), namespace_labels)
 
     def change(found: KubeObject, named: str) -> Change:
         place = named or _ASSUMED
-        situation = replace(around.known(place, known(place), found.pod), claim_templates=found.claim_templates)
+        situation = around.known(place, known(place), found.pod, found.claim_templates)
         reads = decide(found.template, situation) is None
         if problems := problems_of(found.template, _place(found)) if reads else misshapen(found):
             return Change(_invalid(found, tuple(map(str, problems)), _misplaced(found)))
@@ -123,7 +111,7 @@ def _changed(found: KubeObject, outcome: Outcome, note: str) -> Change:
 
 def summary(made: Record) -> str:
     """Say in words what an injection consists of: "Supervisor args, 9 variables, 3 ports"."""
-    counted = {
+    added = {
         "init container": made.added.get("initContainers", ()),
         "variable": made.added.get("env", ()),
         "port": made.added.get("ports", ()),
@@ -131,13 +119,12 @@ def summary(made: Record) -> str:
         "volume": made.added.get("volumes", ()),
         "label": made.added.get("labels", ()),
     }
-    parts = [f"{len(names)} {word}{'s'[: len(names) != 1]}" for word, names in counted.items() if names]
+    parts = [counted(len(names), word) for word, names in added.items() if names]
     return ", ".join([*(["Supervisor args"] if made.added.get("args") else []), *parts])
 
 
 def _invalid(found: KubeObject, problems: tuple[str, ...], warnings: tuple[str, ...]) -> Entry:
-    count = len(problems)
-    headline = f"cannot be injected, {count} problem{'s'[: count != 1]}:"
+    headline = f"cannot be injected, {counted(len(problems), 'problem')}:"
     return Entry(found.label, Status.INVALID, headline, warnings, problems)
 
 

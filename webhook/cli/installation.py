@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -18,13 +17,11 @@ from webhook.diagnosis.check.trial import UNTRIED, Trial
 from webhook.diagnosis.explain.entries import LABEL, Entry
 from webhook.diagnosis.explain.installed import shipped
 from webhook.diagnosis.explain.surroundings import UNKNOWN, Surroundings
+from webhook.kube.client import Client
 from webhook.kube.errors import NO_ANSWER, ApiError, ConfigError
 from webhook.policy.reader import PolicyError
 from webhook.runtime.build import commit, named
 from webhook.runtime.terminal import say
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,8 +52,6 @@ class Installation:
 @contextmanager
 def connected(kubeconfig: Path | None, context: str, advice: str = "") -> Iterator[Client]:
     """Connect to the cluster. Raises Failure, with the advice at the end of its message."""
-    from webhook.kube.client import Client
-
     try:
         client = Client.connect(kubeconfig, context=context, as_user=True)
     except ConfigError as error:
@@ -64,10 +59,8 @@ def connected(kubeconfig: Path | None, context: str, advice: str = "") -> Iterat
     if not client.verified:
         word = click.style("warning:", fg="yellow")
         say(f"{word} the certificate of {client.url} is not verified (insecure-skip-tls-verify)", err=True)
-    try:
+    with closing(client):
         yield client
-    finally:
-        client.close()
 
 
 @contextmanager

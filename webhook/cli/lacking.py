@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from webhook.annotations.problems import one_line
 from webhook.cli.connection import as_arguments
@@ -13,16 +12,13 @@ from webhook.cli.explaintext import problems
 from webhook.cli.installation import connected, installation, said
 from webhook.diagnosis.explain.explanation import Result, Subject, explain
 from webhook.diagnosis.explain.resources import DEPLOYMENT
+from webhook.diagnosis.reading import read_namespace
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.inject.reasons import Reason
 from webhook.kube.errors import unless
-from webhook.kube.paths import path_to
-from webhook.manifests.nodes import read_stream, value_of
+from webhook.manifests.documents import parse
 from webhook.objects.namespaces import Namespace
 from webhook.policy.subject import NAME_LABEL
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
 
 _NOT_ENABLED = (Reason.NAMESPACE_NOT_ENABLED.code, Reason.NAMESPACE_DISABLED.code)
 _POD_SECURITY = "pod-security.kubernetes.io/enforce"
@@ -34,16 +30,15 @@ def lacking(manifest: str, namespace: str, kubeconfig: Path | None, context: str
     manifest: its first document is the Deployment.
     namespace: "" for that of the context. Raises Failure if the cluster cannot say it.
     """
-    deployment = next(
-        value_of(part.root, "the manifest") for part in read_stream(manifest, "the manifest") if part.root
-    )
+    deployment = parse(manifest, "the manifest", [])[0].value
     with connected(kubeconfig, context, "; or use --offline") as client:
         name = namespace or client.namespace
         kubectl = f"kubectl{as_arguments(kubeconfig, context)}"
-        found = _namespace(client, name)
-        if found is None:
+        with said(client, f"get namespace {name}", "; or use --offline"):
+            raw = unless(lambda: read_namespace(client, name), 404)
+        if raw is None:
             yield f"there is no namespace {name}: {kubectl} create namespace {name}"
-            found = Namespace(name, {NAME_LABEL: name}, {})
+        found = Namespace(name, {NAME_LABEL: name}, {}) if raw is None else Namespace.of(raw)
         there = installation(client, name, assume=True)
         template = deployment["spec"]["template"]
         subject = Subject(f"Deployment/{deployment['metadata']['name']}", DEPLOYMENT, deployment, template, name)
@@ -58,9 +53,3 @@ def lacking(manifest: str, namespace: str, kubeconfig: Path | None, context: str
         yield from (*problems(made), *made.warnings)
         if found.labels.get(_POD_SECURITY) == "restricted" and "securityContext" not in template["spec"]:
             yield f"namespace {name} enforces the Pod Security Standard restricted: add --restricted"
-
-
-def _namespace(client: Client, name: str) -> Namespace | None:
-    with said(client, f"get namespace {name}", "; or use --offline"):
-        raw = unless(lambda: client.get(path_to("/api/v1/namespaces", name), metadata_only=True), 404)
-    return None if raw is None else Namespace.of(raw)

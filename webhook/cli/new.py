@@ -15,14 +15,14 @@ from webhook.builder.client import BuilderError
 from webhook.builder.description import Description
 from webhook.builder.find import find
 from webhook.builder.image import Image
+from webhook.cli.answer import note
 from webhook.cli.builderoptions import ENVIRONMENT, builder_options, checked, client, of, package_argument
-from webhook.cli.connection import connection_options, namespace_option
+from webhook.cli.connection import connection_options, namespace_option, parsed
 from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.lacking import lacking
 from webhook.cli.newtext import Wanted, bound, leader_name, manifest, own_image, unbound
 from webhook.inject.decide import INJECTION_LABEL
-from webhook.runtime.terminal import say
 
 _ROOT = "root"
 _MEMBERS = 3
@@ -60,13 +60,10 @@ def _image(text: str) -> str:
     return text
 
 
-def _config(_context: click.Context, _option: click.Parameter, lines: tuple[str, ...]) -> str:
+def _config(lines: tuple[str, ...]) -> str:
     """Return the TOML of all --config. JSON, which the annotation allows, would not fit together."""
     text = "\n".join(lines)
-    try:
-        rtoml.loads(CONFIG.parse(text) if lines else "")
-    except ValueError as error:
-        raise click.BadParameter(one_line(str(error))) from None
+    rtoml.loads(CONFIG.parse(text) if lines else "")
     return text
 
 
@@ -88,7 +85,7 @@ def _config(_context: click.Context, _option: click.Parameter, lines: tuple[str,
     metavar="REGISTRY|IMAGE",
     help="The registry that has the image as ORIGIN/NAME:VERSION-RELEASE, or an image with its tag.",
 )
-@click.option("--accept-license", is_flag=True, help="Accept Chef's license for the pods.")
+@click.option("--accept-license", "license", is_flag=True, help="Accept Chef's license for the pods.")
 @click.option(
     "--bind",
     "binds",
@@ -100,7 +97,7 @@ def _config(_context: click.Context, _option: click.Parameter, lines: tuple[str,
 @click.option(
     "--config",
     multiple=True,
-    callback=_config,
+    callback=parsed(_config),
     metavar="TOML",
     help="Settings that differ from the defaults. Repeat it for more lines.",
 )
@@ -141,45 +138,19 @@ def new(
     except Failure as error:
         there = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
         offline = True
-    for note in (*_notes(about, wanted, alone=offline), *there):
-        _note(note)
+    note(*_notes(about, wanted, alone=offline), *there)
 
 
-def _note(text: str) -> None:
-    say(f"{click.style('note:', fg='yellow')} {one_line(text)}", err=True)
-
-
-def _wanted(
-    about: Description,
-    *,
-    name: str,
-    image: str,
-    topology: str,
-    replicas: int | None,
-    binds: tuple[str, ...],
-    config: str,
-    accept_license: bool,
-    restricted: bool,
-    namespace: str,
-) -> Wanted:
+def _wanted(about: Description, *, name: str, image: str, topology: str, replicas: int | None, **rest: Any) -> Wanted:
     leader = topology == "leader"
     name = name or about.package.name.lower().replace("_", "-")
     try:
         _name(leader_name(name) if leader else name)
     except ValueError as error:
         raise click.UsageError(f"{error}. Choose another --name.") from None
-    _check_binds(about, binds)
-    return Wanted(
-        name=name,
-        image=_imageof(about, image),
-        replicas=(_MEMBERS if leader else 1) if replicas is None else replicas,
-        namespace=namespace,
-        leader=leader,
-        license=accept_license,
-        restricted=restricted,
-        binds=binds,
-        config=config,
-    )
+    _check_binds(about, rest["binds"])
+    count = (_MEMBERS if leader else 1) if replicas is None else replicas
+    return Wanted(name, _imageof(about, image), count, leader=leader, **rest)
 
 
 def _check_binds(about: Description, binds: tuple[str, ...]) -> None:

@@ -12,6 +12,7 @@ import rtoml
 from webhook.annotations.problems import one_line
 from webhook.builder.description import Description, Port, setting
 from webhook.cli.group import PROGRAM
+from webhook.diagnosis.findings import shortened
 from webhook.manifests.scalars import render_scalar
 from webhook.manifests.write import entry_lines
 
@@ -194,8 +195,7 @@ def _config(about: Description, wanted: Wanted) -> Iterator[str]:
 
 
 def _shortened(line: str) -> str:
-    line = one_line(line)
-    return line if len(line) <= _WIDTH else line[: _WIDTH - 1] + "…"
+    return shortened(one_line(line), _WIDTH)
 
 
 def _named_ports(about: Description, wanted: Wanted) -> dict[str, int]:

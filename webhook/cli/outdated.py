@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import groupby
@@ -33,7 +33,6 @@ from webhook.runtime.findings import counted
 
 VERSION = 1
 
-EXIT_FAILED = 2
 
 _BY_HAND = "change it by hand, because the tag has escapes, or other fields in the document use the same anchor"
 
@@ -113,20 +112,16 @@ def outdated(files: tuple[str, ...], builder: str, target: str, output: str, *, 
     for each in unreadable:
         Failure(str(each)).show()
     if Status.ERROR in found or unreadable:
-        click.get_current_context().exit(EXIT_FAILED)
+        click.get_current_context().exit(Failure.exit_code)
 
 
-def _followers(document: Document) -> Sequence[_Workload]:
-    workloads = []
+def _followers(document: Document) -> Iterator[_Workload]:
     for found in objects(document.value):
-        follows: Follower | CannotFollowError | None
         try:
-            follows = follower(found)
+            if follows := follower(found):
+                yield _Workload(document, found, follows)
         except CannotFollowError as error:
-            follows = error
-        if follows is not None:
-            workloads.append(_Workload(document, found, follows))
-    return workloads
+            yield _Workload(document, found, error)
 
 
 def _verdict(workload: _Workload, answers: Mapping[Question, Release | BuilderError]) -> _Verdict:

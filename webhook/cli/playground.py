@@ -11,8 +11,9 @@ import click
 
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.webpage import announce, page_options, served
+from webhook.diagnosis.findings import shortened
 from webhook.playground.page import page
-from webhook.playground.scenes import Scene, SceneError, scenes
+from webhook.playground.scenes import Scene, scenes
 from webhook.playground.server import computing, serving
 
 _PORT = 8632
@@ -33,11 +34,8 @@ def playground(port: int | None, *, no_open: bool, once: bool) -> None:
     page is served on the loopback interface until you press Ctrl-C.
     """
     with serving() as webhook, computing() as budget:
-        try:
-            for scene in scenes(webhook.ask):
-                _show(scene)
-        except SceneError as error:
-            raise click.ClickException(str(error)) from error
+        for scene in scenes(webhook.ask):
+            _show(scene)
         if not once:
             with served(page(webhook.ask, budget), port, _PORT) as address, contextlib.suppress(KeyboardInterrupt):
                 announce("Try it yourself", address, no_open=no_open)
@@ -54,7 +52,7 @@ def _show(scene: Scene) -> None:
     for part, items in scene.after.items():
         line = f"  + {part:14} {'  '.join(items)}"
         if items:
-            click.secho(line if len(line) <= width else line[: width - 1] + "…", fg="green")
+            click.secho(shortened(line, width), fg="green")
     for line in textwrap.wrap(scene.refusal, width - 4, break_long_words=False, break_on_hyphens=False):
         click.secho(f"  ! {line}", fg="red")
     click.echo()

@@ -6,15 +6,12 @@ import time
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
-from typing import TYPE_CHECKING
 
 from webhook.controller.rings.pods import Member
 from webhook.diagnosis.rings.causes import UnreadyReason
 from webhook.diagnosis.rings.startup import Container, NoLog, Stage, explain
+from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
-
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
 
 MOST_LOGS = 20
 """Logs to read at a time. Pods of one workload that exit with the same code share one."""

@@ -14,6 +14,7 @@ from webhook.policy.lint import OPT_IN
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError, source_of
 from webhook.policy.shapes import Issue
+from webhook.runtime.findings import counted
 
 _EPILOG = f"""\b
 Examples:
@@ -73,5 +74,5 @@ def _lines(one: dict[str, Any]) -> list[str]:
     if one["issues"]:
         count = len(one["issues"]) + one["left_out"]
         more = f" ({one['left_out']} not shown)" if one["left_out"] else ""
-        return [*lines, f"{one['file']}: invalid, {count} error{'s'[: count != 1]}{more}"]
-    return [*lines, f"{one['file']}: valid, {one['rules']} rule{'s'[: one['rules'] != 1]}"]
+        return [*lines, f"{one['file']}: invalid, {counted(count, 'error')}{more}"]
+    return [*lines, f"{one['file']}: valid, {counted(one['rules'], 'rule')}"]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
 
 import click
 
@@ -39,7 +38,7 @@ _COLORS = {"inject": "green", "skip": "yellow", "deny": "red"}
 
 @click.command(cls=Command, epilog=_EPILOG)
 @file_options
-@namespace_option("Namespace of the objects that do not name one.", default="default", show_default=True)
+@namespace_option("Namespace of the objects that do not name one.", default="default")
 @policy_options(required=True)
 @output_option
 def explain(
@@ -61,8 +60,7 @@ def explain(
         for found in [] if document.empty else objects(document.value):
             if isinstance(found.template, dict):
                 there = found.namespace or namespace
-                situation = around.known(there, known(there), found.pod)
-                situation = replace(situation, claim_templates=found.claim_templates)
+                situation = around.known(there, known(there), found.pod, found.claim_templates)
                 judged.append((found, there, judge(policy, found.pod, situation)))
     if not judged:
         raise Failure(f"{', '.join(files)}: it has no workload to explain")

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import click
 
+from webhook.cli.answer import format_option
 from webhook.cli.group import PROGRAM, Command
 from webhook.manifests.jsonstream import dump_json
 from webhook.policy.cases import SUITE
@@ -28,14 +29,7 @@ END = "<!-- End of what is generated. -->"
 
 
 @click.command(cls=Command, epilog=_EPILOG)
-@click.option(
-    "-o",
-    "--output",
-    type=click.Choice(["markdown", "schema"]),
-    default="markdown",
-    show_default=True,
-    help="schema: a JSON Schema (draft 2020-12) for editors.",
-)
+@format_option("markdown", "schema", text="schema: a JSON Schema (draft 2020-12) for editors.")
 def reference(output: str) -> None:
     """Print the reference of the policy file, or its JSON schema."""
     click.echo(dump_json(schema()) if output == "schema" else markdown())

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import click
 
+from webhook.cli.answer import format_option
 from webhook.cli.cluster import RingOptions, connected, place_options
 from webhook.cli.drawing import as_dot, as_text
 from webhook.cli.errors import Failure
@@ -27,28 +28,18 @@ Exit status:
   2  wrong usage, no such ring, or a cluster that does not answer
 """
 
-_WRITERS: dict[str, Callable[[Sequence[RingStatus]], str]] = {"text": as_text, "dot": as_dot}
+
+_COMMANDS = {"graph": ("webhook.cli.ring:graph", "Show which peers each pod of a ring has been given.")}
 
 
-@click.group(
-    cls=LazyGroup,
-    table={"graph": ("webhook.cli.ring:graph", "Show which peers each pod of a ring has been given.")},
-    epilog=_EPILOG,
-)
+@click.group(cls=LazyGroup, table=_COMMANDS, epilog=_EPILOG)
 def ring() -> None:
     """Look at one ring closely."""
 
 
 @click.command(cls=Command, epilog=_GRAPH_EPILOG)
 @place_options
-@click.option(
-    "-o",
-    "--output",
-    type=click.Choice(list(_WRITERS)),
-    default="text",
-    show_default=True,
-    help="dot: a graph for Graphviz.",
-)
+@format_option("text", "dot", text="dot: a graph for Graphviz.")
 @click.argument("name", metavar="[RING]", default="")
 def graph(name: str, output: str, **place: Any) -> None:
     """Show which peers each pod of a ring has been given.
@@ -60,7 +51,8 @@ def graph(name: str, output: str, **place: Any) -> None:
     """
     with connected(RingOptions(**place)) as cluster:
         report = cluster.report(cluster.look(), explained=False)
-    click.echo((_WRITERS[output](_chosen(report, name)) + "\n").encode(), nl=False)
+    draw = as_dot if output == "dot" else as_text
+    click.echo((draw(_chosen(report, name)) + "\n").encode(), nl=False)
 
 
 def _chosen(report: RingReport, name: str) -> Sequence[RingStatus]:

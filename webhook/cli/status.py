@@ -7,7 +7,6 @@ import math
 import os
 import shutil
 import sys
-import time
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, NoReturn
@@ -15,6 +14,7 @@ from typing import Any, NoReturn
 import click
 
 from webhook.annotations.problems import one_line
+from webhook.cli.answer import EXIT_WRONG, format_option
 from webhook.cli.cluster import SECRETS_SECONDS, Cluster, Following, RingOptions, connected, place_options
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.statusjson import as_json
@@ -38,10 +38,7 @@ Exit status:
   130  ended by Ctrl-C (-w)
 """
 
-EXIT_WRONG, EXIT_INTERRUPTED = 1, 130
-_FIRST_PICTURE_SECONDS = 60.0
-_PAUSE_SECONDS = 0.2
-"""Debounce interval."""
+EXIT_INTERRUPTED = 130
 
 _CLEAR = "\x1b[H\x1b[2J"
 """Clears the screen, but not the lines above it."""
@@ -50,13 +47,8 @@ _CLEAR = "\x1b[H\x1b[2J"
 @click.command(cls=Command, epilog=_EPILOG)
 @place_options
 @click.option("-w", "--watch", is_flag=True, help="Show every change, until Ctrl-C.")
-@click.option(
-    "-o",
-    "--output",
-    type=click.Choice(["text", "wide", "json"]),
-    default="text",
-    show_default=True,
-    help="wide: also the service group, owner and node of each pod, and nothing shortened.",
+@format_option(
+    "text", "wide", "json", text="wide: also the service group, owner and node of each pod, and nothing shortened."
 )
 def status(output: str, *, watch: bool, **place: Any) -> None:
     """Show rings, their pods and peers, what is wrong with them, and why pods are not ready.
@@ -76,65 +68,44 @@ def status(output: str, *, watch: bool, **place: Any) -> None:
 
 
 def _follow(cluster: Cluster, output: str) -> NoReturn:
+    """Show changes: on a terminal in place, otherwise as one more block."""
     following = Following(cluster)
-    screen = _Screen(cluster, following, output)
+    last: RingReport | None = None
+    last_trouble = drawn = ""
     try:
-        following.start(_FIRST_PICTURE_SECONDS)
+        following.start()
         while True:
-            following.changed.clear()
-            screen.show()
-            if following.changed.wait(SECRETS_SECONDS):
-                time.sleep(_PAUSE_SECONDS)
+            report = replace(cluster.report(following.seen()), followers=cluster.followers())
+            trouble, style = following.trouble.text, _style(output, cluster.now)
+            text = _text(report, output, style)
+            if output != "json" and sys.stdout.isatty():
+                if (screen := _screen(text, trouble, style)) != drawn:
+                    _write(_CLEAR + screen)
+                drawn = screen
+            elif last is None or (text, trouble) != (_text(last, output, style), last_trouble):  # ages are no change
+                _append(text, trouble, output, style.now)
+            last, last_trouble = report, trouble
+            following.wait(SECRETS_SECONDS)
     except KeyboardInterrupt:
         click.get_current_context().exit(EXIT_INTERRUPTED)
     finally:
         following.stop()
 
 
-class _Screen:
-    """Shows changes: on a terminal in place, otherwise as one more block."""
+def _append(text: str, trouble: str, output: str, now: float) -> None:
+    at = datetime.fromtimestamp(now, UTC).astimezone().isoformat(timespec="seconds")
+    if output != "json":
+        text = "\n".join([f"--- {at}", *([_stale(trouble)] if trouble else []), text, ""])
+    elif trouble:
+        click.echo(f"{at}: {_stale(trouble)}", err=True)
+    _write(text)
 
-    def __init__(self, cluster: Cluster, following: Following, output: str) -> None:
-        self._cluster = cluster
-        self._following = following
-        self._output = output
-        self._shown: tuple[RingReport, str] | None = None
-        self._drawn = ""
 
-    def show(self) -> None:
-        report = replace(self._cluster.report(self._following.seen()), followers=self._cluster.followers())
-        trouble = self._following.trouble.text
-        style = _style(self._output, self._cluster.now)
-        if self._output != "json" and sys.stdout.isatty():
-            self._draw(_text(report, self._output, style), trouble, style)
-        elif self._shown is None or self._differs(report, trouble, style):
-            self._append(_text(report, self._output, style), trouble, style)
-        self._shown = report, trouble
-
-    def _differs(self, report: RingReport, trouble: str, style: Style) -> bool:
-        """Return whether the text would differ if both were written now: ages alone are no change."""
-        before, trouble_before = self._shown or (report, "")
-        said = (_text(r, self._output, style) for r in (before, report))
-        return trouble != trouble_before or len(set(said)) > 1
-
-    def _append(self, text: str, trouble: str, style: Style) -> None:
-        at = datetime.fromtimestamp(style.now, UTC).astimezone().isoformat(timespec="seconds")
-        if self._output == "json":
-            if trouble:
-                click.echo(f"{at}: {_stale(trouble)}", err=True)
-            _write(text)
-        else:
-            _write("\n".join([f"--- {at}", *([_stale(trouble)] if trouble else []), text, ""]))
-
-    def _draw(self, text: str, trouble: str, style: Style) -> None:
-        lines = text.split("\n")
-        if trouble:
-            lines.insert(0, click.style(_stale(trouble), fg="red") if style.color else _stale(trouble))
-        lines = _fitting(lines)
-        drawn = "\n".join(lines)
-        if drawn != self._drawn:
-            _write(_CLEAR + drawn)
-            self._drawn = drawn
+def _screen(text: str, trouble: str, style: Style) -> str:
+    lines = text.split("\n")
+    if trouble:
+        lines.insert(0, click.style(_stale(trouble), fg="red") if style.color else _stale(trouble))
+    return "\n".join(_fitting(lines))
 
 
 def _fitting(lines: list[str]) -> list[str]:

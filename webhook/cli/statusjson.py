@@ -11,7 +11,6 @@ from webhook.diagnosis import findings
 from webhook.diagnosis.rings.report import Peer, PodStatus, RingReport, RingStatus, Seeded
 
 VERSION = 1
-"""Raise it when a field changes its meaning or is removed, not when one is added."""
 
 
 def as_json(report: RingReport, now: float) -> dict[str, Any]:

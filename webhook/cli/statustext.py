@@ -22,12 +22,7 @@ _LEAST_WIDTH = 60
 
 _STATE_COLORS = {State.RUNNING: "green", State.GOING: "bright_black", State.NOT_INJECTED: "red"}
 _SEEDED_COLORS = {Seeded.YES: "green", Seeded.FIRST: "green", Seeded.NO: "red"}
-_PRESENCE_COLORS = {
-    Presence.PRESENT: "green",
-    Presence.MISSING: "red",
-    Presence.FOREIGN: "red",
-    Presence.DRIFTED: "red",
-}
+_PRESENCE_COLORS = {Presence.PRESENT: "green", Presence.UNNEEDED: None, Presence.UNCHECKED: None}
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +133,7 @@ def _branches(parts: Sequence[Sequence[str]], *, more: bool) -> Iterator[str]:
 
 def _service(status: RingStatus) -> str:
     presence = status.service.presence
-    said = _painted(presence.value, _PRESENCE_COLORS.get(presence))
+    said = _painted(presence.value, _PRESENCE_COLORS.get(presence, "red"))
     if presence is Presence.UNCHECKED:
         said += f" (it is in namespace {status.ring.namespace})" if status.in_part else " (no right to list Services)"
     return f"Service {status.ring.service}: {said}"
@@ -155,7 +150,7 @@ def _keys(status: RingStatus) -> Iterator[str]:
 def _key_state(key: KeyStatus) -> str:
     if not key.managed:
         return "your own, not checked"
-    said = _painted(key.presence.value, _PRESENCE_COLORS.get(key.presence))
+    said = _painted(key.presence.value, _PRESENCE_COLORS.get(key.presence, "red"))
     return said + (" (no right to read Secrets)" if key.presence is Presence.UNCHECKED else "")
 
 

@@ -249,11 +249,6 @@ def _patch(found: KubeObject, path: Path, operations: Sequence[dict[str, Any]], 
     named = {"apiVersion": found.api_version, "kind": found.kind, "name": found.name}
     if found.namespace or namespace:
         named["namespace"] = found.namespace or namespace
-    return {**named, "patch": [_below(operation, pointer(path)) for operation in operations]}
-
-
-def _below(operation: dict[str, Any], prefix: str) -> dict[str, Any]:
-    moved = {**operation, "path": prefix + operation["path"]}
-    if "from" in operation:
-        moved["from"] = prefix + operation["from"]
-    return moved
+    root = pointer(path)
+    moved = [each | {key: root + each[key] for key in ("path", "from") if key in each} for each in operations]
+    return {**named, "patch": moved}

@@ -35,7 +35,7 @@ def uninject(files: tuple[str, ...], namespace: str, output: str | None, *, recu
     Reads the output of `inject`, or objects from a cluster, and writes them as they were before. Your own settings
     stay, including those that you added after the injection. Objects that are not injected keep their text.
     """
-    manifests = Manifests(files, recursive)
+    manifests = Manifests(files, recursive=recursive)
     run(manifests, template_changes(_change, manifests, namespace), output, "uninjected")
 
 

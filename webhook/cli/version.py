@@ -33,10 +33,9 @@ def version(kubeconfig: Path | None, context: str, output: str, *, client_only: 
     Does not wait for a cluster that is slow to answer.
     """
     said: dict[str, str | None] = {"client": __version__, "commit": commit() or None, "python": python_version()}
-    if not client_only:
-        said["server"], unknown = _server(kubeconfig, context)
     lines = [f"client: {__version__}", f"commit: {said['commit'] or 'unknown'}"]
     if not client_only:
+        said["server"], unknown = _server(kubeconfig, context)
         lines.append(f"server: {said['server'] or f'unknown ({unknown})'}")
     answer(output, lambda: said, lambda: "\n".join(lines), wrong=False)
 

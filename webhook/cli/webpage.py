@@ -6,33 +6,21 @@ import contextlib
 import os
 import sys
 import webbrowser
-from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, TypeVar
+from collections.abc import Iterator
+from wsgiref.types import WSGIApplication
 
 import click
 
+from webhook.cli.connection import Decorator, together
 from webhook.cli.errors import Failure
 from webhook.playground.server import LOOPBACK, free, listening
 
-if TYPE_CHECKING:
-    from wsgiref.types import WSGIApplication
 
-Command = TypeVar("Command", bound=Callable[..., Any])
-
-
-def page_options(usual: int) -> Callable[[Command], Command]:
+def page_options(usual: int) -> Decorator:
     """Add --port and --no-open. usual: the port that is used if it is free."""
-
-    def decorate(command: Command) -> Command:
-        port = click.option(
-            "--port",
-            type=click.IntRange(0, 65535),
-            help=f"Port; 0 finds a free one.  [default: {usual} if it is free]",
-        )
-        quiet = click.option("--no-open", is_flag=True, help="Print the address, and open no browser.")
-        return port(quiet(command))
-
-    return decorate
+    text = f"Port; 0 finds a free one.  [default: {usual} if it is free]"
+    port = click.option("--port", type=click.IntRange(0, 65535), help=text)
+    return together(port, click.option("--no-open", is_flag=True, help="Print the address, and open no browser."))
 
 
 @contextlib.contextmanager

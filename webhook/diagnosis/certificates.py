@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 import click
 from cryptography import x509
@@ -23,13 +23,10 @@ from webhook.annotations.problems import one_line
 from webhook.controller.certificates.configurations import Configuration, listed
 from webhook.diagnosis import findings
 from webhook.diagnosis.findings import as_lines, has_errors, total
+from webhook.kube.client import Client
 from webhook.runtime.findings import Finding, FindingKind, Severity
 
-if TYPE_CHECKING:
-    from webhook.kube.client import Client
-
 VERSION = 1
-"""Of the JSON. Raise it when a field changes its meaning or is removed, not when one is added."""
 
 T = TypeVar("T")
 
@@ -123,7 +120,6 @@ class CertificateReport:
 
     @property
     def well(self) -> bool:
-        """Return whether there is no error."""
         return not has_errors(self.findings)
 
 
@@ -136,7 +132,6 @@ def look(client: Client, namespace: str, ca_secret: str, tls_secret: str) -> Cer
 
 
 def report(found: Found) -> CertificateReport:
-    """Examine what was read."""
     wrong: list[Finding] = []
     if not found.configurations and found.serving and not found.serving.ours:
         wrong.append(Finding(CertificateCode.NOTHING_MANAGED, "another program, such as cert-manager, manages them"))
@@ -320,11 +315,8 @@ def as_text(made: CertificateReport) -> str:
         lines += [_line("old CA", o.certificate, now, f"trusted until {_day(o.until)}") for o in kept.old]
     if serving:
         by = f", signed by the {signer(serving, kept)} CA" if kept else ""
-        lines.append(
-            _line(
-                "certificate", serving.certificate, now, one_line(f"for {', '.join(names(serving)) or 'no name'}{by}")
-            )
-        )
+        whose = one_line(f"for {', '.join(names(serving)) or 'no name'}{by}")
+        lines.append(_line("certificate", serving.certificate, now, whose))
     for e in made.entries:
         verdict = "trusted          " if e.verifies else click.style("NOT TRUSTED      ", fg="red")
         name = one_line(f"{e.configuration.kind}/{e.configuration.name} {e.entry}")

@@ -71,3 +71,7 @@ def remarks(**texts: Iterable[str]) -> Iterator[str]:
     """Yield a line for each text about a workload. texts: by their kind, which is "error", "warning" or "audit"."""
     for kind, said in texts.items():
         yield from (f"  {click.style(f'{kind}:', fg=_REMARKS[kind])} {one_line(text)}" for text in said)
+
+
+def shortened(line: str, most: int) -> str:
+    return line if len(line) <= most else line[: most - 1] + "…"

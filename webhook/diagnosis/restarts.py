@@ -43,14 +43,9 @@ class Workload:
         return f"{self.kind}/{self.name}"
 
     @property
-    def is_restartable(self) -> bool:
-        """Return whether `kubectl rollout restart` supports the kind."""
-        return (self.group, self.kind) in _KINDS
-
-    @property
     def obstacle(self) -> str:
         """Return why no workload of this kind can be restarted so, and what to do instead."""
-        if self.is_restartable:
+        if (self.group, self.kind) in _KINDS:
             return ""
         if self.kind == POD.kind:
             return "it has no controller: delete it, and create it again"

@@ -6,14 +6,13 @@ import re
 from collections.abc import Callable, Mapping
 
 _NO_BREAK_SPACE = "\u00a0"
-_INDENTATION = re.compile(r"\s*")
 _BARE_ADDRESS = re.compile(r"[\[{,:]\s*::")
 
 _ON_THE_LINE: Mapping[str, Callable[[str], bool]] = {
     "this looks like a Helm template; render it first with `helm template`": lambda line: "{{" in line,
     "remove the Markdown fence ``` above and below the manifest": lambda line: line.lstrip().startswith("```"),
     "a no-break space (U+00A0) is here; replace it with a space": lambda line: _NO_BREAK_SPACE in line,
-    "use spaces for the indentation, not tabs": lambda line: "\t" in _indentation(line),
+    "use spaces for the indentation, not tabs": lambda line: "\t" in line.removesuffix(line.lstrip()),
     "put addresses that begin with a colon in quotes": lambda line: bool(_BARE_ADDRESS.search(line)),
 }
 _SLASHES = ("//", "/*")
@@ -43,8 +42,3 @@ def json_advice(text: str, position: int) -> str:
     if text[position : position + 1] in {"}", "]"} and text[:position].rstrip().endswith(","):
         return "remove the comma above it"
     return advice(text, text.count("\n", 0, position))
-
-
-def _indentation(line: str) -> str:
-    found = _INDENTATION.match(line)
-    return found[0] if found else ""

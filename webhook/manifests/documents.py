@@ -7,7 +7,7 @@ import os
 import re
 import sys
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import islice
 from pathlib import Path
 from typing import Any, Literal
@@ -16,7 +16,7 @@ import click
 
 from webhook.manifests.causes import json_advice
 from webhook.manifests.encoding import decode
-from webhook.manifests.jsonstream import dump_json, is_json_object, may_be_json, read_json
+from webhook.manifests.jsonstream import dump_json, is_json_object, read_json
 from webhook.manifests.nodes import Part, read_stream, value_of
 from webhook.manifests.unreadable import Unreadable
 from webhook.runtime.terminal import say
@@ -64,7 +64,6 @@ class _File:
     documents: Sequence[Document] | None
 
 
-@dataclass(slots=True)
 class Manifests:
     """The documents of files, directories and standard input ("-"), in order.
 
@@ -72,16 +71,14 @@ class Manifests:
     cannot be read is left out, and added to `errors`. Each duplicate key adds a warning to `notes`.
     """
 
-    names: Sequence[str]
-    recursive: bool = False
-    errors: list[Unreadable] = field(default_factory=list)
-    notes: list[Unreadable] = field(default_factory=list)
-    _files: list[_File] = field(default_factory=list)
-
-    def __post_init__(self) -> None:
+    def __init__(self, names: Sequence[str], *, recursive: bool) -> None:
+        self.names = names
+        self.errors: list[Unreadable] = []
+        self.notes: list[Unreadable] = []
+        self._files: list[_File] = []
         if self.names.count("-") > 1:
             raise Unreadable(STANDARD_INPUT, "named twice, but it can be read only once", advice="write - once")
-        for source in (source for name in self.names for source in _sources(name, recursive=self.recursive)):
+        for source in (source for name in self.names for source in _sources(name, recursive=recursive)):
             try:
                 text = decode(_content(source), _shown(source))
                 self._files.append(_File(_shown(source), text, _json(text, _shown(source), self.notes)))
@@ -134,7 +131,7 @@ def read_documents(
     errors: gets what cannot be read. Without it, the first error is raised, as it is if nothing else can be read.
     Raises Unreadable also for input without any object.
     """
-    manifests = Manifests(names, recursive)
+    manifests = Manifests(names, recursive=recursive)
     documents = list(manifests)
     is_empty = all(document.empty for document in documents)
     if manifests.errors and (errors is None or is_empty):
@@ -187,7 +184,7 @@ def parse(text: str, source: str, notes: list[Unreadable]) -> list[Document]:
 
 def _json(text: str, source: str, notes: list[Unreadable]) -> list[Document] | None:
     """Read the documents of a JSON text. Return None if it is YAML."""
-    if not may_be_json(text):
+    if not text.lstrip().startswith("{"):
         return None
     try:
         values = read_json(text, source, notes)

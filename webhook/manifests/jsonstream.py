@@ -16,13 +16,9 @@ _INDENT = 4  # kubectl's own
 _MOST_DIGITS = 308
 """A longer number is infinite to Kubernetes, and Python refuses to read more than 4,300 digits."""
 
+_TOO_DEEP = f"nested more than {MAX_DEPTH} levels deep"
 _SPACE = re.compile(r"[ \t\r\n]*")
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*+"|[\n{}\[\],]')
-
-
-def may_be_json(text: str) -> bool:
-    """Return whether a text begins with a brace, as JSON or YAML in flow style."""
-    return text.lstrip().startswith("{")
 
 
 def is_json_object(text: str) -> bool:
@@ -41,9 +37,6 @@ def read_json(text: str, source: str, notes: list[Unreadable]) -> list[tuple[Any
     """
     repeated = False
 
-    def refuse(what: str, advice: str) -> Unreadable:
-        return Unreadable(source, what, advice=advice)
-
     def members(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         nonlocal repeated
         value = dict(pairs)
@@ -51,17 +44,21 @@ def read_json(text: str, source: str, notes: list[Unreadable]) -> list[tuple[Any
         return value
 
     def constant(word: str) -> Any:
-        raise refuse(f"{word} is not JSON", "write a number")
+        raise Unreadable(source, f"{word} is not JSON", advice="write a number")
 
     def number(digits: str) -> float:
         value = float(digits)
         if math.isinf(value):
-            raise refuse(f"the number {digits} is out of range", "Kubernetes supports only 64-bit numbers")
+            raise Unreadable(
+                source, f"the number {digits} is out of range", advice="Kubernetes supports only 64-bit numbers"
+            )
         return json_number(value)
 
     def integer(digits: str) -> int:
         if len(digits) > _MOST_DIGITS:
-            raise refuse(f"a number has {len(digits)} digits", "Kubernetes supports only 64-bit numbers")
+            raise Unreadable(
+                source, f"a number has {len(digits)} digits", advice="Kubernetes supports only 64-bit numbers"
+            )
         return int(digits)
 
     decoder = json.JSONDecoder(
@@ -73,7 +70,7 @@ def read_json(text: str, source: str, notes: list[Unreadable]) -> list[tuple[Any
         try:
             value, end = decoder.raw_decode(text, position)
         except RecursionError as error:
-            raise refuse(f"nested more than {MAX_DEPTH} levels deep", "check whether the file is a manifest") from error
+            raise Unreadable(source, _TOO_DEEP, advice="check whether the file is a manifest") from error
         _refuse_impossible(value, source)
         values.append((value, text[position:end]))
         position = _skip_space(text, end)
@@ -129,4 +126,4 @@ def _refuse_impossible(value: Any, source: str) -> None:
         ]
         if not level:
             return
-    raise Unreadable(source, f"nested more than {MAX_DEPTH} levels deep", advice="check whether the file is a manifest")
+    raise Unreadable(source, _TOO_DEEP, advice="check whether the file is a manifest")

@@ -29,9 +29,8 @@ _NODE = 10
 
 _KEY_SHOWN = 60
 
-_PARSER = getattr(
-    yaml, "CLoader", yaml.Loader
-)  # libyaml where PyYAML was built with it: the same events, 20 times faster
+# libyaml where PyYAML was built with it: the same events, 20 times faster
+_PARSER = getattr(yaml, "CLoader", yaml.Loader)
 _COLON = re.compile(r":(?<=[^\s\"'\[\]{},]:)(?=[,?\[\]{}])")
 """A colon inside an unquoted value, before a comma, brace or bracket."""
 
@@ -293,7 +292,7 @@ def value_of(
     """
     if marks:
         return _Reader(source, notes, lambda scalar: marks.get(str(scalar.value), _as_json(scalar))).value(node)
-    return _Reader(source, notes).value(node)
+    return _Reader(source, notes, _as_json).value(node)
 
 
 def scalars_of(node: Node, source: str) -> Any:
@@ -303,7 +302,7 @@ def scalars_of(node: Node, source: str) -> Any:
 
 def key_of(node: Node, source: str) -> str:
     """Return the JSON key of a key node. Raises Unreadable for an invalid one."""
-    plain = _target(node) if node.kind == "alias" else node
+    plain = node.target or node
     if plain.kind != "scalar":
         advice = "use a string; if this is a template with {{ … }}, render it first"
         raise _misplaced(source, node, f"a {plain.kind} cannot be a key", advice)
@@ -316,16 +315,13 @@ def key_of(node: Node, source: str) -> str:
 class _Reader:
     """Reads values, and reports or refuses duplicate keys. scalar: returns the value of a scalar node."""
 
-    def __init__(
-        self, source: str, notes: list[Unreadable] | None, scalar: Callable[[Node], Any] | None = None
-    ) -> None:
+    def __init__(self, source: str, notes: list[Unreadable] | None, scalar: Callable[[Node], Any]) -> None:
         self._source = source
         self._notes = notes
-        self._scalar = scalar or _as_json
+        self._scalar = scalar
 
     def value(self, node: Node) -> Any:
-        if node.kind == "alias":
-            return self.value(_target(node))
+        node = node.target or node
         if node.kind == "scalar":
             return self._scalar(node)
         if node.kind == "sequence":
@@ -357,10 +353,10 @@ class _Reader:
 
     def _merged(self, node: Node) -> dict[str, Any]:
         """Return what `<<` adds. The first of several mappings wins (yaml.org/type/merge.html)."""
-        target = _target(node) if node.kind == "alias" else node
+        target = node.target or node
         added: dict[str, Any] = {}
         for item in target.items if target.kind == "sequence" else [target]:
-            resolved = _target(item) if item.kind == "alias" else item
+            resolved = item.target or item
             if resolved.kind != "mapping":
                 raise _misplaced(self._source, node, f"<< has a {resolved.kind}", "use a mapping, or a list of them")
             for key, value in self._mapping(resolved).items():
@@ -380,12 +376,6 @@ def shown_key(key: str) -> str:
 
 def _as_json(node: Node) -> Scalar:
     return json_number(node.value) if isinstance(node.value, float) else node.value
-
-
-def _target(node: Node) -> Node:
-    if node.target is None:
-        raise AssertionError("an alias node without its target")
-    return node.target
 
 
 def _misplaced(source: str, node: Node, what: str, advice: str) -> Unreadable:

@@ -17,7 +17,6 @@ class Numbers:
         self._read: dict[int, tuple[int, Any]] = {}  # by id; holds the value, so that no other can get its id
 
     def of(self, value: Any) -> int:
-        """Return the value's number."""
         if not isinstance(value, dict | list):
             return self._number(("scalar", isinstance(value, bool), value))
         if id(value) not in self._read:

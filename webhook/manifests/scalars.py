@@ -66,15 +66,11 @@ def _integer(digits: str) -> int | None:
         if pattern.fullmatch(digits):
             if base == 10 and len(digits) > _MOST_DIGITS:
                 return None
-            number = int(_without_prefix(digits), base) if base != 10 else int(digits)
+            number = int(digits.removeprefix("0b"), base)  # Go also takes a sign after 0b
             # ParseUint, which reads what is too large for an int64, knows no sign
             largest = 2**63 - 1 if digits[0] in "+-" else _UINT64_MAX
             return number if _INT64_MIN <= number <= largest else None
     return None
-
-
-def _without_prefix(digits: str) -> str:
-    return re.sub(r"^([-+]?)0[xXoObB]?", r"\1", digits) if len(digits.lstrip("+-")) > 1 else digits
 
 
 def json_number(number: float) -> int | float:

@@ -99,6 +99,4 @@ def _add_scalar(lines: list[str], head: str, value: Any, indent: int) -> None:
 
 
 def _inline(value: Any) -> str:
-    if isinstance(value, _NESTED):
-        return "{}" if isinstance(value, dict) else "[]"
-    return render_scalar(value)
+    return flow_text(value) if isinstance(value, _NESTED) else render_scalar(value)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from webhook.objects.workloads import KubeObject
@@ -16,11 +16,6 @@ def refused(status: Mapping[str, Any]) -> str:
     causes = [f"{cause['field']}: {cause['message']}" for cause in details["causes"]]
     said = causes[0] if len(causes) == 1 else "".join(f"\n* {cause}" for cause in causes)
     return f'The {details["kind"]} "{details["name"]}" is invalid: {said}'
-
-
-def warned(warnings: Sequence[str]) -> list[str]:
-    """Return a line for each warning."""
-    return [f"Warning: {text}" for text in warnings]
 
 
 def created(found: KubeObject) -> str:

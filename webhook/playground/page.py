@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
 
 import flask
 import orjson
@@ -57,14 +56,10 @@ def _request(body: bytes) -> PreviewRequest:
         made = PreviewRequest(said["manifest"], said["policy"], said["enabled"], said["defaults"])
     except (orjson.JSONDecodeError, KeyError, TypeError):
         flask.abort(400, "send a JSON object with manifest, policy, enabled and defaults")
-    texts = (made.manifest, made.policy, *_texts(made.defaults))
+    texts = (made.manifest, made.policy, *made.defaults.values()) if isinstance(made.defaults, dict) else (None,)
     if not isinstance(made.enabled, bool) or not all(isinstance(text, str) for text in texts):
         flask.abort(400, "manifest and policy must be strings, enabled a boolean, and defaults an object with strings")
     return made
-
-
-def _texts(defaults: Any) -> tuple[Any, ...]:
-    return tuple(defaults.values()) if isinstance(defaults, dict) else (None,)
 
 
 def _examples(paths: Iterable[Path]) -> list[dict[str, str]]:

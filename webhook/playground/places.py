@@ -24,11 +24,11 @@ def locate(root: Node, path: Sequence[str | int]) -> tuple[Node, Node]:
     """Return the key or item at a path and its value, or those closest to it."""
     mark = value = root
     for step in path:
-        found = _child(_plain(value), step)
+        found = _child(value.target or value, step)
         if found is None:
             break
         mark, value = found
-    return mark, _plain(value)
+    return mark, value.target or value
 
 
 def mentioned(workload: Node, template: Sequence[str | int], text: str) -> Node:
@@ -44,12 +44,12 @@ def _child(parent: Node, step: str | int) -> tuple[Node, Node] | None:
     """Return the entry with this key, index or name."""
     if parent.kind == "mapping":
         return next((pair for pair in parent.pairs if pair[0].value == step), None)
-    found = (item for index, item in enumerate(parent.items) if step in (index, str(index), _name(_plain(item))))
+    found = (item for index, item in enumerate(parent.items) if step in (index, str(index), _name(item)))
     return next(((item, item) for item in found), None)
 
 
 def _name(item: Node) -> Any:
-    return next((value.value for key, value in item.pairs if key.value == "name"), None)
+    return next((value.value for key, value in (item.target or item).pairs if key.value == "name"), None)
 
 
 def _keys(node: Node) -> Iterator[Node]:
@@ -58,7 +58,3 @@ def _keys(node: Node) -> Iterator[Node]:
         yield from _keys(value)
     for item in node.items:
         yield from _keys(item)
-
-
-def _plain(node: Node) -> Node:
-    return node.target or node

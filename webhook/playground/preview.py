@@ -206,9 +206,7 @@ class _Reviewer:
         for found in injected:
             path = (*found.path, *(found.template_path or ()))
             situation = self._worlds[found.namespace or _DEFAULT].around(found.pod, found.claim_templates)
-            received = orjson.loads(
-                json.dumps(found.template)
-            )  # converts integers over 64 bits to floats, as the API server's JSON does
+            received = orjson.loads(json.dumps(found.template))  # integers over 64 bits become floats, as in the API
             if (spec := inject(received, situation).spec) is None:
                 continue
             causes = Causes(spec)

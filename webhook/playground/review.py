@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from base64 import b64decode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Protocol
+from typing import Any
 
 import orjson
 
@@ -24,10 +24,8 @@ _WATCHED_GROUPS = ("apps", "batch")
 _REASONS = {reason.code: reason for reason in Reason}
 
 
-class Ask(Protocol):
-    """Sends a review. Implemented by `WebhookClient.ask`."""
-
-    def __call__(self, path: str, subject: Mapping[str, Any], world: World) -> TimedResponse: ...
+Ask = Callable[[str, Mapping[str, Any], World], TimedResponse]
+"""Sends a review. Implemented by `WebhookClient.ask`."""
 
 
 @dataclass(slots=True)
@@ -68,7 +66,7 @@ def review(found: KubeObject, world: World, ask: Ask) -> Reviewed:
     made = Reviewed()
     if found.group in _WATCHED_GROUPS:
         answer = _answer(made, ask("/validate", found.value, world))
-        made.said += kubectl.warned(made.warnings)
+        made.said += (f"Warning: {text}" for text in made.warnings)
         if not answer["allowed"]:
             _refuse(made, found, answer["status"], "")
             made.said.append(kubectl.refused(answer["status"]))
@@ -76,7 +74,7 @@ def review(found: KubeObject, world: World, ask: Ask) -> Reviewed:
     pod = created(found, world.namespace.name)
     answer = _answer(made, ask("/mutate", pod, world))
     if not found.template_path:
-        made.said += kubectl.warned(made.warnings)
+        made.said += (f"Warning: {text}" for text in made.warnings)
     if not answer["allowed"]:
         _refuse(made, found, answer["status"], "".join(f"{step}." for step in found.template_path or ()))
         made.said.append(kubectl.created(found) if found.template_path else kubectl.refused(answer["status"]))
@@ -100,10 +98,7 @@ def _answer(made: Reviewed, answer: TimedResponse) -> dict[str, Any]:
 
 
 def _refuse(made: Reviewed, found: KubeObject, status: Mapping[str, Any], above: str) -> None:
-    """Record the problems of a refused object.
-
-    above: the path that is put before each field.
-    """
+    """Record the problems of a refused object. above: the path that is put before each field."""
     causes = status.get("details", {}).get("causes") or [{"field": "", "message": status["message"]}]
     made.problems = [(above + cause["field"], cause["message"]) for cause in causes]
     made.summary = f"{found.label} gets no pods until you correct the marked problems."

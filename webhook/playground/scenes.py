@@ -5,27 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+import click
+
 from webhook.annotations.options import PREFIX
 from webhook.diagnosis.explain.parts import Lines, parts
-from webhook.manifests.nodes import read_stream, value_of
+from webhook.manifests.documents import parse
 from webhook.objects.workloads import objects
 from webhook.playground.page import EXAMPLES, MISTAKE
 from webhook.playground.preview import Preview, PreviewRequest, preview
 from webhook.playground.review import Ask
 
 
-class SceneError(Exception):
+class SceneError(click.ClickException):
     """The webhook did not do what a scene should show."""
 
 
 @dataclass(frozen=True, slots=True)
 class Scene:
-    """An example.
-
-    before: the annotations.
-    after: what the webhook adds, by part of the pod.
-    refusal: what kubectl prints.
-    """
+    """before: the annotations. after: what the webhook adds, by part of the pod. refusal: what kubectl prints."""
 
     title: str
     before: list[str]
@@ -52,12 +49,7 @@ def _injected(title: str, name: str, ask: Ask) -> Scene:
     made: Preview = preview(PreviewRequest(text), ask)
     if not made.pieces or made.text is None:
         raise SceneError(f"the webhook did not inject {name}.yaml: {' '.join(made.said)}")
-    [pod] = [
-        found.template
-        for part in read_stream(made.text, name)
-        if part.root
-        for found in objects(value_of(part.root, name))
-    ]
+    [pod] = [found.template for document in parse(made.text, name, []) for found in objects(document.value)]
     return Scene(title, _annotations(text), parts(pod, pod["spec"]["containers"][0]["name"]))
 
 

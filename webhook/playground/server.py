@@ -19,8 +19,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from uuid import uuid4
+from wsgiref.types import WSGIApplication
 
 import orjson
 from werkzeug.serving import WSGIRequestHandler, make_server
@@ -29,8 +30,9 @@ from werkzeug.wrappers import Request, Response
 from certs.dev import CERTIFICATE, KEY, issue, write
 from webhook.admission.budget import Budget
 from webhook.admission.review import API_VERSION, KIND, ReviewRequest
-from webhook.annotations.situation import EngineSettings, Situation
-from webhook.diagnosis.explain.surroundings import Surroundings
+from webhook.annotations.situation import Situation
+from webhook.diagnosis.explain.surroundings import UNKNOWN
+from webhook.inject import Pod
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.objects.namespaces import Namespace
 from webhook.policy.policy import Policy
@@ -39,13 +41,8 @@ from webhook.server.app import Admission
 from webhook.server.metrics import ServeMetrics
 from webhook.server.tls import Certificate
 
-if TYPE_CHECKING:
-    from wsgiref.types import WSGIApplication
-
 LOOPBACK = "127.0.0.1"
 _SECONDS = 10.0
-_SETTINGS = EngineSettings(shared_rings=None)
-"""The page does not know which rings are shared, so it accepts all of them with a warning."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,10 +52,9 @@ class World:
     namespace: Namespace
     policy: Policy | None = None
 
-    def around(self, pod: Mapping[str, Any], claims: frozenset[str] = frozenset()) -> Situation:
-        """Return the situation of a pod."""
-        situation = Surroundings(_SETTINGS, self.policy).known(self.namespace.name, self.namespace, pod)
-        return replace(situation, claim_templates=claims)
+    def around(self, pod: Pod, claims: frozenset[str] = frozenset()) -> Situation:
+        """Return the situation of a pod. The page does not know the shared rings, and accepts all with a warning."""
+        return replace(UNKNOWN, policy=self.policy).known(self.namespace.name, self.namespace, pod, claims)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,9 +83,7 @@ class WebhookClient:
         uid = str(uuid4())
         request = {"uid": uid, "operation": "CREATE", "namespace": world.namespace.name, "object": subject}
         review = {"apiVersion": API_VERSION, "kind": KIND, "request": request}
-        body = json.dumps(
-            review, sort_keys=True
-        ).encode()  # sorted like Go's maps, so that messages have the same order
+        body = json.dumps(review, sort_keys=True).encode()  # like Go's maps, so that messages have the same order
         connection = http.client.HTTPSConnection(LOOPBACK, self.port, timeout=_SECONDS, context=self._trust)
         self._worlds[uid] = world
         try:

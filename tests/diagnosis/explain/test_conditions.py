@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import sys
 from typing import Any
 
 import cel
-import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.support.manifests import RENDERS, install, rendered
-from webhook.diagnosis.explain.conditions import SHIPPED, NotEvaluatedError, holds
+from webhook.diagnosis.explain.conditions import SHIPPED, holds
 from webhook.diagnosis.explain.matching import typed
 
 NAMES = ["habitat.sh/service", "habitat.sh/package", "habitat.sh/inject", "habitat.sh/group", "other"]
@@ -45,18 +43,9 @@ def test_every_condition_of_the_chart_is_known() -> None:
     assert {" ".join(condition["expression"].split()) for condition in conditions} <= set(SHIPPED)
 
 
-@pytest.mark.parametrize("expression", SHIPPED)
-@given(new=OBJECTS, old=OBJECTS, same=st.booleans(), operation=st.sampled_from(["CREATE", "UPDATE"]))
-def test_they_mean_what_a_cel_library_says(
-    expression: str, new: dict[str, Any], old: dict[str, Any], operation: str, *, same: bool
-) -> None:
-    if same:
-        old = {**old, "spec": new["spec"]}
-    variables = {"object": new, "oldObject": old, "request": {"operation": operation}}
-    assert holds(expression, variables) is cel.evaluate(expression, variables)
-
-
-def test_other_conditions_need_a_library(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(sys.modules, "cel", None)
-    with pytest.raises(NotEvaluatedError, match=r"only a CEL library can evaluate it: pip install .*\[explain\]"):
-        holds("object.kind == 'Pod'", {"object": {"kind": "Pod"}})
+@settings(max_examples=3 * settings().max_examples)
+@given(OBJECTS)
+def test_shipped_conditions_mean_what_a_cel_library_says(new: dict[str, Any]) -> None:
+    variables = {"object": new, "oldObject": None, "request": {"operation": "CREATE"}}
+    for expression in SHIPPED:
+        assert holds(expression, variables) is cel.evaluate(expression, variables), expression

@@ -56,6 +56,8 @@ def test_defaults_of_the_namespace_and_forced_values_of_the_policy() -> None:
     assert sources(made)["group"] == ("ours", "namespace shop")
     assert sources(made)["channel"] == ("stable", "policy rule live")
     assert made.rules == (("live", ""), ("no-groups", ""))
+    denied = explained(around, namespace(), group="forbidden")
+    assert (denied.result, denied.code) == (Result.REFUSED, "PolicyDenied")
 
 
 def test_a_webhook_that_reads_no_namespaces_knows_neither_labels_nor_defaults() -> None:
@@ -101,17 +103,6 @@ def test_pod_of_a_ring_without_a_key_is_explained_as_the_webhook_injects_it(
 def test_why_it_is_not_asked_is_told_by_what_is_known_here_also_of_a_blind_one() -> None:
     off = Namespace("shop", {"kubernetes.io/metadata.name": "shop", "habitat.sh/injection": "disabled"}, {})
     assert explained(Surroundings(EngineSettings(), blind=True), off).code == "NamespaceDisabled"
-
-
-def test_what_a_policy_denies_is_refused() -> None:
-    made = explained(Surroundings(EngineSettings(), Policy.of(POLICY)), namespace(), group="forbidden")
-    assert (made.result, made.code) == (Result.REFUSED, "PolicyDenied")
-
-
-def test_a_namespace_of_which_nothing_is_known() -> None:
-    made = explained(Surroundings(EngineSettings()), None)
-    assert (made.result, made.code) == (Result.UNKNOWN, "NotKnown")
-    assert "the labels of namespace shop are not known" in made.sentence
 
 
 def test_without_any_entry_for_pods() -> None:

@@ -33,36 +33,23 @@ def wants(key: str, value: str) -> dict[str, Any]:
     return {"matchLabels": {key: value}}
 
 
-def test_an_entry_without_selectors_takes_every_pod() -> None:
-    made = verdict(entry(), request())
-    assert (made.match, made.by) == (Match.SENT, "")
-
-
 @pytest.mark.parametrize(
-    ("changed", "by", "why"),
+    ("field", "value", "why"),
     [
-        (
-            {"namespaceSelector": wants("env", "live")},
-            "namespaceSelector",
-            "it wants env=live; namespace shop has env=test",
-        ),
-        ({"namespaceSelector": wants("x", "y")}, "namespaceSelector", "it wants x=y; namespace shop has no label x"),
-        ({"objectSelector": wants("app", "web")}, "objectSelector", "it wants app=web; the Pod has no label app"),
-        ({"rules": [PODS | {"operations": ["UPDATE"]}]}, "rules", "they name UPDATE pods; this is CREATE pods"),
-        (
-            {"rules": [PODS | {"resources": ["pods/status"]}]},
-            "rules",
-            "they name CREATE pods/status; this is CREATE pods",
-        ),
-        ({"rules": [PODS | {"apiGroups": ["apps"]}]}, "rules", "they name CREATE pods; this is CREATE pods"),
-        ({"rules": [PODS | {"scope": "Cluster"}]}, "rules", "they name CREATE pods; this is CREATE pods"),
-        ({"rules": []}, "rules", "they name nothing; this is CREATE pods"),
-        ({"matchConditions": [condition("1 ==\n  2")]}, "matchConditions", "said is false: 1 == 2"),
+        ("namespaceSelector", wants("env", "live"), "it wants env=live; namespace shop has env=test"),
+        ("namespaceSelector", wants("x", "y"), "it wants x=y; namespace shop has no label x"),
+        ("objectSelector", wants("app", "web"), "it wants app=web; the Pod has no label app"),
+        ("rules", [PODS | {"operations": ["UPDATE"]}], "they name UPDATE pods; this is CREATE pods"),
+        ("rules", [PODS | {"resources": ["pods/status"]}], "they name CREATE pods/status; this is CREATE pods"),
+        ("rules", [PODS | {"apiGroups": ["apps"]}], "they name CREATE pods; this is CREATE pods"),
+        ("rules", [PODS | {"scope": "Cluster"}], "they name CREATE pods; this is CREATE pods"),
+        ("rules", [], "they name nothing; this is CREATE pods"),
+        ("matchConditions", [condition("1 ==\n  2")], "said is false: 1 == 2"),
     ],
 )
-def test_what_decides(changed: dict[str, Any], by: str, why: str) -> None:
-    made = verdict(entry(**changed), request())
-    assert (made.match, made.by, made.why) == (Match.NOT_SENT, by, why)
+def test_verdict_names_the_field_that_decides(field: str, value: Any, why: str) -> None:
+    made = verdict(entry(**{field: value}), request())
+    assert (made.match, made.by, made.why) == (Match.NOT_SENT, field, why)
 
 
 def test_the_first_in_the_api_servers_order_decides() -> None:
@@ -76,8 +63,6 @@ def test_the_first_in_the_api_servers_order_decides() -> None:
     for name in everything:
         seen.append(verdict(entry(**everything), request()).by)
         everything[name] = {} if name.endswith("Selector") else [PODS]
-        if name == "matchConditions":
-            break
     assert seen == ["namespaceSelector", "objectSelector", "rules", "matchConditions"]
 
 
@@ -113,61 +98,34 @@ def test_each_entry_is_asked_about_the_request_that_its_rules_name() -> None:
 
 # conditions -----------------------------------------------------------------------------------------------------------
 
-ANNOTATED = "has(object.metadata.annotations) && 'a' in object.metadata.annotations"
-UNGUARDED = "object.metadata.annotations['a'] == 'b'"
+ANNOTATED, UNGUARDED = "has(object.metadata.annotations)", "object.metadata.annotations['a'] == 'b'"
+
+
+@pytest.mark.parametrize("metadata", [{}, {"annotations": None}, {"annotations": {}}, {"annotations": {"a": ""}}])
+def test_conditions_see_no_null_or_empty_annotations(metadata: dict[str, Any]) -> None:
+    expected = Match.SENT if metadata.get("annotations") else Match.NOT_SENT
+    assert verdict(entry(matchConditions=[condition(ANNOTATED)]), request(**metadata)).match is expected
 
 
 @pytest.mark.parametrize(
-    ("metadata", "match"),
+    ("expressions", "match", "why"),
     [
-        ({}, Match.NOT_SENT),
-        ({"annotations": None}, Match.NOT_SENT),
-        ({"annotations": {}}, Match.NOT_SENT),
-        ({"annotations": {"a": ""}}, Match.SENT),
+        (["request.operation == 'CREATE' && oldObject == null", "request.resource.resource == 'pods'"], Match.SENT, ""),
+        ([UNGUARDED], Match.REFUSED, "failurePolicy refuses the request"),
+        ([UNGUARDED, "false"], Match.NOT_SENT, "said is false: false"),
+        (["object.spec.dnsPolicy == 'None'"], Match.UNKNOWN, "what the API server fills in is not known"),
+        (["object.metadata.?annotations.orValue({}) == {}"], Match.UNKNOWN, "said is not evaluated: "),
+        (["authorizer.group('').resource('pods').check('get').allowed()"], Match.UNKNOWN, "said is not evaluated: "),
+        (["(("], Match.UNKNOWN, "said is not evaluated: "),
     ],
 )
-def test_absent_null_and_empty_annotations_are_alike(metadata: dict[str, Any], match: Match) -> None:
-    assert verdict(entry(matchConditions=[condition(ANNOTATED)]), request(**metadata)).match is match
-
-
-def test_a_condition_that_cannot_be_evaluated_is_left_to_the_failure_policy() -> None:
-    conditions = [condition(UNGUARDED)]
-    refused = verdict(entry(matchConditions=conditions), request())
-    assert (refused.match, refused.by) == (Match.REFUSED, "matchConditions")
-    assert "failurePolicy refuses the request" in refused.why
-    assert verdict(entry(matchConditions=conditions, failurePolicy="Ignore"), request()).match is Match.NOT_SENT
-
-
-def test_a_field_that_the_api_server_may_fill_in_is_not_known_to_be_absent() -> None:
-    made = verdict(
-        entry(matchConditions=[condition("object.spec.containers[0].imagePullPolicy == 'Always'")]), request()
-    )
-    assert made.match is Match.UNKNOWN
-    assert "what the API server fills in is not known" in made.why
-
-
-def test_a_false_condition_decides_also_beside_one_that_cannot_be_evaluated() -> None:
-    made = verdict(entry(matchConditions=[condition(UNGUARDED), condition("false", "no")]), request())
-    assert (made.match, made.why) == (Match.NOT_SENT, "no is false: false")
-
-
-@pytest.mark.parametrize(
-    "expression",
-    [
-        "object.metadata.?annotations.orValue({}) == {}",
-        "authorizer.group('').resource('pods').check('get').allowed()",
-        "((",
-    ],
-)
-def test_what_the_library_does_not_know_is_not_guessed(expression: str) -> None:
-    made = verdict(entry(matchConditions=[condition(expression)]), request())
-    assert (made.match, made.by) == (Match.UNKNOWN, "matchConditions")
-    assert made.why.startswith("said is not evaluated: ")
-
-
-def test_request_and_old_object_are_there() -> None:
-    expression = "request.operation == 'CREATE' && oldObject == null && request.resource.resource == 'pods'"
-    assert verdict(entry(matchConditions=[condition(expression)]), request()).match is Match.SENT
+def test_conditions_are_evaluated_and_never_guessed(expressions: list[str], match: Match, why: str) -> None:
+    written = list(map(condition, expressions))
+    made = verdict(entry(matchConditions=written), request())
+    assert (made.match, made.by) == (match, why and "matchConditions")
+    assert why in made.why
+    ignoring = verdict(entry(matchConditions=written, failurePolicy="Ignore"), request())
+    assert ignoring.match is (Match.NOT_SENT if match is Match.REFUSED else match)
 
 
 def test_without_the_library_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:

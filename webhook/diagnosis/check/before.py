@@ -10,6 +10,7 @@ from webhook.diagnosis.check.checks import api_server, clock
 from webhook.diagnosis.check.seen import ClusterSnapshot
 from webhook.diagnosis.explain.entries import KINDS
 from webhook.diagnosis.explain.installed import SHIPPED, version_of
+from webhook.diagnosis.reading import items
 from webhook.kube.errors import ApiError
 from webhook.objects.raw import mapping, sequence
 
@@ -85,11 +86,11 @@ def admission_api(seen: ClusterSnapshot) -> CheckResult:
 )
 def existing(seen: ClusterSnapshot) -> CheckResult:
     taken = [
-        f"{resource}/{metadata['name']}"
+        f"{resource}/{name}"
         for group, resource in CLUSTER_WIDE
-        for page, _ in seen.client.list(f"/apis/{group}/v1/{resource}", metadata_only=True)
-        for metadata in (mapping(raw, "metadata") for raw in page)
-        if metadata["name"].startswith(_NAME) and mapping(metadata, "labels").get("app.kubernetes.io/name") != _NAME
+        for raw in items(seen.client, f"/apis/{group}/v1/{resource}", metadata_only=True)
+        if (name := raw["metadata"]["name"]).startswith(_NAME)
+        and mapping(raw["metadata"], "labels").get("app.kubernetes.io/name") != _NAME
     ]
     if taken:
         return wrong(f"another program created {', '.join(taken)}")

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING
 
+from webhook.diagnosis.check.seen import ClusterSnapshot
 from webhook.kube.errors import NO_ANSWER, ApiError
 from webhook.runtime.findings import Finding, FindingKind, Severity
-
-if TYPE_CHECKING:
-    from webhook.diagnosis.check.seen import ClusterSnapshot
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +50,3 @@ class Check:
 def check(name: str, question: str, advice: str) -> Callable[[Callable[[ClusterSnapshot], CheckResult]], Check]:
     """Turn a function into a check. It may raise ApiError."""
     return lambda answer: Check(name, question, advice, answer)
-
-
-def carry_out(checks: Sequence[Check], seen: ClusterSnapshot) -> list[Finding]:
-    """Run all checks. Raises ApiError like `Check.finding`."""
-    return [each.finding(seen) for each in checks]

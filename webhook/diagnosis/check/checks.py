@@ -14,9 +14,12 @@ from webhook.diagnosis.certificates import CertificateCode
 from webhook.diagnosis.check.check import CheckResult, check, note, ok, wrong
 from webhook.diagnosis.check.seen import ClusterSnapshot
 from webhook.diagnosis.check.trial import Ended
-from webhook.diagnosis.explain.installed import arguments, policy_source, version_of
+from webhook.diagnosis.explain.entries import LABEL
+from webhook.diagnosis.explain.installed import arguments, pod_spec, policy_source, version_of
 from webhook.diagnosis.explain.matching import ApiRequest, ruled
 from webhook.diagnosis.explain.resources import POD
+from webhook.diagnosis.findings import shortened
+from webhook.diagnosis.reading import items
 from webhook.objects.raw import mapping, sequence
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError
@@ -41,7 +44,6 @@ RIGHTS = (
 
 _POLICIES = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
 _BINDINGS = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"
-_OURS = "app.kubernetes.io/name=habitat-webhook"
 
 
 @check(
@@ -87,7 +89,7 @@ def webhooks(seen: ClusterSnapshot) -> CheckResult:
     request = ApiRequest(POD, "default", {}, {})
     pods = [entry for entry in seen.entries if entry.mutating and ruled(entry, request)]
     if not pods:
-        return wrong(f"no webhook configuration with the label {_OURS} has an entry for pods")
+        return wrong(f"no webhook configuration with the label {LABEL} has an entry for pods")
     names = ", ".join(f"{entry.configuration}/{entry.name}" for entry in seen.entries)
     return ok(f"{len(seen.entries)} entries: {names}")
 
@@ -181,8 +183,8 @@ def ca_bundle(seen: ClusterSnapshot) -> CheckResult:
 def admission_policies(seen: ClusterSnapshot) -> CheckResult:
     if seen.controller is None:
         return note("no controller is installed")
-    policies = {raw["metadata"]["name"] for raw in seen.names(_POLICIES, _OURS)}
-    bound = {mapping(raw, "spec").get("policyName") for raw in seen.names(_BINDINGS, _OURS)}
+    policies = {raw["metadata"]["name"] for raw in items(seen.client, _POLICIES, LABEL)}
+    bound = {mapping(raw, "spec").get("policyName") for raw in items(seen.client, _BINDINGS, LABEL)}
     wanted = {f"{seen.controller['metadata']['name']}-{what}" for what in _guarded(seen.controller)}
     missing = sorted(wanted - policies) + sorted(f"{name} (not bound)" for name in (wanted & policies) - bound)
     if missing:
@@ -289,12 +291,10 @@ def _replicas(deployment: Mapping[str, Any]) -> tuple[int, int]:
 
 def _tag(deployment: Mapping[str, Any]) -> str:
     """Return the tag of the image, "" for none."""
-    pod = mapping(mapping(mapping(deployment, "spec"), "template"), "spec")
-    image = str(next((c.get("image") for c in sequence(pod, "containers")), ""))
+    image = str(next((c.get("image") for c in sequence(pod_spec(deployment), "containers")), ""))
     return image.partition("@")[0].rpartition("/")[2].partition(":")[2]
 
 
 def _first(text: str) -> str:
     """Return the first line of a message, shortened."""
-    line = text.partition("\n")[0]
-    return line if len(line) <= 300 else line[:299] + "…"
+    return shortened(text.partition("\n")[0], 300)

@@ -11,20 +11,12 @@ from typing import Any
 from webhook.diagnosis.certificates import CertificateReport, look
 from webhook.diagnosis.check import trial
 from webhook.diagnosis.check.trial import Trial
-from webhook.diagnosis.explain.entries import Entry, entries
+from webhook.diagnosis.explain import installed
+from webhook.diagnosis.explain.entries import KINDS, LABEL, Entry, entries
 from webhook.diagnosis.explain.explanation import current
-from webhook.diagnosis.explain.installed import (
-    ADMISSION,
-    CONTROLLER,
-    DEPLOYMENTS,
-    arguments,
-    configurations,
-    keyless_rings,
-    policy_text,
-    reads_namespaces,
-    settings_of,
-)
+from webhook.diagnosis.explain.installed import ADMISSION, CONTROLLER, DEPLOYMENTS, arguments, keyless_rings
 from webhook.diagnosis.explain.surroundings import UNKNOWN, Surroundings
+from webhook.diagnosis.reading import items, read_namespace
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.kube.client import Client
 from webhook.kube.errors import unless
@@ -48,7 +40,7 @@ class ClusterSnapshot:
     one.
     """
 
-    def __init__(self, client: Client, namespace: str, try_in: str) -> None:
+    def __init__(self, client: Client, namespace: str = "", try_in: str = "") -> None:
         self.client = client
         self._namespace = namespace
         self._try_in = try_in
@@ -66,7 +58,7 @@ class ClusterSnapshot:
 
     @cached_property
     def configurations(self) -> list[Object]:
-        return configurations(self.client)
+        return [raw | {"kind": kind} for kind, path in KINDS.items() for raw in items(self.client, path, LABEL)]
 
     @cached_property
     def entries(self) -> Sequence[Entry]:
@@ -82,7 +74,6 @@ class ClusterSnapshot:
 
     @cached_property
     def namespace(self) -> str:
-        """Return the namespace of the installation."""
         if self._namespace:
             return self._namespace
         deployment = unless(lambda: self.admission, 403)
@@ -97,7 +88,7 @@ class ClusterSnapshot:
     @cached_property
     def policy(self) -> bytes | None:
         """Return the text of the policy, None if there is none."""
-        return policy_text(self.client, self.namespace, self.admission) if self.admission else None
+        return installed.policy_text(self.client, self.namespace, self.admission) if self.admission else None
 
     @cached_property
     def trial(self) -> Trial:
@@ -108,7 +99,7 @@ class ClusterSnapshot:
         """Return the settings of the webhook without its policy. They are assumed if there is no Deployment."""
         if self.admission is None:
             return UNKNOWN
-        return Surroundings(settings_of(self.admission), blind=not reads_namespaces(self.admission))
+        return Surroundings(installed.settings_of(self.admission), blind=not installed.reads_namespaces(self.admission))
 
     @cached_property
     def surroundings(self) -> Surroundings:
@@ -125,9 +116,8 @@ class ClusterSnapshot:
             return None
         if is_ours(made.commit):
             return True
-        path = path_to("/api/v1/namespaces", trial.namespace)
         try:
-            raw, around = unless(lambda: self.client.get(path, metadata_only=True), 403), self.surroundings
+            raw, around = unless(lambda: read_namespace(self.client, trial.namespace), 403), self.surroundings
         except PolicyError:
             return None
         if raw is None:
@@ -137,7 +127,6 @@ class ClusterSnapshot:
 
     @cached_property
     def try_in(self) -> str:
-        """Return the namespace of the test pod."""
         if self._try_in:
             return self._try_in
         enabled = f"{INJECTION_LABEL}=enabled"
@@ -146,12 +135,7 @@ class ClusterSnapshot:
         page, _ = unless(lambda: next(first), 403) or ([], "")
         return str(page[0]["metadata"]["name"]) if page else "default"
 
-    def names(self, path: str, labels: str = "") -> list[Object]:
-        """Return all objects of a small collection."""
-        return [raw for page, _ in self.client.list(path, labels=labels) for raw in page]
-
     def may(self, verb: str, group: str, resource: str, namespace: str = "") -> bool:
-        """Return whether the user has a permission."""
         wish = {"verb": verb, "group": group, "resource": resource, "namespace": namespace}
         body = {"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview"}
         spec = {"spec": {"resourceAttributes": wish}}
@@ -170,4 +154,4 @@ class ClusterSnapshot:
         path = DEPLOYMENTS
         if self._namespace:
             path = path_to("/apis/apps/v1/namespaces", self._namespace, "deployments")
-        return next(iter(self.names(path, labels)), None)
+        return next(items(self.client, path, labels), None)

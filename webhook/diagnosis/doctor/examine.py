@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -118,11 +118,9 @@ class Examiner:
         for what in about.without_effect():
             self._add(DoctorCode.UNKNOWN_ANNOTATION, what, f"Namespace/{about.name}")
 
-    def endpoints(self, entry: Entry, ready: int | None) -> None:
-        """Examine the Service of an entry. ready: how many endpoints are ready, None if there is no such Service."""
-        if ready:
-            return
-        what = f"Service {entry.service} has no ready endpoint" if ready == 0 else f"no Service {entry.service}"
+    def down(self, entry: Entry, *, exists: bool) -> None:
+        """Report an entry whose Service has no ready endpoint, or does not exist."""
+        what = f"Service {entry.service} has no ready endpoint" if exists else f"no Service {entry.service}"
         self._add(DoctorCode.WEBHOOK_DOWN, what, f"{entry.configuration}/{entry.name}")
 
     def _add(self, code: DoctorCode, message: str, about: str, namespace: str = "") -> list[str]:
@@ -166,8 +164,9 @@ class Examiner:
         pod, about = found.pod, self._namespaces.get(namespace)
         if not pod or _rests(found.value) or decide(pod, self._around.seen(namespace, about, pod)) is not None:
             return False
-        subject = Subject("", resource, found.value, pod, namespace, claims=found.claim_templates)
-        return explain(subject, self._entries, self._around, about).result is Result.REFUSED
+        return (
+            explain(Subject.of(found, resource, namespace), self._entries, self._around, about).result is Result.REFUSED
+        )
 
     def _uninjected(self, pod: dict[str, Any], namespace: str) -> tuple[DoctorCode, str] | None:
         about = self._namespaces.get(namespace)
@@ -191,10 +190,5 @@ def _rests(workload: Object) -> bool:
     return ended or mapping(workload, "spec").get("replicas") == 0
 
 
-def ready_endpoints(slices: Iterator[Object]) -> int:
-    """Return how many endpoints of EndpointSlices are ready."""
-    return sum(
-        mapping(endpoint, "conditions").get("ready") is not False
-        for each in slices
-        for endpoint in sequence(each, "endpoints")
-    )
+def has_ready_endpoint(endpoint_slice: Object) -> bool:
+    return any(mapping(each, "conditions").get("ready") is not False for each in sequence(endpoint_slice, "endpoints"))

@@ -91,16 +91,6 @@ def _is_annotated(variables: Variables) -> bool:
     return any(name.startswith(PREFIX) for annotations in found for name in annotations)
 
 
-def _changed(variables: Variables) -> bool:
-    if variables["request"]["operation"] != "UPDATE":
-        return True
-    new, old = variables["object"], variables["oldObject"]
-    if new["spec"] != old["spec"]:
-        return True
-    before = _annotations(old)
-    return any(name.startswith(PREFIX) and before.get(name) != text for name, text in _annotations(new).items())
-
-
 _ANNOTATED = (
     "[object, has(object.spec.template) ? object.spec.template : object, "
     "has(object.spec.jobTemplate) ? object.spec.jobTemplate : object, "
@@ -133,6 +123,8 @@ SHIPPED: Mapping[str, Callable[[Variables], bool]] = {
     "request.operation != 'UPDATE' || object.spec != oldObject.spec || has(object.metadata.annotations) && "
     "object.metadata.annotations.exists(name, name.startsWith('habitat.sh/') && "
     "!(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations && "
-    "oldObject.metadata.annotations[name] == object.metadata.annotations[name]))": _changed,
+    "oldObject.metadata.annotations[name] == object.metadata.annotations[name]))": lambda _: (
+        True
+    ),  # only CREATE is explained
 }
 """Every condition of the chart, on one line, and what it means."""

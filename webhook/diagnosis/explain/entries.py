@@ -57,17 +57,10 @@ class EntryRule:
 
 
 @dataclass(frozen=True, slots=True)
-class Condition:
-    """One of `matchConditions`; expression: CEL."""
-
-    name: str
-    expression: str
-
-
-@dataclass(frozen=True, slots=True)
 class Entry:
     """One webhook of a configuration.
 
+    conditions: name and CEL expression of each matchCondition.
     equivalent: whether rules match all API versions of a resource (matchPolicy). fails: whether a failed call refuses
     the request (failurePolicy). service: "namespace/name", or the URL. trusts: whether there is a caBundle.
     """
@@ -78,7 +71,7 @@ class Entry:
     namespaces: Selector
     objects: Selector
     rules: tuple[EntryRule, ...]
-    conditions: tuple[Condition, ...]
+    conditions: tuple[tuple[str, str], ...]
     equivalent: bool
     fails: bool
     service: str
@@ -110,7 +103,7 @@ def _entry(configuration: Mapping[str, Any], raw: Mapping[str, Any]) -> Entry:
         namespaces=selector(raw.get("namespaceSelector")),
         objects=selector(raw.get("objectSelector")),
         rules=tuple(_rule(rule) for rule in sequence(raw, "rules")),
-        conditions=tuple(Condition(c["name"], c["expression"]) for c in sequence(raw, "matchConditions")),
+        conditions=tuple((c["name"], c["expression"]) for c in sequence(raw, "matchConditions")),
         equivalent=raw.get("matchPolicy", "Equivalent") == "Equivalent",
         fails=raw.get("failurePolicy", "Fail") == "Fail",
         service=f"{service['namespace']}/{service['name']}" if service else str(client.get("url") or ""),

@@ -6,7 +6,7 @@ This module reads nothing. The caller provides the objects, the webhook configur
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any
 
@@ -27,6 +27,7 @@ from webhook.inject.reasons import Reason
 from webhook.inject.record import Record
 from webhook.objects.namespaces import Namespace
 from webhook.objects.raw import mapping
+from webhook.objects.workloads import KubeObject
 
 _INJECTING = (Reason.INJECTED, Reason.ALREADY_CURRENT)
 DEFAULTS = {
@@ -73,6 +74,11 @@ class Subject:
     claims: frozenset[str] = frozenset()
     misplaced: Mapping[str, str] = field(default_factory=dict)
     stored: bool = False
+
+    @classmethod
+    def of(cls, found: KubeObject, resource: Resource, namespace: str, *, stored: bool = False) -> Subject:
+        misplaced = found.misplaced_annotations()
+        return cls(found.label, resource, found.value, found.pod, namespace, found.claim_templates, misplaced, stored)
 
     def requests(self, labels: Mapping[str, str] | None) -> list[ApiRequest]:
         """Return the requests that the API server gets: to create the pod, and the workload."""
@@ -144,8 +150,7 @@ def explain(
     name, labels = subject.namespace, namespace.labels if namespace else None
     decided = verdicts(entries, subject.requests(labels))
     sent = any(v.match is Match.SENT for v in _asked(decided))
-    found = (around.seen if sent else around.known)(name, namespace, subject.template)
-    situation = replace(found, claim_templates=subject.claims)
+    situation = (around.seen if sent else around.known)(name, namespace, subject.template, subject.claims)
     pod = _fresh(subject.template)
     outcome = _outcome(pod, situation)
     result, code, sentence, advice = _result(decided, outcome)
@@ -162,7 +167,7 @@ def explain(
         advice,
         outcome,
         values(outcome.spec) if outcome.spec else (),
-        _parts(pod, outcome),
+        parts(apply(pod, outcome.operations), outcome.container) if outcome.reason in _INJECTING else {},
         live(pod, outcome) if subject.stored else None,
         _rules(around, situation, subject.template),
     )
@@ -217,12 +222,8 @@ def _result(decided: Sequence[Verdict], outcome: Outcome) -> tuple[Result, str, 
     own = reason.code, reason.sentence, reason.advice
     failed = next((v for v in asked if v.match is Match.REFUSED), None)
     if failed:
-        return (
-            Result.REFUSED,
-            "ConditionFailed",
-            f"Entry {failed.entry.name}: {failed.why}.",
-            "Correct the webhook configuration.",
-        )
+        sentence = f"Entry {failed.entry.name}: {failed.why}."
+        return Result.REFUSED, "ConditionFailed", sentence, "Correct the webhook configuration."
     if any(v.match is Match.SENT for v in asked):
         if outcome.problems:
             return Result.REFUSED, *own
@@ -249,12 +250,6 @@ def _rules(around: Surroundings, situation: Situation, pod: Pod) -> tuple[tuple[
 def _asked(decided: Sequence[Verdict]) -> list[Verdict]:
     """Return the verdicts about entries that may change the pod."""
     return [v for v in decided if v.entry.mutating and v.request.resource is POD]
-
-
-def _parts(pod: Pod, outcome: Outcome) -> Lines:
-    if outcome.reason not in _INJECTING:
-        return {}
-    return parts(apply(pod, outcome.operations), outcome.container)
 
 
 def _fresh(pod: Pod) -> Pod:

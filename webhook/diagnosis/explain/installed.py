@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import Any
 
@@ -10,7 +11,7 @@ import orjson
 
 from webhook.annotations.rings import shared_rings
 from webhook.annotations.situation import EngineSettings
-from webhook.diagnosis.explain.entries import KINDS, LABEL, Entry, entries
+from webhook.diagnosis.explain.entries import LABEL, Entry, entries
 from webhook.kube.client import Client
 from webhook.kube.errors import unless
 from webhook.kube.paths import path_to
@@ -30,34 +31,25 @@ def shipped() -> list[Entry]:
     return entries(orjson.loads(SHIPPED.read_bytes()))
 
 
-def configurations(client: Client) -> list[Object]:
-    """Return the webhook configurations of the installation. Raises ApiError."""
-    return [
-        raw | {"kind": kind}
-        for kind, path in KINDS.items()
-        for page, _ in client.list(path, labels=LABEL)
-        for raw in page
-    ]
+def _setting(deployment: Mapping[str, Any], name: str, default: str = "") -> str:
+    said = arguments(deployment)
+    return said.get(flag(name)) or said.get(variable(name)) or default
 
 
 def settings_of(deployment: Mapping[str, Any]) -> EngineSettings:
     """Return the engine's settings, from the arguments and variables of the webhook's Deployment."""
-    said_there = arguments(deployment)
-
-    def told(name: str, default: str) -> str:
-        return said_there.get(flag(name)) or said_there.get(variable(name)) or default
-
+    told = partial(_setting, deployment)
     usual = EngineSettings()
     try:
-        shared: frozenset[str] | None = shared_rings(told("shared_rings", ""))
+        shared: frozenset[str] | None = shared_rings(told("shared_rings"))
     except ValueError:  # serve would not have started with it
         shared = None
     return EngineSettings(
-        own_namespace=told("own_namespace", ""),
+        own_namespace=told("own_namespace"),
         cluster_domain=told("cluster_domain", usual.cluster_domain),
         docs_url=told("docs_url", usual.docs_url),
         shared_rings=shared,
-        ipv6=told("listen", "").startswith("["),
+        ipv6=told("listen").startswith("["),
     )
 
 
@@ -90,7 +82,7 @@ def reads_namespaces(deployment: Mapping[str, Any]) -> bool:
 
 def policy_source(deployment: Mapping[str, Any]) -> tuple[str, str] | None:
     """Return the ConfigMap and the key that the webhook reads its policy from, None for no policy."""
-    path = arguments(deployment).get(flag("policy")) or arguments(deployment).get(variable("policy"))
+    path = _setting(deployment, "policy")
     if not path:
         return None
     spec, file = pod_spec(deployment), PurePosixPath(path)
@@ -119,7 +111,7 @@ def policy_text(client: Client, namespace: str, deployment: Mapping[str, Any]) -
 
 def keyless_rings(client: Client, namespace: str, deployment: Mapping[str, Any]) -> frozenset[str]:
     """Return the rings that run without a key, as the webhook knows them. Raises ApiError."""
-    name = arguments(deployment).get(flag("keyless_rings")) or arguments(deployment).get(variable("keyless_rings"))
+    name = _setting(deployment, "keyless_rings")
     return (name and keyless.read(_config_map(client, namespace, name))) or frozenset()
 
 

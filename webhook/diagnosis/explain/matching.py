@@ -10,11 +10,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum
-from typing import Any
+from typing import Any, ClassVar
 
 from webhook.diagnosis.explain.conditions import FailedError, NotEvaluatedError, holds
 from webhook.diagnosis.explain.entries import Entry, EntryRule
 from webhook.diagnosis.explain.resources import Resource
+from webhook.diagnosis.findings import shortened
 from webhook.objects.raw import mapping
 
 _EXPRESSION_SHOWN = 160
@@ -28,8 +29,7 @@ class ApiRequest:
     namespace: str
     namespace_labels: Mapping[str, str] | None
     object: Mapping[str, Any]
-    operation: str = "CREATE"
-    old: Mapping[str, Any] | None = None
+    operation: ClassVar[str] = "CREATE"
 
     def variables(self) -> dict[str, Any]:
         """Return the variables of conditions, except for the user and `authorizer`."""
@@ -46,7 +46,7 @@ class ApiRequest:
             "operation": self.operation,
             "dryRun": False,
         }
-        return {"object": typed(self.object), "oldObject": self.old and typed(self.old), "request": request}
+        return {"object": typed(self.object), "oldObject": None, "request": request}
 
 
 class Match(Enum):
@@ -74,8 +74,7 @@ class Verdict:
 
 def verdict(entry: Entry, request: ApiRequest) -> Verdict:
     """Return whether the API server would call this entry."""
-    match, by, why = _decided(entry, request)
-    return Verdict(entry, match, by, why, request)
+    return Verdict(entry, *_decided(entry, request), request)
 
 
 def verdicts(entries: Sequence[Entry], requests: Sequence[ApiRequest]) -> list[Verdict]:
@@ -96,7 +95,7 @@ def _decided(entry: Entry, request: ApiRequest) -> tuple[Match, str, str]:
     if unmet:
         told = _told(unmet.key, labels or {})
         return Match.NOT_SENT, "namespaceSelector", f"it wants {unmet}; namespace {request.namespace} {told}"
-    own = _texts(mapping(mapping(request.object, "metadata"), "labels"))
+    own = {k: v for k, v in mapping(mapping(request.object, "metadata"), "labels").items() if isinstance(v, str)}
     unmet = entry.objects.unmet(own)
     if unmet:
         told = f"the {request.resource.kind} {_told(unmet.key, own)}"
@@ -110,19 +109,18 @@ def _decided(entry: Entry, request: ApiRequest) -> tuple[Match, str, str]:
 def _conditions(entry: Entry, request: ApiRequest) -> tuple[Match, str, str]:
     variables = request.variables() if entry.conditions else {}
     failed, unknown = [], []
-    for condition in entry.conditions:
+    for name, expression in entry.conditions:
         try:
-            if not holds(condition.expression, variables):
-                return Match.NOT_SENT, "matchConditions", f"{condition.name} is false: {_cut(condition.expression)}"
+            if not holds(expression, variables):
+                shown = shortened(" ".join(expression.split()), _EXPRESSION_SHOWN)
+                return Match.NOT_SENT, "matchConditions", f"{name} is false: {shown}"
         except FailedError as error:
-            if "object.spec" in condition.expression:
-                unknown.append(
-                    f"{condition.name} is not evaluated: {error}, and what the API server fills in is not known"
-                )
+            if "object.spec" in expression:
+                unknown.append(f"{name} is not evaluated: {error}, and what the API server fills in is not known")
             else:
-                failed.append(f"{condition.name} cannot be evaluated: {error}")
+                failed.append(f"{name} cannot be evaluated: {error}")
         except NotEvaluatedError as error:
-            unknown.append(f"{condition.name} is not evaluated: {error}")
+            unknown.append(f"{name} is not evaluated: {error}")
     if unknown:
         return Match.UNKNOWN, "matchConditions", "; ".join(unknown)
     if failed:
@@ -130,12 +128,6 @@ def _conditions(entry: Entry, request: ApiRequest) -> tuple[Match, str, str]:
         policy = "refuses the request" if entry.fails else "passes it by"
         return match, "matchConditions", f"{failed[0]}, so failurePolicy {policy}"
     return Match.SENT, "", "all its selectors, rules and conditions hold"
-
-
-def _cut(expression: str) -> str:
-    """Return an expression on one line, shortened."""
-    line = " ".join(expression.split())
-    return line if len(line) <= _EXPRESSION_SHOWN else line[: _EXPRESSION_SHOWN - 1] + "…"
 
 
 def _names(rule: EntryRule, request: ApiRequest, *, equivalent: bool) -> bool:
@@ -155,10 +147,6 @@ def _among(name: str, said: Sequence[str]) -> bool:
 
 def _told(key: str, labels: Mapping[str, str]) -> str:
     return f"has {key}={labels[key]}" if key in labels else f"has no label {key}"
-
-
-def _texts(labels: Mapping[str, Any]) -> dict[str, str]:
-    return {key: value for key, value in labels.items() if isinstance(value, str)}
 
 
 def typed(raw: Mapping[str, Any]) -> dict[str, Any]:

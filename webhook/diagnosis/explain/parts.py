@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.diagnosis.findings import shortened
 from webhook.inject import Pod, uninject
 from webhook.objects.raw import mapping, sequence
 
@@ -20,16 +21,14 @@ def parts(pod: Pod, container: str) -> Lines:
     new, old = _target(pod, container), _target(bare, container)
     volumes = {v["name"]: v for v in sequence(mapping(pod, "spec"), "volumes")}
     labels, before = (mapping(mapping(p, "metadata"), "labels") for p in (pod, bare))
+    probes = {name: name + "Probe" for name in ("readiness", "startup", "liveness")}
     return {
-        "args": _without(new.get("args"), old.get("args")),
-        "env": [_variable(v) for v in _without(new.get("env"), old.get("env"))],
-        "ports": [_port(p) for p in _without(new.get("ports"), old.get("ports"))],
-        "probes": [_probe(n, new[n + "Probe"]) for n in ("readiness", "startup", "liveness") if _gained(new, old, n)],
-        "mounts": [_mount(m, volumes) for m in _without(new.get("volumeMounts"), old.get("volumeMounts"))],
-        "init container": [
-            f"{c['name']} ({c['image']})"
-            for c in _without(pod["spec"].get("initContainers"), bare["spec"].get("initContainers"))
-        ],
+        "args": _added(new, old, "args"),
+        "env": [_variable(v) for v in _added(new, old, "env")],
+        "ports": [f"{p['name']} {p['containerPort']}/{p.get('protocol', 'TCP')}" for p in _added(new, old, "ports")],
+        "probes": [_probe(name, new[key]) for name, key in probes.items() if new.get(key) and old.get(key) is None],
+        "mounts": [f"{m['mountPath']} ← {_source(m['name'], volumes)}" for m in _added(new, old, "volumeMounts")],
+        "init container": [f"{c['name']} ({c['image']})" for c in _added(pod["spec"], bare["spec"], "initContainers")],
         "pod": _fs_group(pod, bare),
         "labels": [f"{key}={value}" for key, value in labels.items() if key not in before],
     }
@@ -41,12 +40,9 @@ def _target(pod: Pod, name: str) -> dict[str, Any]:
     return found
 
 
-def _without(new: list[Any] | None, old: list[Any] | None) -> list[Any]:
-    return [item for item in new or () if item not in (old or ())]
-
-
-def _gained(new: Mapping[str, Any], old: Mapping[str, Any], probe: str) -> bool:
-    return new.get(probe + "Probe") is not None and old.get(probe + "Probe") is None
+def _added(new: Mapping[str, Any], old: Mapping[str, Any], key: str) -> list[Any]:
+    before = sequence(old, key)
+    return [item for item in sequence(new, key) if item not in before]
 
 
 def _variable(variable: Mapping[str, Any]) -> str:
@@ -61,11 +57,7 @@ def _variable(variable: Mapping[str, Any]) -> str:
 def short(text: str) -> str:
     """Return a text on one line, shortened and without comments."""
     line = " ⏎ ".join(x.strip() for x in text.strip().splitlines() if not x.lstrip().startswith("#"))
-    return line if len(line) <= _VALUE_SHOWN else line[: _VALUE_SHOWN - 1] + "…"
-
-
-def _port(port: Mapping[str, Any]) -> str:
-    return f"{port['name']} {port['containerPort']}/{port.get('protocol', 'TCP')}"
+    return shortened(line, _VALUE_SHOWN)
 
 
 def _probe(name: str, probe: Mapping[str, Any]) -> str:
@@ -75,11 +67,8 @@ def _probe(name: str, probe: Mapping[str, Any]) -> str:
     return f"{name}: exec {probe['exec']['command'][-1]}{every}"
 
 
-def _mount(mount: Mapping[str, Any], volumes: Mapping[str, Mapping[str, Any]]) -> str:
-    return f"{mount['mountPath']} ← {_source(mount['name'], volumes.get(mount['name'], {}))}"
-
-
-def _source(name: str, volume: Mapping[str, Any]) -> str:
+def _source(name: str, volumes: Mapping[str, Any]) -> str:
+    volume = mapping(volumes, name)
     if "downwardAPI" in volume:
         return "annotation habitat.sh/peers of this pod"
     if "secret" in volume:

@@ -27,7 +27,6 @@ class Resource:
         return path_to(f"{root}/namespaces", namespace, self.plural) if namespace else f"{root}/{self.plural}"
 
     def path(self, namespace: str, name: str) -> str:
-        """Return the path of one object."""
         return path_to(self.collection(namespace), name)
 
 
@@ -36,8 +35,6 @@ DEPLOYMENT = Resource("apps", "v1", "Deployment", "deployments", "deploy")
 STATEFUL_SET = Resource("apps", "v1", "StatefulSet", "statefulsets", "sts")
 DAEMON_SET = Resource("apps", "v1", "DaemonSet", "daemonsets", "ds")
 REPLICA_SET = Resource("apps", "v1", "ReplicaSet", "replicasets", "rs")
-JOB = Resource("batch", "v1", "Job", "jobs", "")
-CRON_JOB = Resource("batch", "v1", "CronJob", "cronjobs", "cj")
 
 RESOURCES = (
     POD,
@@ -45,8 +42,8 @@ RESOURCES = (
     STATEFUL_SET,
     DAEMON_SET,
     REPLICA_SET,
-    JOB,
-    CRON_JOB,
+    Resource("batch", "v1", "Job", "jobs", ""),
+    Resource("batch", "v1", "CronJob", "cronjobs", "cj"),
     Resource("", "v1", "ReplicationController", "replicationcontrollers", "rc"),
     Resource("", "v1", "PodTemplate", "podtemplates", ""),
 )

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Any
 
 from webhook.annotations.situation import EngineSettings, Situation
+from webhook.inject import Pod
 from webhook.objects.namespaces import Namespace
 from webhook.policy.policy import Policy
 
@@ -24,7 +23,9 @@ class Surroundings:
     blind: bool = False
     keyless_rings: frozenset[str] = frozenset()
 
-    def known(self, name: str, namespace: Namespace | None, pod: Mapping[str, Any]) -> Situation:
+    def known(
+        self, name: str, namespace: Namespace | None, pod: Pod, claims: frozenset[str] = frozenset()
+    ) -> Situation:
         """Return the situation with all that is known here. namespace: None if unknown."""
         situation = Situation(
             namespace=name,
@@ -37,11 +38,11 @@ class Surroundings:
         rules = situation.rules
         for layer in namespace.layers if namespace else ():
             rules = rules.with_defaults(layer)
-        return replace(situation, rules=rules)
+        return replace(situation, rules=rules, claim_templates=claims)
 
-    def seen(self, name: str, namespace: Namespace | None, pod: Mapping[str, Any]) -> Situation:
+    def seen(self, name: str, namespace: Namespace | None, pod: Pod, claims: frozenset[str] = frozenset()) -> Situation:
         """Return the situation as the webhook sees it."""
-        return self.known(name, None if self.blind else namespace, pod)
+        return self.known(name, None if self.blind else namespace, pod, claims)
 
 
 UNKNOWN = Surroundings(EngineSettings(shared_rings=None))

@@ -7,15 +7,12 @@ may hold a ring key or a password. So no line is ever repeated: a finding has na
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum
-from typing import TYPE_CHECKING
 
 from webhook.annotations.situation import DOCS_URL
 from webhook.runtime.findings import FindingKind, Severity
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 _READ_LOG = "Read the end of its log: kubectl logs POD -c CONTAINER, with --previous after a restart."
 _DESCRIBE = "kubectl describe pod says more."

@@ -149,6 +149,11 @@ class _Ring:
     def finding(self, code: Code, message: str, pods: Iterable[Member] = ()) -> Finding:
         return Finding(code, message, tuple(map(full_name, pods)))
 
+    def _about(self, code: Code, what: str, pods: Sequence[Member]) -> Iterable[Finding]:
+        """Yield a finding that begins with the names of these pods, if there are any."""
+        if pods:
+            yield self.finding(code, f"{self._names(pods)}: {what}", pods)
+
     # pods
 
     def _pod(self, m: Member) -> PodStatus:
@@ -176,23 +181,18 @@ class _Ring:
 
     def _pod_findings(self) -> Iterable[Finding]:
         by_hand = [m for m in self.members if not m.injected and not m.gone]
-        if by_hand:
-            what = f"{self._names(by_hand)}: labeled habitat.sh/ring, but not injected"
-            yield self.finding(Code.NOT_INJECTED, what, by_hand)
+        yield from self._about(Code.NOT_INJECTED, "labeled habitat.sh/ring, but not injected", by_hand)
         unlabelled = [m for m in self.present if not _labelled(m)]
-        if unlabelled:
-            what = f"{self._names(unlabelled)}: injected, but the label habitat.sh/service is missing"
-            yield self.finding(Code.LABEL_REMOVED, what, unlabelled)
+        yield from self._about(Code.LABEL_REMOVED, "injected, but the label habitat.sh/service is missing", unlabelled)
         seen = self.known.scope.namespace in ("", self.ring.namespace)
         lost = stranded(self.ring, self.present) if seen else []
-        if lost:
-            what = f"{self._names(lost)}: discovery dns, but no pod that is ready and has discovery managed"
-            yield self.finding(Code.NOTHING_TO_JOIN, what, lost)
+        yield from self._about(
+            Code.NOTHING_TO_JOIN, "discovery dns, but no pod that is ready and has discovery managed", lost
+        )
         others = [m for m in self.present if m not in lost and not self._waits(m)]
         yield from startup.findings(others, self.known.reasons, self.name)
         without = [m for m in self.present if m.running_since is not None and not m.address]
-        if without:
-            yield self.finding(Code.NO_IPV4, f"{self._names(without)}: running without an IPv4 address", without)
+        yield from self._about(Code.NO_IPV4, "running without an IPv4 address", without)
 
     def _names(self, pods: Sequence[Member]) -> str:
         return listed([self.name(m) for m in pods])
@@ -215,15 +215,13 @@ class _Ring:
     def _peer_findings(self) -> Iterable[Finding]:
         nodes, told, strangers = self.graph.nodes, self.graph.told, self.graph.strangers
         alone = [m for m in nodes if not told[m.uid] and not (self.in_part and m.uid in strangers)]
-        if alone and len(nodes) > 1 and not self._whole():
+        if len(nodes) > 1 and not self._whole():
             others = f"{len(nodes) - 1} other {'pods live' if len(nodes) > 2 else 'pod lives'}"
-            what = f"{self._names(alone)}: no live peer in the list, though {others} in the ring"
-            yield self.finding(Code.NO_PEER, what, alone)
+            yield from self._about(Code.NO_PEER, f"no live peer in the list, though {others} in the ring", alone)
         own = [m for m in nodes if m.address in (m.peers or ())]
-        if own:
-            yield self.finding(Code.OWN_ADDRESS, f"{self._names(own)}: the list names the pod itself", own)
+        yield from self._about(Code.OWN_ADDRESS, "the list names the pod itself", own)
         yield from self._strangers()
-        joined = self.graph.joined
+        joined = [group for group in self.graph.groups if len(group) > 1]  # a pod alone may be waiting for its list
         if len(joined) > 1 and not self.in_part and not self._whole():
             groups = " | ".join(self._names(group) for group in joined)
             lone = [m for group in joined[1:] for m in group]
@@ -280,7 +278,10 @@ class _Ring:
     # keys
 
     def _keys(self) -> tuple[KeyStatus, ...]:
-        missed = self._missed_keys()
+        # The kubelet also says that a Secret is missing, for users who may not read Secrets.
+        why = self.known.reasons
+        waiting = (m for m in self.present if m.uid in why and why[m.uid] == causes.missing("Secret", m.key_secret))
+        missed = {(m.namespace, m.key_secret) for m in waiting}
         found = {}
         for m in self.present:
             if m.key_secret:
@@ -292,29 +293,20 @@ class _Ring:
                 found[place] = KeyStatus(*place, managed, presence)
         return tuple(found[place] for place in sorted(found))
 
-    def _missed_keys(self) -> set[tuple[str, str]]:
-        """Return the Secrets that are missing according to the kubelet, for users who may not read Secrets."""
-        reasons = self.known.reasons
-        return {
-            (m.namespace, m.key_secret)
-            for m in self.present
-            if m.uid in reasons and reasons[m.uid] == causes.missing("Secret", m.key_secret)
-        }
-
     def _key_findings(self) -> Iterable[Finding]:
         for key in self.keys:
             if key.presence is Presence.MISSING:
                 users = [m for m in self.present if (m.namespace, m.key_secret) == (key.namespace, key.secret)]
                 yield self.finding(Code.KEY_NOT_MADE, f"the Secret {key.namespace}/{key.secret} is missing", users)
-                if waiting := [m for m in users if m.running_since is None]:
-                    what = f"{self._names(waiting)}: waiting for the Secret {key.namespace}/{key.secret}"
-                    yield self.finding(Code.WAITS_FOR_KEY, what, waiting)
+                waiting = [m for m in users if m.running_since is None]
+                yield from self._about(
+                    Code.WAITS_FOR_KEY, f"waiting for the Secret {key.namespace}/{key.secret}", waiting
+                )
         bare = [m for m in self.present if not m.keyed]
         if runs_without_key(self.ring, self.members, self.object) and not all(m.declines_key for m in bare):
             yield self.finding(Code.NO_KEY, "the pods of the ring have no key")
-        if bare and self.keys:
-            what = f"{self._names(bare)}: without a ring key, though other pods of the ring have one"
-            yield self.finding(Code.KEYS_DIFFER, what, bare)
+        if self.keys:
+            yield from self._about(Code.KEYS_DIFFER, "without a ring key, though other pods of the ring have one", bare)
 
     # the rest
 

@@ -22,11 +22,6 @@ class Graph:
     strangers: Mapping[str, tuple[str, ...]]
     groups: tuple[tuple[Member, ...], ...]
 
-    @property
-    def joined(self) -> tuple[tuple[Member, ...], ...]:
-        """Return the groups of two or more pods. A pod alone may be waiting for its list."""
-        return tuple(group for group in self.groups if len(group) > 1)
-
 
 def draw(members: Iterable[Member]) -> Graph:
     """Return the graph of the live members among these."""

@@ -1,0 +1,63 @@
+"""An API server with fixed answers, for commands that only read."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qsl, urlsplit
+
+from click.testing import Result
+
+from tests.cli.running import run
+from tests.kube.server import Request, scripted
+from tests.support.tls import Files
+from webhook.kube.paths import resource_of
+
+
+class Api(dict[str, Any]):
+    """Answers by the end of their path: an object, the items of a list, bytes, or the status of an error.
+
+    Other collections are empty, and other objects missing. Selectors are ignored, and watches fail. The context has the
+    namespace shop.
+    """
+
+    def __init__(self, kubeconfig: Path) -> None:
+        super().__init__({"namespaces/shop": {"metadata": {"name": "shop"}}})
+        self.kubeconfig, self.url = kubeconfig, ""
+        self.asked: list[tuple[str, dict[str, str]]] = []
+        self.patches: list[tuple[str, Any]] = []
+        self.on_patch: Callable[[], None] = lambda: None
+
+    def answer(self, request: Request) -> None:
+        url = urlsplit(request.path)
+        self.asked.append((url.path, dict(parse_qsl(url.query))))
+        if request.command == "PATCH":
+            self.patches.append((url.path, json.loads(request.body)))
+            self.on_patch()
+        usual = [] if url.path.endswith(f"/{resource_of(url.path)}") else 404
+        found = next((value for end, value in self.items() if url.path.endswith(f"/{end}")), usual)
+        match 500 if "watch=true" in url.query else found:
+            case int(code):
+                request.send(code, {"kind": "Status", "code": code, "message": "sorry"})
+            case list():
+                request.send(200, {"metadata": {"resourceVersion": "1"}, "items": found})
+            case _:
+                request.send(200, found)
+
+    def run(self, *arguments: str, stdin: str | None = None) -> Result:
+        return run(*arguments, "--kubeconfig", self.kubeconfig, stdin=stdin)
+
+    def json(self, *arguments: str) -> Any:
+        return json.loads(self.run(*arguments, "-o", "json").stdout)
+
+
+@contextmanager
+def answering(directory: Path, tls: Files | None = None) -> Iterator[Api]:
+    api = Api(directory / "kubeconfig")
+    with scripted(api.answer, tls) as server:
+        server.kubeconfig(api.kubeconfig)
+        api.url = server.url
+        yield api

@@ -1,0 +1,126 @@
+"""What each check makes of what was read."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+
+from tests.cli.api import Api
+from tests.controller.certificates.world import TLS, Kept, World
+from tests.support.manifests import install
+from webhook import __version__
+from webhook.diagnosis.certificates import Found, report
+from webhook.diagnosis.check import before, checks
+from webhook.diagnosis.check.check import Check
+from webhook.diagnosis.check.seen import ClusterSnapshot
+from webhook.diagnosis.explain.installed import shipped
+from webhook.diagnosis.explain.resources import of_kind
+from webhook.runtime.build import commit, named
+
+
+def answer(check: Check, **read: Any) -> str:
+    """Severity and message. read: what differs from an installation that works."""
+    usual = {"admission": deployment(), "controller": deployment(), "entries": shipped(), "namespace": "hab"}
+    seen = SimpleNamespace(**{"client": SimpleNamespace(url="it"), **usual, **read})
+    result = check.answer(cast("ClusterSnapshot", seen))
+    return f"{result.severity.value}: {result.message}"
+
+
+def deployment(*args: str, replicas: int = 2, image: str = "") -> dict[str, Any]:
+    container = {"args": list(args), "image": image, "volumeMounts": [{"name": "v", "mountPath": "/etc"}]}
+    pod = {"containers": [container], "volumes": [{"name": "v", "configMap": {"name": "rules"}}]}
+    return {
+        "metadata": {"name": "hab", "labels": {"app.kubernetes.io/version": "0.2.0-dev"}},
+        "spec": {"replicas": replicas, "template": {"spec": pod}},
+        "status": {"readyReplicas": replicas},
+    }
+
+
+def policy(rule: str) -> dict[str, Any]:
+    text = f"apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules:\n- {{name: a, {rule}}}\n".encode()
+    return {"admission": deployment("--policy=/etc/p.yaml"), "policy": text}
+
+
+def guarded(args: str, more: str = "", unbound: str = "") -> dict[str, Any]:
+    """A controller with these arguments, and admission policies that are named like it."""
+    names = [f"hab-{what}" for what in f"pods services secrets {more}".split()]
+    found = [{"metadata": {"name": name}, "spec": {"policyName": name != unbound and name}} for name in names]
+    return {"controller": deployment(*args.split()), "client": SimpleNamespace(list=lambda *_, **__: [(found, "")])}
+
+
+RULES, FORCE = "ConfigMap hab/rules, key p.yaml", "force: {ring-key: managed}"
+NO_CA, FOLLOW = "--certificates=none", "--certificates=none --follow-builder=x"
+CASES = [
+    (checks.api_server, {"version": {"gitVersion": "v1.30.0-eks-1"}}, "ok: "),
+    (checks.api_server, {"version": {"gitVersion": "v1.29.9"}}, "error: "),
+    (checks.clock, {"skew": None}, "note: "),
+    (checks.clock, {"skew": 1.0}, "ok: "),
+    (checks.clock, {"skew": -6.0}, "note: this machine's clock is 6 s behind the API server's"),
+    (checks.clock, {"skew": 400.0}, "error: "),
+    (checks.webhooks, {"entries": [e for e in shipped() if not e.mutating]}, "error: "),
+    (checks.replicas, {"admission": deployment(replicas=1)}, "ok: "),
+    (checks.replicas, {"admission": deployment(replicas=0)}, "error: "),
+    (checks.replicas, {"controller": None}, "note: "),
+    (checks.failure_policy, {"admission": deployment(replicas=1)}, "note: failurePolicy Fail with one replica"),
+    (checks.failure_policy, {"entries": [*shipped(), replace(shipped()[0], fails=False)]}, "note: failurePolicy Ig"),
+    (checks.failure_policy, {"entries": []}, "note: not checked"),
+    (checks.admission_policies, {"controller": None}, "note: "),
+    (checks.admission_policies, guarded(NO_CA), "ok: 3 admission policies are in force"),
+    (checks.admission_policies, guarded(NO_CA, unbound="hab-pods"), "error: missing: hab-pods (not bound)"),
+    (checks.admission_policies, guarded("--certificates=managed"), "error: missing: hab-webhooks"),
+    (checks.admission_policies, guarded(FOLLOW), "error: missing: hab-workloads"),
+    (checks.admission_policies, guarded(FOLLOW, "workloads"), "ok: 4 "),
+    (checks.policy, policy(FORCE), f"ok: {RULES}: 1 rule, generation "),
+    (checks.policy, policy("farce: {}"), f"error: {RULES} is invalid: p.yaml:4:"),
+    (
+        checks.policy,
+        policy(FORCE + ", match: {namespaces: [kube-system]}"),
+        f"note: {RULES}: 1 rule; warning in line 4",
+    ),
+]
+
+
+@pytest.mark.parametrize(("check", "read", "expected"), CASES, ids=[check.name for check, _, _ in CASES])
+def test_check_judges_what_was_read(check: Check, read: dict[str, Any], expected: str) -> None:
+    assert answer(check, **read).startswith(expected)
+
+
+@pytest.mark.parametrize(("end", "image"), [(":mine", ", image mine"), ("@sha256:0123", "")])
+@pytest.mark.parametrize(("agrees", "severity"), [(True, "ok"), (None, "ok"), (False, "note")])
+def test_versions_differ_only_if_the_injections_do(end: str, image: str, agrees: bool | None, severity: str) -> None:
+    admission = deployment(image=f"registry.example.com:5000/habitat-webhook{end}")
+    said = answer(checks.versions, admission=admission, trial=SimpleNamespace(build="1 (abc)"), agrees=agrees)
+    own = named(__version__, commit())
+    assert said == f"{severity}: command line {own}, manifests 0.2.0.dev0{image}, running webhook 1 (abc)"
+
+
+def test_certificate_of_another_program_must_exist_and_be_valid() -> None:
+    world = World()
+    Kept(world).reconcile()
+    foreign = replace(world.secrets[TLS], ours=False)
+    for days, serving, expected in (
+        (0, foreign, "ok: another program, such as cert-manager, manages"),
+        (31, foreign, "error: Secret/tls in namespace hab: the certificate has expired"),
+        (0, None, "error: Secret hab/tls is missing"),
+    ):
+        found = Found(world.now + timedelta(days=days), None, serving, (), "hab/ca", "hab/tls")
+        assert answer(checks.certificates, certificates=report(found)).startswith(expected)
+
+
+def test_check_misses_the_config_map_of_the_policy_and_reads_only_our_webhooks(api: Api) -> None:
+    api["deployments"] = [deployment("--policy=/etc/p.yaml")]
+    assert "rules, key p.yaml is missing: new pods of the webhook wait for it" in api.run("check").stdout
+    first = next(query for path, query in api.asked if path.endswith("/mutatingwebhookconfigurations"))
+    assert first["labelSelector"] == "app.kubernetes.io/name=habitat-webhook"
+
+
+def test_install_permissions_are_those_that_the_manifest_needs() -> None:
+    kinds = {True: set(), False: set()}
+    for raw in install():
+        resource = of_kind(raw["apiVersion"], raw["kind"])
+        kinds["namespace" in raw["metadata"]].add((resource.group, resource.plural))
+    assert kinds == {True: set(before.NAMESPACED), False: {("", "namespaces"), *before.CLUSTER_WIDE}}

@@ -1,0 +1,3 @@
+from tests.cli.conftest import api
+
+__all__ = ["api"]
