@@ -20,6 +20,8 @@ from tests.cli.running import run
 from tests.controlplane.client import wait_for
 from tests.support.controller import controller
 
+ROOT = Path(__file__).parents[2]
+
 
 def test_port_that_is_taken_is_named_with_what_to_do(api: Api) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
@@ -74,7 +76,7 @@ def test_serve_without_a_kubeconfig_exits_with_2_and_names_it(monkeypatch: pytes
 def test_commands_in_the_help_of_certs_dev_work_as_typed(tmp_path: Path) -> None:
     """On a machine without a cluster. Only the ports are others, because a test may not take fixed ones."""
     free = {f"HABITAT_WEBHOOK_{name}": "127.0.0.1:0" for name in ("LISTEN", "METRICS_LISTEN")}
-    environment = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), **free}
+    environment = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "PYTHONPATH": str(ROOT), **free}
     example = run("certs", "dev", "--help").stdout.partition("Example:")[2]
     make, serve = [[sys.executable, "-m", "webhook", *shlex.split(line)[1:]] for line in example.strip().splitlines()]
     subprocess.run(make, cwd=tmp_path, env=environment, check=True, capture_output=True)
