@@ -6,6 +6,7 @@ import socket
 import time
 from collections.abc import Callable
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -234,6 +235,7 @@ def test_address_where_nothing_answers(monkeypatch: pytest.MonkeyPatch) -> None:
         taken.bind(("127.0.0.1", 0))  # and nothing listens
         url = f"http://127.0.0.1:{taken.getsockname()[1]}"
         assert problem(Builder(url)) == f"{url} does not answer (Connection refused); try again later"
-    assert "http://builder.invalid has a host name that does not exist" in problem(Builder("http://builder.invalid"))
     with scripted(lambda request: request.send(403, b"")) as refusing:
         assert "answered 403 Forbidden; check the address of Builder" in problem(Builder(refusing.url))
+    monkeypatch.setattr(socket, "getaddrinfo", Mock(side_effect=socket.gaierror(socket.EAI_NONAME, "unknown")))
+    assert "http://builder.invalid has a host name that does not exist" in problem(Builder("http://builder.invalid"))
