@@ -109,13 +109,9 @@ def _authority(data: Mapping[str, bytes], keys: tuple[str, str]) -> Authority | 
         authority = Authority.load(certificate, key)
     except CertificateError as error:
         # Omit the cause, whose text may contain what was read.
-        raise CertificateError(f"{keys[0]} and {keys[1]}: {_sayable(error)}") from None
+        raise CertificateError(f"{keys[0]} and {keys[1]}: {str(error).partition(':')[0]}") from None
     _check_ours(authority.certificate, keys[0])
     return authority
-
-
-def _sayable(error: CertificateError) -> str:
-    return str(error).partition(":")[0]
 
 
 def _old(data: Mapping[str, bytes]) -> tuple[Old, ...]:

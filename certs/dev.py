@@ -8,7 +8,7 @@ from __future__ import annotations
 import contextlib
 import os
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -73,22 +73,12 @@ def write(bundle: Bundle, directory: Path) -> None:
     not match, and keeps its old certificate. Raises OSError.
     """
     directory.mkdir(parents=True, exist_ok=True)
-    write_files(
-        directory,
-        {
-            CA_KEY: bundle.authority.key_pem(),
-            CA_CERTIFICATE: bundle.ca,
-            KEY: bundle.key,
-            CERTIFICATE: bundle.certificate,
-        },
-    )
-
-
-def write_files(directory: Path, files: Mapping[str, bytes]) -> None:
-    """Write files to an existing directory in this order. Only the owner can read files named *.key.
-
-    All files are written under temporary names first, and then renamed. Raises OSError.
-    """
+    files = {
+        CA_KEY: bundle.authority.key_pem(),
+        CA_CERTIFICATE: bundle.ca,
+        KEY: bundle.key,
+        CERTIFICATE: bundle.certificate,
+    }
     with contextlib.ExitStack() as staged:
         ready = [
             _stage(staged, directory / name, content, _PRIVATE if name.endswith(".key") else _PUBLIC)

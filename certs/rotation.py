@@ -140,9 +140,7 @@ def decide(view: Snapshot, policy: RotationPolicy) -> Step:
         return Step(RotationAction.CREATE, "there is no CA")
     where = state(kept, view.now)
     if where is CaState.EARLY:
-        return Step(
-            RotationAction.WAIT, f"the CA is not valid before {_time(kept.current.certificate.not_valid_before_utc)}"
-        )
+        return _early("CA", kept.current.certificate)
     if where is CaState.EXPIRED:
         if kept.next and bundle.valid(kept.next.certificate, view.now):
             return Step(RotationAction.SIGN, "the current CA has expired")
@@ -235,8 +233,7 @@ def _leaf(view: Snapshot, kept: Authorities, policy: RotationPolicy) -> Step:
     if serving is None:
         return Step(RotationAction.ISSUE, "there is no valid certificate")
     if view.now < serving.certificate.not_valid_before_utc and not view.renew:
-        begin = _time(serving.certificate.not_valid_before_utc)
-        return Step(RotationAction.WAIT, f"the certificate is not valid before {begin}")
+        return _early("certificate", serving.certificate)
     if not bundle.verifies(serving.certificate, kept.certificates, view.now):
         return Step(RotationAction.ISSUE, "no trusted CA verifies the certificate")
     if _signed_by_current(serving, kept):
@@ -255,9 +252,7 @@ def _leaf(view: Snapshot, kept: Authorities, policy: RotationPolicy) -> Step:
     if serving.bundle != kept.bundle():
         return Step(RotationAction.BUNDLE, "the CA bundle stored with the certificate is outdated")
     if kept.next and view.now < kept.next.certificate.not_valid_before_utc:
-        return Step(
-            RotationAction.WAIT, f"the next CA is not valid before {_time(kept.next.certificate.not_valid_before_utc)}"
-        )
+        return _early("next CA", kept.next.certificate)
     if kept.next:
         return Step(
             RotationAction.WAIT, "the next CA is published and will sign when every caBundle has had it for a while"
@@ -324,5 +319,6 @@ def leaf_after(step: Step, view: Snapshot, policy: RotationPolicy) -> dict[str, 
     raise ValueError(f"{step.action} does not change the leaf as it is")
 
 
-def _time(at: datetime) -> str:
-    return f"{at:%Y-%m-%d %H:%M} UTC"
+def _early(what: str, certificate: x509.Certificate) -> Step:
+    begin = certificate.not_valid_before_utc
+    return Step(RotationAction.WAIT, f"the {what} is not valid before {begin:%Y-%m-%d %H:%M} UTC")

@@ -1,4 +1,4 @@
-"""Store the CA and the webhook's certificate in a Secret or in a directory.
+"""Store the CA and the webhook's certificate in Secrets.
 
 Each write states what was read. If another process has written since, the write fails with Changed, and the caller
 reads again. So if several processes start at the same time, one creates the CA and all of them use it.
@@ -7,17 +7,10 @@ reads again. So if several processes start at the same time, one creates the CA 
 from __future__ import annotations
 
 import base64
-import binascii
 import contextlib
-import fcntl
-import hashlib
-import os
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any, Protocol
-
-from certs.dev import write_files
 
 MANAGED_BY = ("app.kubernetes.io/managed-by", "habitat-webhook")
 REQUESTED = "habitat.sh/renewal-requested"
@@ -99,7 +92,7 @@ class Secret:
         try:
             found = self._api.get(self.path, seconds=_CALL_SECONDS)
         except Exception as error:
-            if _status(error) == _NOT_FOUND:
+            if getattr(error, "status", None) == _NOT_FOUND:
                 return None
             raise
         return stored(found)
@@ -130,11 +123,11 @@ class Secret:
 
 
 def stored(secret: Mapping[str, Any]) -> Stored:
-    """Read a Secret from the API. Invalid base64 counts as empty."""
+    """Read a Secret from the API."""
     metadata = secret["metadata"]
     key, value = MANAGED_BY
     return Stored(
-        {name: _decoded(text) for name, text in (secret.get("data") or {}).items()},
+        {name: from_base64(text) for name, text in (secret.get("data") or {}).items()},
         ours=(metadata.get("labels") or {}).get(key) == value,
         requested=REQUESTED in (metadata.get("annotations") or {}),
         version=metadata["resourceVersion"],
@@ -142,10 +135,11 @@ def stored(secret: Mapping[str, Any]) -> Stored:
     )
 
 
-def _decoded(text: str) -> bytes:
+def from_base64(text: str) -> bytes:
+    """Decode a value of the API. Invalid base64 counts as empty."""
     try:
         return base64.b64decode(text, validate=True)
-    except (binascii.Error, ValueError):
+    except ValueError:
         return b""
 
 
@@ -154,64 +148,6 @@ def _unless_changed(*statuses: int) -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        if _status(error) in statuses:
+        if getattr(error, "status", None) in statuses:
             raise Changed from None
         raise
-
-
-def _status(error: Exception) -> int | None:
-    status = getattr(error, "status", None)
-    return status if isinstance(status, int) else None
-
-
-class Directory:
-    """Stores the files in a directory. A file named `renewal-requested` requests a new certificate."""
-
-    _LOCK, _REQUEST = ".lock", REQUESTED.rpartition("/")[2]
-
-    def __init__(self, path: Path) -> None:
-        self.name = str(path)
-        self._path = path
-
-    def read(self) -> Stored | None:
-        """Return the content, or None if there is none. Raises OSError, as all methods do."""
-        with self._locked():
-            return self._read()
-
-    def create(self, data: Mapping[str, bytes]) -> None:
-        with self._locked():
-            if self._read() is not None:
-                raise Changed
-            write_files(self._path, data)
-
-    def replace(self, read: Stored, data: Mapping[str, bytes], *, answers: bool) -> None:
-        with self._locked():
-            now = self._read()
-            if now is None or now.version != read.version:
-                raise Changed
-            write_files(self._path, data)
-            for name in now.data.keys() - data.keys():
-                (self._path / name).unlink()
-            if answers:
-                (self._path / self._REQUEST).unlink(missing_ok=True)
-
-    def _read(self) -> Stored | None:
-        files = sorted(p for p in self._path.iterdir() if not p.name.startswith(".") and p.name != self._REQUEST)
-        if not files:
-            return None
-        data = {path.name: path.read_bytes() for path in files}
-        digest = hashlib.sha256()
-        for name, content in data.items():
-            digest.update(f"{name} {len(content)} ".encode() + content)
-        requested = (self._path / self._REQUEST).exists()
-        return Stored(data, ours=True, requested=requested, version=digest.hexdigest())
-
-    @contextlib.contextmanager
-    def _locked(self) -> Iterator[None]:
-        self._path.mkdir(parents=True, exist_ok=True)
-        handle = os.open(self._path / self._LOCK, os.O_CREAT | os.O_RDWR, 0o600)
-        try:
-            fcntl.flock(handle, fcntl.LOCK_EX)
-            yield
-        finally:
-            os.close(handle)

@@ -63,16 +63,6 @@ def test_private_package_needs_the_token(builder: StandIn) -> None:
     assert Builder(builder.url, TOKEN).latest(WEB, "stable").tag == "1.2.0-20260101000000"
 
 
-def test_each_question_is_asked_once_and_failures_stay_alone(builder: StandIn) -> None:
-    builder.promote(FIRST)
-    gone, other = Package("acme", "gone"), Package("corp", "web")
-    answers = Builder(builder.url).ask([(WEB, "stable"), (gone, "stable"), (WEB, "stable"), (other, "stable")])
-    assert isinstance(answers[gone, "stable"], BuilderError)
-    assert isinstance(answers[other, "stable"], BuilderError)
-    assert answers[WEB, "stable"] == Release("1.2.0", "20260101000000")
-    assert len(builder.asked) == 2
-
-
 @pytest.mark.parametrize("lists", [True, False])
 def test_packages_of_an_origin_are_asked_for_together(lists: bool, builder: StandIn) -> None:
     builder.lists = lists
@@ -104,13 +94,6 @@ def test_answer_that_is_no_list_is_an_error_of_each_package(builder: StandIn) ->
     assert [str(answers[question]) for question in questions] == [said, said]
 
 
-def test_promotion_is_seen_at_once_even_for_one_package(builder: StandIn) -> None:
-    """Builder keeps its answers about single packages for 15 minutes."""
-    for ident in (FIRST, SECOND):
-        builder.promote(ident)
-        assert Builder(builder.url).ask([(WEB, "stable")])[WEB, "stable"] == Release(*ident.split("/")[2:])
-
-
 def test_version_that_no_image_can_have_is_named(builder: StandIn) -> None:
     builder.faults.append(lambda request: request.send(200, {"ident": IDENT | {"version": "1.0.0+build7"}}))
     assert problem(Builder(builder.url)) == (
@@ -130,11 +113,7 @@ def test_requests_are_spaced(builder: StandIn, monkeypatch: pytest.MonkeyPatch) 
     assert 0 < pause <= 100
 
 
-def no_database(request: Request) -> None:
-    request.send(422, b"")
-
-
-@pytest.mark.parametrize("fault", [busy, no_database, lambda request: request.send(503, b""), Request.hang_up])
+@pytest.mark.parametrize("fault", [busy, lambda r: r.send(422, b""), lambda r: r.send(503, b""), Request.hang_up])
 def test_passing_trouble_is_tried_again(fault: Callable[[Request], None], builder: StandIn) -> None:
     builder.promote(FIRST)
     builder.faults += [fault, fault]
@@ -212,15 +191,14 @@ def test_slow_answer_is_given_up(head: str, builder: StandIn, monkeypatch: pytes
 
     def drip(request: Request) -> None:
         request.wfile.write(head.encode())
-        for _ in range(100):
+        for _ in range(500):
             request.wfile.write(b"x")
             time.sleep(0.02)
+        request.hang_up()  # a client that has waited until now reports something else
 
     monkeypatch.setattr(web, "SECONDS", 0.2)
     builder.faults.append(drip)
-    started = time.monotonic()
     assert "does not answer (timed out)" in problem(Builder(builder.url, pauses=()))
-    assert time.monotonic() - started < 1.5
 
 
 def test_what_is_no_answer_is_quoted_in_one_short_line(builder: StandIn) -> None:

@@ -138,15 +138,6 @@ def test_manifest_of_a_leader_group(builder: StandIn) -> None:
     assert len(made(builder, "core/redis", "--topology", "leader", "--accept-license")) == 3
 
 
-def test_default_becomes_a_setting_when_its_comment_signs_are_removed(builder: StandIn) -> None:
-    text = new(builder, "core/redis").stdout
-    for line in ("habitat.sh/config: |", "[cluster]", "port = 16379"):
-        text = text.replace(f"# {line}", line)
-    config = pod(values(text)[0])[0]["habitat.sh/config"]
-    assert rtoml.loads(config) == {"cluster": {"port": 16379}}
-    assert inject(text).exit_code == 0
-
-
 def test_options_are_in_the_manifest(builder: StandIn) -> None:
     options = ("--name", "store", "--replicas", "2", "-n", "shop", "--config", "port = 7000", "--restricted")
     deployment, service = made(builder, "core/redis", *options)
@@ -284,6 +275,7 @@ def test_text_of_several_lines_can_be_changed(builder: StandIn) -> None:
     block = text[text.index("# habitat.sh/config") : text.index("    spec:\n")]
     active = text.replace(block, re.sub("# ?", "", block))
     assert rtoml.loads(pod(values(active)[0])[0]["habitat.sh/config"]) == {"text": "a\n\nb", "log": {"level": "info"}}
+    assert inject(active).exit_code == 0
 
 
 @pytest.mark.parametrize(

@@ -24,8 +24,13 @@ def registry() -> Iterator[RegistryStandIn]:
         yield made
 
 
-def asking(registry: RegistryStandIn, config: Path | str = "") -> Registries:
-    return Registries(registries([f"http://{registry.host}"], str(config)), Web())
+def asking(registry: RegistryStandIn, config: str = "", *trusted: str) -> Registries:
+    return Registries(registries([registry.server.url, *trusted], config), Web())
+
+
+def logins(folder: Path, auths: dict[str, dict[str, str]]) -> str:
+    (folder / "config.json").write_text(json.dumps({"auths": auths}))
+    return str(folder / "config.json")
 
 
 def test_image_is_found_with_a_token_and_asked_for_once(registry: RegistryStandIn) -> None:
@@ -44,9 +49,9 @@ def test_private_image_needs_the_credential(
     entry: dict[str, str], server: str, registry: RegistryStandIn, tmp_path: Path
 ) -> None:
     registry.private.add("acme/web")
-    image, config = f"{registry.host}/acme/web:1.0-1", tmp_path / "config.json"
+    image = f"{registry.host}/acme/web:1.0-1"
     assert "answered 401 Unauthorized, without a token; check follow.registrySecret" in asking(registry).problem(image)
-    config.write_text(json.dumps({"auths": {server.format(registry.host): entry}}))
+    config = logins(tmp_path, {server.format(registry.host): entry})
     assert asking(registry, config).problem(image) == ""
 
 
@@ -71,14 +76,16 @@ def test_redirects_are_not_followed(registry: RegistryStandIn) -> None:
     assert registry.server.requests == []
 
 
-def test_credential_does_not_reach_a_token_service_elsewhere(registry: RegistryStandIn, tmp_path: Path) -> None:
-    config = tmp_path / "config.json"
-    config.write_text(json.dumps({"auths": {registry.host: {"username": USER, "password": PASSWORD}}}))
-    with scripted(lambda request: request.send(200, {"token": "x"})) as other:
+def test_credential_goes_elsewhere_only_if_that_is_listed(registry: RegistryStandIn, tmp_path: Path) -> None:
+    config = logins(tmp_path, {registry.host: {"username": USER, "password": PASSWORD}})
+    image = f"{registry.host}/acme/web:1.0-1"
+    with scripted(lambda request: request.send(200, {"token": "for-acme/web"})) as other:
         registry.realm = other.url.replace("127.0.0.1", "localhost")
-        said = asking(registry, config).problem(f"{registry.host}/acme/web:1.0-1")
-    assert "which is not on its domain" in said
-    assert other.requests == []
+        said = asking(registry, config).problem(image)
+        assert said.endswith("which is not on its domain; if you trust it, add its host to follow.registries")
+        assert other.requests == []
+        assert asking(registry, config, registry.realm).problem(image) == ""
+        assert [request.headers["Authorization"] for request in other.requests] == [BASIC]
 
 
 @pytest.mark.parametrize(
@@ -130,10 +137,9 @@ def test_registry_that_does_not_answer_is_asked_once() -> None:
 
 
 def test_docker_hub_has_several_names(tmp_path: Path) -> None:
-    config = tmp_path / "config.json"
-    config.write_text(json.dumps({"auths": {"https://index.docker.io/v1/": {"auth": "eA=="}}}))
+    config = logins(tmp_path, {"https://index.docker.io/v1/": {"auth": "eA=="}})
     for name in ("docker.io", "index.docker.io"):
-        allowed = registries([name], str(config))
+        allowed = registries([name], config)
         assert allowed.find("docker.io", "acme/web") == Registry("https://registry-1.docker.io", "eA==")
         assert "eA==" not in repr((allowed, allowed.find("docker.io", "acme/web")))
     for name in ("redis:7", "acme/web:1", "docker.io/acme/web:1", "index.docker.io/acme/web:1"):
@@ -166,24 +172,11 @@ def test_credential_is_the_one_that_the_kubelet_takes(image: str, credential: st
         "*.corp.example": "any",
         "us.corp.example": "us",
     }
-    config = tmp_path / "config.json"
     auths = {place: {"username": "u", "password": password} for place, password in entries.items()}
-    config.write_text(json.dumps({"auths": auths}))
+    config = logins(tmp_path, auths)
     read = Image.read(image)
-    found = registries([], str(config)).find(read.registry, read.path)
+    found = registries([], config).find(read.registry, read.path)
     if credential is None:
         assert found is None
     else:
         assert found == Registry(f"https://{read.registry}", b64encode(f"u:{credential}".encode()).decode())
-
-
-def test_token_service_elsewhere_is_used_if_it_is_listed(registry: RegistryStandIn, tmp_path: Path) -> None:
-    registry.private.add("acme/web")
-    config = tmp_path / "config.json"
-    config.write_text(json.dumps({"auths": {registry.host: {"username": USER, "password": PASSWORD}}}))
-    elsewhere = registry.server.url.replace("127.0.0.1", "localhost")
-    registry.realm = f"{elsewhere}/token"
-    image, own = f"{registry.host}/acme/web:1.0-1", f"http://{registry.host}"
-    refused = Registries(registries([own], str(config)), Web()).problem(image)
-    assert refused.endswith("if you trust it, add its host to follow.registries")
-    assert Registries(registries([own, elsewhere], str(config)), Web()).problem(image) == ""

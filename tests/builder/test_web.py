@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import select
 import socket
-import ssl
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
-from tests.kube.server import Request, scripted
+from tests.kube.proxies import Http, proxy
+from tests.kube.server import scripted
 from tests.support.tls import Files
 from webhook.builder.web import NoAnswerError, Web
 
@@ -20,10 +19,7 @@ def test_server_with_an_own_authority_is_reached_directly_and_through_a_proxy(
 ) -> None:
     files = Files(tmp_path)
     files.issue()
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(files.certificate, files.key)
-    with scripted(lambda request: request.send(200, ["well"])) as server, scripted(lambda _: None) as proxy:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
+    with scripted(lambda r: r.send(200, ["well"]), files) as server, proxy(Http, server.server_port) as between:
         url = f"https://localhost:{server.server_port}/"
         with pytest.raises(NoAnswerError, match="a certificate that is not trusted") as error:
             Web(setting="follow.caConfigMap").send(url, {})
@@ -31,24 +27,9 @@ def test_server_with_an_own_authority_is_reached_directly_and_through_a_proxy(
         assert Web(str(files.ca)).send(url, {}).json() == ["well"]
         monkeypatch.delenv("NO_PROXY")
         monkeypatch.delenv("no_proxy", raising=False)
-        monkeypatch.setenv("https_proxy", proxy.url)
-        monkeypatch.setattr(Request, "do_CONNECT", _relay, raising=False)
+        monkeypatch.setenv("https_proxy", f"http://{between.place}")
         assert Web(str(files.ca)).send(url, {}).json() == ["well"]
-        assert proxy.requests
-
-
-def _relay(request: Request) -> None:
-    request.server.requests.append(request)
-    host, _, port = request.path.rpartition(":")
-    with socket.create_connection((host, int(port))) as other:
-        request.wfile.write(b"HTTP/1.1 200 OK\r\nVia: a proxy\r\n\r\n")
-        ends = {request.connection: other, other: request.connection}
-        while True:
-            for end in select.select(list(ends), [], [], 10)[0]:
-                if not (part := end.recv(65536)):
-                    request.close_connection = True
-                    return
-                ends[end].sendall(part)
+        assert between.asked
 
 
 def test_answer_to_a_body_that_is_too_long_is_read() -> None:

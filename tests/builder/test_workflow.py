@@ -71,10 +71,7 @@ class Repository:
         self.git("clone", "--quiet", "--depth=1", f"file://{self.origin}", str(clone))
         (self.temp / "calls").write_text("")
         statuses = []
-        for name, options in (
-            ("Update the tags", "-eo pipefail"),
-            ("Open a pull request, or update the open one", "-e"),
-        ):
+        for name, options in ((UPDATE, "-eo pipefail"), (REQUEST, "-e")):
             command = ["bash", *options.split(), "-c", STEPS[name]["run"]]
             outcome = "failure" if any(statuses) else "success"
             environment = self.environment | {"OUTCOME": outcome}
@@ -91,69 +88,37 @@ class Repository:
 @pytest.fixture
 def repository(builder: StandIn, tmp_path: Path) -> Repository:
     builder.promote(BEFORE)
+    builder.promote(LATEST)
     return Repository(tmp_path, builder)
 
 
-def test_promotion_opens_one_pull_request_which_stays_up_to_date(repository: Repository, builder: StandIn) -> None:
-    assert repository.run() == (0, [])
-    builder.promote(LATEST)
+def test_workflow_keeps_one_pull_request_up_to_date(repository: Repository, builder: StandIn) -> None:
     assert repository.run() == (0, ["pr create"])
     assert repository.branch() == manifest(f"acme/web:{NEW}")
     assert f"updated: acme/web:{OLD}; stable has {NEW}" in (repository.temp / "report").read_text()
+    repository.commit(f"# far from the image\n{manifest()}")
     assert repository.run() == (0, [])
-    builder.promote("acme/web/1.5.0/20261202000000")
+    conflicting = f"{manifest()}          tty: true\n"
+    repository.commit(conflicting)
     assert repository.run() == (0, ["pr edit follow-a-channel"])
-    assert repository.branch() == manifest("acme/web:1.5.0-20261202000000")
-
-
-def test_demotion_closes_the_pull_request(repository: Repository, builder: StandIn) -> None:
-    builder.promote(LATEST)
-    repository.run()
-    builder.broken.add("acme")
+    assert repository.branch() == conflicting.replace(OLD, NEW)
+    builder.faults.append(lambda request: request.send(403, b""))
     assert repository.run() == (2, []), "Builder did not say that the release is gone"
-    builder.broken.clear()
     builder.demote(LATEST)
     assert repository.run() == (0, ["pr close follow-a-channel"])
     assert repository.run() == (0, [])
     builder.promote(LATEST)
-    assert repository.run() == (0, ["pr create"])
+    assert repository.run() == (0, ["pr create"]), "the branch of the closed one was deleted"
 
 
-def test_closed_pull_request_stays_closed_until_there_is_another_release(
-    repository: Repository, builder: StandIn
-) -> None:
-    builder.promote(LATEST)
-    repository.run()
+def test_workflow_leaves_a_pull_request_closed_until_another_release(repository: Repository, builder: StandIn) -> None:
+    repository.commit(f"{manifest()}---\n{manifest(name='api', follow='none')}")
+    assert repository.run() == (2, ["pr create"]), "an error of one package does not stop the others"
+    assert STEPS[UPDATE]["continue-on-error"] is True
+    assert STEPS["Report errors"]["if"] == "steps.update.outcome == 'failure'"
     (repository.temp / "requests").write_text("CLOSED\n")
-    assert repository.run() == (0, [])
     repository.commit(f"# unrelated\n{manifest()}          tty: true\n")
     assert repository.run() == (0, [])
     builder.promote("acme/web/1.5.0/20261202000000")
     assert repository.run() == (0, ["pr create"])
-
-
-def test_closed_pull_request_comes_back_when_its_branch_is_deleted(repository: Repository, builder: StandIn) -> None:
-    builder.promote(LATEST)
-    repository.run()
-    (repository.temp / "requests").write_text("CLOSED\n")
-    repository.git("branch", "-D", "follow-a-channel")
-    assert repository.run() == (0, ["pr create"])
-
-
-def test_open_pull_request_is_updated_before_it_conflicts(repository: Repository, builder: StandIn) -> None:
-    builder.promote(LATEST)
-    repository.run()
-    repository.commit(f"# far from the image\n{manifest()}")
-    assert repository.run() == (0, [])
-    changed = f"{manifest()}          tty: true\n"
-    repository.commit(changed)
-    assert repository.run() == (0, ["pr edit follow-a-channel"])
-    assert repository.branch() == changed.replace(OLD, NEW)
-
-
-def test_error_of_one_package_does_not_stop_the_pull_request(repository: Repository, builder: StandIn) -> None:
-    builder.promote(LATEST)
-    repository.commit(f"{manifest()}---\n{manifest(name='api', follow='none')}")
-    assert repository.run() == (2, ["pr create"])
-    assert STEPS[UPDATE]["continue-on-error"] is True
-    assert STEPS["Report errors"]["if"] == "steps.update.outcome == 'failure'"
+    assert "acme/web:1.5.0-20261202000000" in repository.branch()

@@ -63,15 +63,6 @@ def test_writing_changes_nothing_but_the_tags(encoding: str, newline: str, build
     assert outdated(builder, tmp_path).exit_code == 0
 
 
-def test_json_keeps_its_layout(builder: StandIn, tmp_path: Path) -> None:
-    [value] = values(manifest())
-    text = f'\n{{"kind": "Other"}}\n\n{json.dumps(value, indent=1).replace(" ", chr(9))}\n\n'
-    file = tmp_path / "web.json"
-    file.write_text(text)
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == text.replace(OLD, NEW)
-
-
 IMAGE = f"acme/web:{OLD}"
 POD = "habitat.sh/package: acme/web, habitat.sh/container: web"
 
@@ -104,37 +95,28 @@ def test_only_the_tag_changes_however_the_image_is_written(lines: str, builder: 
     assert file.read_text() == text.replace(f"{OLD}@", NEW)
 
 
-def test_container_that_inherits_from_another_one_keeps_its_alias(builder: StandIn, tmp_path: Path) -> None:
-    text = manifest(pod=POD).replace("- name: web", "- &base\n          name: web")
-    text += "        - <<: *base # the same image\n          name: b\n"
-    file = tmp_path / "web.yaml"
-    file.write_text(text)
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == text.replace(OLD, NEW)
-
-
-def test_json_with_escapes_keeps_them(builder: StandIn, tmp_path: Path) -> None:
-    [value] = values(manifest())
-    value["metadata"]["annotations"]["note"] = "😀"  # \ud83d\ude00, which YAML refuses
-    text = json.dumps(value).replace("/", "\\/")
-    file = tmp_path / "web.json"
-    file.write_text(text)
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == text.replace(OLD, NEW)
-
-
 def list_of(*manifests: str) -> str:
     items = ("- " + text.replace("\n", "\n  ").rstrip() + "\n" for text in manifests)
     return "apiVersion: v1\nkind: List\nitems:\n" + "".join(items)
 
 
-def test_workloads_that_share_an_image_are_updated_together(builder: StandIn, tmp_path: Path) -> None:
-    web, api = (manifest("*web", name=name, pod="habitat.sh/package: acme/web") for name in ("web", "api"))
-    text = list_of(web, api).replace("items:", f"x-image: &web {IMAGE} # only for the aliases\nitems:")
-    file = tmp_path / "list.yaml"
-    file.write_text(text)
+[VALUE] = values(manifest().replace("annotations: {", "annotations: {note: 😀, ", 1))
+SHARING = list_of(*(manifest("*web", name=name, pod="habitat.sh/package: acme/web") for name in ("web", "api")))
+INHERITED = manifest(pod=POD).replace("- name: web", "- &base\n          name: web")
+LAYOUTS = {
+    "tabs.json": f'\n{{"kind": "Other"}}\n\n{json.dumps(VALUE, indent=1).replace(" ", chr(9))}\n\n',
+    "escapes.json": json.dumps(VALUE).replace("/", "\\/"),  # also \ud83d\ude00, which YAML refuses
+    "inherited.yaml": INHERITED + "        - <<: *base # the same image\n          name: b\n",
+    "shared.yaml": SHARING.replace("items:", f"x-image: &web {IMAGE} # only for the aliases\nitems:"),
+}
+
+
+@pytest.mark.parametrize("name", LAYOUTS)
+def test_write_keeps_the_layout(name: str, builder: StandIn, tmp_path: Path) -> None:
+    file = tmp_path / name
+    file.write_text(LAYOUTS[name])
     assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == text.replace(OLD, NEW)
+    assert file.read_text() == LAYOUTS[name].replace(OLD, NEW)
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,6 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from certs import leaf
-from certs.authorities import Authorities
 from certs.authority import Authority
 from certs.leaf import Leaf
 from certs.rotation import RotationPolicy
@@ -24,10 +23,6 @@ POLICY = RotationPolicy(NAMES, authority=360 * DAY, leaf=30 * DAY)
 def authority(*, now: datetime = NOW, days: float = 360, name: str | None = None) -> Authority:
     named = {"name": name} if name else {}
     return Authority.create(now=now, lifetime=days * DAY, **named)
-
-
-def authorities(*, now: datetime = NOW, days: float = 360) -> Authorities:
-    return Authorities(authority(now=now, days=days))
 
 
 def serving(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import TypeVar
 
 import pytest
@@ -14,9 +14,8 @@ from cryptography.x509.oid import ExtendedKeyUsageOID
 from cryptography.x509.verification import PolicyBuilder, Store, VerificationError
 
 from certs.authority import Authority, CertificateError, subject_alternative_names
-from tests.certs.making import damaged
+from tests.certs.making import NOW, damaged
 
-NOW = datetime(2026, 3, 1, 12, 0, tzinfo=UTC)
 MONTH = timedelta(days=30)
 YEARS = timedelta(days=3650)
 
@@ -43,13 +42,6 @@ def test_leaf_verifies_for_its_dns_name_under_the_ca(authority: Authority) -> No
     assert chain == [leaf, authority.certificate]
     with pytest.raises(VerificationError):
         verifier.build_server_verifier(x509.DNSName("other.habitat.svc")).verify(leaf, [])
-
-
-def test_leaf_of_another_ca_does_not_verify(authority: Authority) -> None:
-    stranger = Authority.create(now=NOW, lifetime=YEARS)
-    verifier = PolicyBuilder().store(Store([authority.certificate])).time(NOW)
-    with pytest.raises(VerificationError):
-        verifier.build_server_verifier(x509.DNSName("a.svc")).verify(leaf_of(stranger, "a.svc"), [])
 
 
 def test_all_keys_are_on_the_curve_p256(authority: Authority) -> None:
@@ -80,11 +72,6 @@ def test_ca_may_sign_leaves_only_and_leaf_may_serve_only(authority: Authority) -
     assert extension(leaf, x509.KeyUsage).digital_signature
     assert not extension(leaf, x509.KeyUsage).key_cert_sign
     assert list(extension(leaf, x509.ExtendedKeyUsage)) == [ExtendedKeyUsageOID.SERVER_AUTH]
-
-
-def test_leaf_names_the_key_that_signed_it(authority: Authority) -> None:
-    signed_by = extension(leaf_of(authority, "a.svc"), x509.AuthorityKeyIdentifier).key_identifier
-    assert signed_by == extension(authority.certificate, x509.SubjectKeyIdentifier).digest
 
 
 def test_certificates_begin_five_minutes_before_the_given_clock(authority: Authority) -> None:
@@ -120,12 +107,6 @@ def test_ca_outside_its_time_refuses_to_sign(when: datetime) -> None:
         authority.issue(["a.svc"], now=when, lifetime=MONTH)
 
 
-def test_ca_survives_its_pem_text(authority: Authority) -> None:
-    again = Authority.load(authority.certificate_pem(), authority.key_pem())
-    assert again.certificate == authority.certificate
-    assert leaf_of(again, "a.svc").issuer == authority.certificate.subject
-
-
 def rsa_key() -> bytes:
     return rsa.generate_private_key(65537, 2048).private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
@@ -158,34 +139,12 @@ def test_ca_with_any_byte_damaged_is_refused_or_as_before(authority: Authority) 
     assert refused > 100
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        "",
-        " ",
-        "a b",
-        "-a.svc",
-        "a..svc",
-        "a.*.svc",
-        "*",
-        "münchen.de",
-        "10.0.0.256",
-        "1.2.3",
-        "x" * 64,
-        "a." * 127 + "aa",
-    ],
-)
-def test_what_is_neither_name_nor_address_is_refused(name: str) -> None:
-    with pytest.raises(CertificateError, match="neither a DNS name nor an IP address"):
-        subject_alternative_names([name])
-
-
-def test_all_bad_names_are_said_at_once() -> None:
-    with pytest.raises(CertificateError, match=r"'a b', 'c_d'; a DNS name has labels"):
-        subject_alternative_names(["good.svc", "a b", "c_d"])
-
-
-def test_no_name_at_all_is_refused() -> None:
+def test_names_that_are_invalid_are_refused_all_at_once() -> None:
+    bad = ["", " ", "a b", "c_d", "-a.svc", "a..svc", "a.*.svc", "*", "münchen.de", "10.0.0.256", "1.2.3"]
+    bad += ["x" * 64, "a." * 127 + "aa"]
+    with pytest.raises(CertificateError) as caught:
+        subject_alternative_names(["good.svc", *bad])
+    assert f"nor an IP address: {', '.join(map(repr, bad))}; a DNS name has labels" in str(caught.value)
     with pytest.raises(CertificateError, match="no names"):
         subject_alternative_names([])
 

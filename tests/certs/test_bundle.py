@@ -12,7 +12,8 @@ from certs.authority import CertificateError
 from tests.certs.making import DAY, NOW, authority, damaged, serving
 
 OLDER, NEWER = authority(now=NOW - DAY), authority()
-BOTH = bundle.join([OLDER.certificate, NEWER.certificate])
+CERTIFICATES = (OLDER.certificate, NEWER.certificate)
+BOTH = bundle.join(CERTIFICATES)
 
 
 def test_bundle_is_the_same_bytes_whatever_order_it_is_made_from() -> None:
@@ -20,12 +21,8 @@ def test_bundle_is_the_same_bytes_whatever_order_it_is_made_from() -> None:
     assert OLDER.certificate_pem() + NEWER.certificate_pem() == BOTH
 
 
-def test_what_was_joined_is_read_again_oldest_first() -> None:
-    assert bundle.parse(BOTH) == (OLDER.certificate, NEWER.certificate)
-
-
 def test_text_between_certificates_is_allowed() -> None:
-    assert len(bundle.parse(b"# ours\n" + BOTH.replace(b"-----BEGIN", b"\nnext:\n-----BEGIN"))) == 2
+    assert bundle.parse(b"# ours\n" + BOTH.replace(b"-----BEGIN", b"\nnext:\n-----BEGIN")) == CERTIFICATES
 
 
 @pytest.mark.parametrize(

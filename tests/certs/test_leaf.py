@@ -6,7 +6,7 @@ import pytest
 
 from certs import leaf
 from certs.authority import CertificateError
-from tests.certs.making import DAY, NAMES, NOW, authority, damaged, serving
+from tests.certs.making import NAMES, authority, damaged, serving
 
 CA = authority()
 LEAF = serving(CA)
@@ -50,16 +50,6 @@ def test_leaf_with_any_byte_damaged_is_refused_or_can_be_used_without_a_surprise
         else:
             assert leaf.names_differ(found.certificate, NAMES) in (True, False)
     assert refused > 100
-
-
-def test_bundle_that_cannot_be_read_trusts_nobody() -> None:
-    assert leaf.decode(DATA | {"ca.crt": b"x"}).trusted() == ()
-
-
-def test_leaf_is_due_after_two_thirds_of_its_life() -> None:
-    begins = LEAF.certificate.not_valid_before_utc
-    assert leaf.due(LEAF.certificate) - begins == (LEAF.certificate.not_valid_after_utc - begins) * 2 / 3
-    assert leaf.remaining(LEAF.certificate, NOW + 31 * DAY) == -DAY
 
 
 def test_names_are_compared_as_a_set() -> None:

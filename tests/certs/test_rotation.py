@@ -10,8 +10,8 @@ import pytest
 from certs import bundle, leaf, rotation
 from certs.authorities import Authorities
 from certs.authority import Authority
-from certs.rotation import CaState, RotationAction, Snapshot, Step
-from tests.certs.making import DAY, NAMES, NOW, POLICY, authorities, authority, serving
+from certs.rotation import RotationAction, Snapshot, Step
+from tests.certs.making import DAY, NOW, POLICY, authority, serving
 
 CURRENT, NEXT = authority(), authority(now=NOW + 240 * DAY)
 STABLE = Authorities(CURRENT)
@@ -28,10 +28,6 @@ def held(*authorities_: Authority, seconds: float = 60) -> dict[str, timedelta]:
     return {bundle.fingerprint(a.certificate): timedelta(seconds=seconds) for a in authorities_}
 
 
-def decided(view: Snapshot) -> RotationAction:
-    return rotation.decide(view, POLICY).action
-
-
 def fresh(kept: Authorities, *, now: datetime = NOW) -> Snapshot:
     """With a leaf of the current CA that was issued just now."""
     return Snapshot(now, kept, by(kept.current, kept, now=now))
@@ -40,96 +36,58 @@ def fresh(kept: Authorities, *, now: datetime = NOW) -> Snapshot:
 WAITING = fresh(STABLE)
 
 
-def test_nothing_at_all_begins_with_a_ca_then_the_leaf_then_waits() -> None:
-    view = Snapshot(NOW, None, None)
-    assert decided(view) is RotationAction.CREATE
-    kept = rotation.authorities_after(Step(RotationAction.CREATE, ""), view, POLICY)
-    assert (kept.next, kept.old, kept.current.not_after) == (None, (), NOW + POLICY.authority)
-    view = replace(view, authorities=kept)
-    assert decided(view) is RotationAction.ISSUE
-    made = leaf.decode(rotation.leaf_after(Step(RotationAction.ISSUE, ""), view, POLICY))
-    assert bundle.verifies(made.certificate, bundle.parse(made.bundle), NOW)
-    assert not leaf.names_differ(made.certificate, NAMES)
-    assert decided(replace(view, leaf=made)) is RotationAction.WAIT
-
-
 ROWS = {
-    "well": (WAITING, RotationAction.WAIT),
-    "clock behind": (Snapshot(NOW - DAY, STABLE, None), RotationAction.WAIT),
-    "leaf of tomorrow": (Snapshot(NOW, STABLE, by(CURRENT, STABLE, now=NOW + DAY)), RotationAction.WAIT),
-    "leaf of tomorrow, asked": (
-        Snapshot(NOW, STABLE, by(CURRENT, STABLE, now=NOW + DAY), renew=True),
-        RotationAction.ISSUE,
-    ),
-    "expired": (Snapshot(NOW + 360 * DAY, STABLE, None), RotationAction.CREATE),
-    "expired, next valid": (Snapshot(NOW + 361 * DAY, PUBLISHED, None), RotationAction.SIGN),
-    "two thirds of the CA": (fresh(STABLE, now=NOW + 240 * DAY), RotationAction.PUBLISH),
-    "not yet two thirds": (fresh(STABLE, now=NOW + 239 * DAY), RotationAction.WAIT),
-    "rotation asked for": (replace(WAITING, rotate=True), RotationAction.PUBLISH),
-    "published, not seen": (fresh(PUBLISHED, now=LATER), RotationAction.WAIT),
-    "published, asked again": (replace(fresh(PUBLISHED, now=LATER), rotate=True), RotationAction.WAIT),
-    "published, seen just now": (
-        replace(fresh(PUBLISHED, now=LATER), held=held(NEXT, seconds=59)),
-        RotationAction.WAIT,
-    ),
-    "published, the other held": (replace(fresh(PUBLISHED, now=LATER), held=held(CURRENT)), RotationAction.WAIT),
-    "published and settled": (replace(fresh(PUBLISHED, now=LATER), held=held(NEXT)), RotationAction.SIGN),
-    "published, settled, of a clock ahead": (
-        Snapshot(NOW, PUBLISHED, by(CURRENT, PUBLISHED), held=held(NEXT)),
-        RotationAction.WAIT,
-    ),
-    "next expired first": (
-        fresh(Authorities(authority(days=900), authority(days=10)), now=NOW + 11 * DAY),
-        RotationAction.WITHDRAW,
-    ),
-    "leaf of the old CA": (Snapshot(LATER, SIGNED, by(CURRENT, SIGNED, now=LATER, days=28)), RotationAction.WAIT),
+    "well": (WAITING, "wait"),
+    "clock behind": (Snapshot(NOW - DAY, STABLE, None), "wait"),
+    "leaf of tomorrow": (Snapshot(NOW, STABLE, by(CURRENT, STABLE, now=NOW + DAY)), "wait"),
+    "leaf of tomorrow, asked": (Snapshot(NOW, STABLE, by(CURRENT, STABLE, now=NOW + DAY), renew=True), "issue"),
+    "expired": (Snapshot(NOW + 360 * DAY, STABLE, None), "create"),
+    "expired, next valid": (Snapshot(NOW + 361 * DAY, PUBLISHED, None), "sign"),
+    "two thirds of the CA": (fresh(STABLE, now=NOW + 240 * DAY), "publish"),
+    "not yet two thirds": (fresh(STABLE, now=NOW + 239 * DAY), "wait"),
+    "rotation asked for": (replace(WAITING, rotate=True), "publish"),
+    "published, not seen": (fresh(PUBLISHED, now=LATER), "wait"),
+    "published, asked again": (replace(fresh(PUBLISHED, now=LATER), rotate=True), "wait"),
+    "published, seen just now": (replace(fresh(PUBLISHED, now=LATER), held=held(NEXT, seconds=59)), "wait"),
+    "published, the other held": (replace(fresh(PUBLISHED, now=LATER), held=held(CURRENT)), "wait"),
+    "published and settled": (replace(fresh(PUBLISHED, now=LATER), held=held(NEXT)), "sign"),
+    "published, settled, of a clock ahead": (Snapshot(NOW, PUBLISHED, by(CURRENT, PUBLISHED), held=held(NEXT)), "wait"),
+    "next expired first": (fresh(Authorities(authority(days=900), authority(days=10)), now=NOW + 11 * DAY), "withdraw"),
+    "leaf of the old CA": (Snapshot(LATER, SIGNED, by(CURRENT, SIGNED, now=LATER, days=28)), "wait"),
     "leaf of the old CA, settled": (
         Snapshot(LATER, SIGNED, by(CURRENT, SIGNED, now=LATER, days=28), held=held(NEXT)),
-        RotationAction.ISSUE,
+        "issue",
     ),
-    "leaf of the old CA outlives it": (
-        Snapshot(LATER, SIGNED, by(CURRENT, SIGNED, now=LATER, days=60)),
-        RotationAction.KEEP,
-    ),
-    "leaf of an unknown CA": (Snapshot(LATER, Authorities(NEXT), by(CURRENT, STABLE, now=LATER)), RotationAction.KEEP),
-    "leaf of a stranger": (Snapshot(NOW, STABLE, serving(authority(name="Acme"))), RotationAction.ISSUE),
-    "leaf of an unknown CA, not beside": (
-        Snapshot(NOW, STABLE, serving(NEXT, now=NOW + 240 * DAY)),
-        RotationAction.WAIT,
-    ),
-    "old CA's time not up": (fresh(SIGNED, now=NOW + 269 * DAY), RotationAction.WAIT),
-    "old CA's time is up": (fresh(SIGNED, now=NOW + 270 * DAY), RotationAction.RETIRE),
+    "leaf of the old CA outlives it": (Snapshot(LATER, SIGNED, by(CURRENT, SIGNED, now=LATER, days=60)), "keep"),
+    "leaf of an unknown CA": (Snapshot(LATER, Authorities(NEXT), by(CURRENT, STABLE, now=LATER)), "keep"),
+    "leaf of a stranger": (Snapshot(NOW, STABLE, serving(authority(name="Acme"))), "issue"),
+    "leaf of an unknown CA, not beside": (Snapshot(NOW, STABLE, serving(NEXT, now=NOW + 240 * DAY)), "wait"),
+    "old CA's time not up": (fresh(SIGNED, now=NOW + 269 * DAY), "wait"),
+    "old CA's time is up": (fresh(SIGNED, now=NOW + 270 * DAY), "retire"),
     "old CA's time is up, its leaf in use": (
         Snapshot(NOW + 270 * DAY, SIGNED, by(CURRENT, SIGNED, now=NOW + 260 * DAY, days=10)),
-        RotationAction.ISSUE,
+        "issue",
     ),
     "old CA expired": (
         fresh(Authorities(NEXT).keeping(CURRENT.certificate, NOW + 400 * DAY), now=NOW + 361 * DAY),
-        RotationAction.RETIRE,
+        "retire",
     ),
-    "no leaf": (Snapshot(NOW, STABLE, None), RotationAction.ISSUE),
-    "leaf expired": (Snapshot(NOW + 31 * DAY, STABLE, by(CURRENT, STABLE)), RotationAction.ISSUE),
-    "two thirds of the leaf": (Snapshot(NOW + 20 * DAY, STABLE, by(CURRENT, STABLE)), RotationAction.ISSUE),
-    "not yet two thirds of it": (Snapshot(NOW + 19 * DAY, STABLE, by(CURRENT, STABLE)), RotationAction.WAIT),
-    "renewal asked for": (replace(WAITING, renew=True), RotationAction.ISSUE),
-    "renewal asked for, old CA": (
-        Snapshot(LATER, SIGNED, by(CURRENT, SIGNED, now=LATER, days=28), renew=True),
-        RotationAction.WAIT,
-    ),
-    "other names": (Snapshot(NOW, STABLE, by(CURRENT, STABLE, names=("other.svc",))), RotationAction.ISSUE),
-    "other bundle beside": (Snapshot(NOW, PUBLISHED, by(CURRENT, STABLE)), RotationAction.BUNDLE),
+    "leaf due while published": (Snapshot(NOW + 20 * DAY, PUBLISHED, by(CURRENT, PUBLISHED)), "issue"),
+    "no leaf": (Snapshot(NOW, STABLE, None), "issue"),
+    "leaf expired": (Snapshot(NOW + 31 * DAY, STABLE, by(CURRENT, STABLE)), "issue"),
+    "two thirds of the leaf": (Snapshot(NOW + 20 * DAY, STABLE, by(CURRENT, STABLE)), "issue"),
+    "not yet two thirds of it": (Snapshot(NOW + 19 * DAY, STABLE, by(CURRENT, STABLE)), "wait"),
+    "renewal asked for": (replace(WAITING, renew=True), "issue"),
+    "renewal asked for, old CA": (Snapshot(LATER, SIGNED, by(CURRENT, SIGNED, now=LATER, days=28), renew=True), "wait"),
+    "other names": (Snapshot(NOW, STABLE, by(CURRENT, STABLE, names=("other.svc",))), "issue"),
+    "other bundle beside": (Snapshot(NOW, PUBLISHED, by(CURRENT, STABLE)), "bundle"),
 }
 
 
 @pytest.mark.parametrize("row", ROWS)
-def test_row(row: str) -> None:
+def test_decide_follows_the_table(row: str) -> None:
     view, expected = ROWS[row]
-    assert decided(view) is expected
-
-
-def test_row_of_the_leaf_is_reached_while_a_ca_is_being_published() -> None:
-    kept = Authorities(CURRENT, authority(now=NOW))
-    assert decided(Snapshot(NOW + 20 * DAY, kept, by(CURRENT, kept))) is RotationAction.ISSUE
+    assert rotation.decide(view, POLICY).action == expected
 
 
 def test_the_leaf_signed_by_an_unknown_ca_of_ours_makes_that_ca_trusted() -> None:
@@ -199,9 +157,5 @@ def test_steps_that_do_not_fit_are_refused() -> None:
                 rotation.leaf_after(Step(action, ""), Snapshot(NOW, None, None), POLICY)
 
 
-def test_states() -> None:
-    assert rotation.state(None, NOW) is CaState.EMPTY
-    assert rotation.state(STABLE, NOW - DAY) is CaState.EARLY
-    assert rotation.state(STABLE, NOW + 360 * DAY) is CaState.EXPIRED
-    assert rotation.state(PUBLISHED, LATER) is CaState.PUBLISHED
-    assert rotation.state(authorities(), NOW) is CaState.STABLE
+def test_decide_says_when_the_next_ca_becomes_valid() -> None:
+    assert rotation.decide(fresh(PUBLISHED), POLICY).why == "the next CA is not valid before 2026-10-27 11:55 UTC"

@@ -27,6 +27,7 @@ def redis(docker_registry: str) -> ImageRequest:
 
 
 def test_promoted_release_is_made_and_never_replaced(maker: Maker, redis: ImageRequest, depot: Depot) -> None:
+    depot.promote("core/redis/9.0.0/20261202120000")  # workloads can follow one version, such as core/redis/8.2.1
     maker.check(redis)
     assert maker.make(redis) is True
     depot.server.requests.clear()
@@ -40,12 +41,6 @@ def test_release_of_another_channel_is_not_made(maker: Maker, redis: ImageReques
     depot.promote(REDIS, "base")
     with pytest.raises(BuilderError, match=f"the channel base does not have .*; its latest release is {TAG}"):
         maker.make(replace(redis, package="core/redis/8.2.2/20261202120000", channel="base"))
-
-
-def test_latest_release_of_one_version_is_made(maker: Maker, redis: ImageRequest, depot: Depot) -> None:
-    """Workloads can follow one version (habitat.sh/package: core/redis/8.2.1)."""
-    depot.promote("core/redis/9.0.0/20261202120000")
-    assert maker.make(redis) is True
 
 
 def test_what_the_settings_do_not_allow_is_refused(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,6 +17,7 @@ from webhook.builder import download
 def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("NO_PROXY", "*")
+    monkeypatch.setenv("SSL_CERT_FILE", os.devnull)  # each client would read all CAs of the system
     monkeypatch.delenv("HAB_AUTH_TOKEN", raising=False)
     monkeypatch.setattr(download, "PAUSES", (0.01, 0.01))
     return tmp_path / "cache" / "habitat-webhook"

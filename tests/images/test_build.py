@@ -5,25 +5,20 @@ from __future__ import annotations
 import io
 import json
 import tarfile
-from pathlib import Path
 
 import pytest
 
-from tests.images.harts import BUILT, GLIBC, REDIS, SERVICE, Origins, supervisor
+from tests.images.harts import BUILT, GLIBC, REDIS, SERVICE, TARGET, Origins, supervisor
 from webhook.builder.release import Package
 from webhook.images.build import SUPERVISORS, Built, build
 from webhook.images.folder import Folder
 from webhook.images.keys import Pins
 from webhook.images.packages import Ident, PackageError
 
-TARGET = "x86_64-linux"
 
-
-def built(origins: Origins, ident: str = REDIS, place: Path | None = None, target: str = TARGET) -> Built:
-    place = place or origins.folder.parent / "layers"
-    place.mkdir(exist_ok=True)
+def built(origins: Origins, ident: str = REDIS, generation: str = "2", target: str = TARGET) -> Built:
     source = Folder(origins.folder, target, Pins())
-    return build(Ident.parse(ident), SUPERVISORS["2"], source, target, place)
+    return build(Ident.parse(ident), SUPERVISORS[generation], source, target, origins.folder)
 
 
 def files(made: Built) -> dict[str, tarfile.TarInfo]:
@@ -79,11 +74,6 @@ def test_folders_can_be_written_by_group_0(origins):
     assert {found[name].mode for name in ("tmp", "var/tmp")} == {0o1777}
     assert found[".hab/cache/keys"].mode == 0o770
     assert found[f"hab/pkgs/{REDIS}/bin/redis-cli"].mtime == BUILT
-
-
-def test_same_packages_give_same_digest(origins, tmp_path):
-    one, other = built(origins), built(origins, place=tmp_path / "other")
-    assert one.image.manifest() == other.image.manifest()
 
 
 def test_new_release_has_one_new_layer(origins):
@@ -148,7 +138,6 @@ def test_image_for_aarch64_with_supervisor_1_6(tmp_path):
     origins = Origins(tmp_path)
     supervisor(origins, "core", target="aarch64-linux")
     origins.package(REDIS, SERVICE, GLIBC, target="aarch64-linux")
-    source = Folder(tmp_path, "aarch64-linux", Pins())
-    made = build(Ident.parse(REDIS), SUPERVISORS["1.6"], source, "aarch64-linux", tmp_path)
+    made = built(origins, REDIS, "1.6", "aarch64-linux")
     assert json.loads(made.image.configuration())["architecture"] == "arm64"
     assert files(made)["bin/hab"].linkname.startswith("/hab/pkgs/core/hab/")

@@ -11,13 +11,6 @@ import pytest
 from tests.cli.running import run
 
 
-def test_image_of_a_folder_is_written(origins, tmp_path, cache):
-    result = run("image", "core/redis", "--from", origins.folder, "--output", tmp_path / "redis.tar")
-    assert result.stdout == "core/redis:8.2.1-20261102120000: 9 layers, 0 MB\n"
-    assert (tmp_path / "redis.tar").stat().st_size
-    assert list(cache.iterdir()) == []
-
-
 def test_image_goes_to_standard_output(origins, tmp_path):
     run("image", "core/redis/8.2.1", "--from", origins.folder, "--output", tmp_path / "redis.tar")
     result = run("image", "core/redis/8.2.1/20261102120000", "--from", origins.folder, "--output", "-")

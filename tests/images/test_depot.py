@@ -23,18 +23,18 @@ def downloads(depot):
     return [path for path in depot.asked if path.endswith("/download") or "/keys/" in path]
 
 
-def test_packages_are_downloaded_once(depot):
+def test_packages_are_downloaded_once_unless_damaged(depot, cache, tmp_path):
     assert image(depot).stdout == f"{NAME}: 9 layers, 0 MB\n"
     assert len([path for path in downloads(depot) if path.endswith("/download")]) == 8
     depot.server.requests.clear()
     assert image(depot).stdout == f"{NAME}: 9 layers, 0 MB\n"
     assert downloads(depot) == []
-
-
-def test_image_is_the_same_as_from_a_folder(depot, tmp_path):
-    image(depot)
-    run("image", "core/redis", "--from", depot.origins.folder, "--output", tmp_path / "other.tar")
-    assert (tmp_path / "redis.tar").read_bytes() == (tmp_path / "other.tar").read_bytes()
+    file = next(cache.rglob("core-redis-*.hart"))
+    content = file.read_bytes()
+    file.write_bytes(content[:-9])
+    assert (image(depot).exit_code, file.read_bytes()) == (0, content)
+    from_folder = run("image", "core/redis", "--from", depot.origins.folder, "--output", "-")
+    assert from_folder.stdout_bytes == (tmp_path / "redis.tar").read_bytes()
 
 
 def cut(request: Request) -> None:
@@ -62,15 +62,6 @@ def test_token_is_not_sent_to_other_hosts(depot):
         assert f'redirects to "{other.url}/redis.hart"; use the address of Builder itself' in result.stderr
         assert TOKEN not in result.stderr
         assert other.requests == []
-
-
-def test_damaged_file_in_cache_is_downloaded_again(depot, cache):
-    image(depot)
-    file = next(cache.rglob("core-redis-*.hart"))
-    content = file.read_bytes()
-    file.write_bytes(content[:-9])
-    assert image(depot).exit_code == 0
-    assert file.read_bytes() == content
 
 
 def test_token_is_sent_for_private_packages(depot):

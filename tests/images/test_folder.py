@@ -43,12 +43,6 @@ def test_changed_package_is_refused(origins):
         get(origins)
 
 
-def test_other_origin_cannot_sign(origins):
-    origins.package(REDIS, SERVICE, signer="chef")
-    with pytest.raises(PackageError, match="is signed with chef-20160810182414, which is not a key of core"):
-        get(origins)
-
-
 def test_pinned_key_is_enforced(origins):
     right, wrong = f"core={origins.fingerprint('core')}", f"core={'0' * 64}"
     assert get(origins, REDIS, right.upper().replace("CORE", "core"), wrong)

@@ -1,18 +1,22 @@
 from __future__ import annotations
 
 import io
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
+from typing import Any
 
 import orjson
 import pytest
 
-from webhook.kube.client import Client
+from tests.controlplane.client import Cluster
+from tests.kube.server import Answer, Scripted, scripted
+from tests.support.tls import Files
+from webhook.kube.client import ApiError, Client
 from webhook.runtime.log import Log
 
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
-    from tests.controlplane.client import Cluster
+SECRET = "s3cr3t-T0ken"
+Connect = Callable[..., tuple[Client, Scripted]]
 
 
 class KeptLog(Log):
@@ -41,3 +45,31 @@ def client(cluster: Cluster) -> Iterator[Client]:
     made = Client.connect(cluster.kubeconfig)
     yield made
     made.close()
+
+
+@pytest.fixture
+def tls(tmp_path: Path) -> Files:
+    files = Files(tmp_path / "tls")
+    files.issue()
+    return files
+
+
+@pytest.fixture
+def connect(tmp_path: Path) -> Iterator[Connect]:
+    """Start a scripted server, and return a client with it. fields: see `Scripted.kubeconfig`."""
+
+    def start(answer: Answer, tls: Files | None = None, **fields: Any) -> tuple[Client, Scripted]:
+        server = stack.enter_context(scripted(answer, tls))
+        made = Client.connect(server.kubeconfig(tmp_path / "config", **fields), user_agent="test")
+        return stack.enter_context(closing(made)), server
+
+    with ExitStack() as stack:
+        yield start
+
+
+def failure(call: Callable[..., object], *arguments: Any, **options: Any) -> ApiError:
+    """Return the error of a call, which never quotes SECRET."""
+    with pytest.raises(ApiError) as caught:
+        call(*arguments, **options)
+    assert SECRET not in f"{caught.value} {caught.value!r}"
+    return caught.value

@@ -6,8 +6,6 @@ import contextlib
 import socket
 import socketserver
 import threading
-from collections.abc import Iterator
-from typing import Any
 
 from tests.kube.server import serving
 
@@ -70,7 +68,5 @@ def _copy(source: socket.socket, sink: socket.socket) -> None:
         sink.shutdown(socket.SHUT_WR)
 
 
-@contextlib.contextmanager
-def proxy(kind: Any, port: int) -> Iterator[Proxy]:
-    with serving(Proxy(kind, port)) as server:
-        yield server
+def proxy(kind: type[Handler], port: int) -> contextlib.AbstractContextManager[Proxy]:
+    return serving(Proxy(kind, port))

@@ -7,19 +7,16 @@ import socket
 import ssl
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from socketserver import BaseServer
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 import orjson
 import yaml
 
 from tests.support.tls import Files
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 Answer = Callable[["Request"], None]
 S = TypeVar("S", bound=BaseServer)
@@ -51,6 +48,14 @@ class Request(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
+    def stream(self, chunks: Iterable[bytes]) -> None:
+        """Answer in chunks. Only an empty one ends the answer."""
+        self.send_response(200)
+        self.send_header("Transfer-Encoding", "chunked")
+        self.end_headers()
+        for chunk in chunks:
+            self.wfile.write(b"%x\r\n%b\r\n" % (len(chunk), chunk))
+
     def hang_up(self) -> None:
         """End the connection without an answer."""
         self.close_connection = True
@@ -58,8 +63,6 @@ class Request(BaseHTTPRequestHandler):
 
 
 class Scripted(ThreadingHTTPServer):
-    daemon_threads = True
-
     def __init__(self, answer: Answer, tls: Files | None) -> None:
         super().__init__(("127.0.0.1", 0), Request)
         self.answer = answer
@@ -79,12 +82,12 @@ class Scripted(ThreadingHTTPServer):
     def url(self) -> str:
         return f"http{'s' if self.tls else ''}://127.0.0.1:{self.server_port}"
 
-    def kubeconfig(self, path: Path, **user: Any) -> Path:
-        """A kubeconfig for this server, with these fields for its user."""
-        cluster = {"server": self.url} | ({"certificate-authority": str(self.tls.ca)} if self.tls else {})
+    def kubeconfig(self, path: Path, cluster: dict[str, Any] | None = None, **user: Any) -> Path:
+        """A kubeconfig for this server, with these fields for its cluster and its user."""
+        own = {"server": self.url} | ({"certificate-authority": str(self.tls.ca)} if self.tls else {})
         content = {
             "current-context": "here",
-            "clusters": [{"name": "here", "cluster": cluster}],
+            "clusters": [{"name": "here", "cluster": own | (cluster or {})}],
             "users": [{"name": "me", "user": user}],
             "contexts": [{"name": "here", "context": {"cluster": "here", "user": "me", "namespace": "shop"}}],
         }

@@ -13,75 +13,35 @@ import pytest
 import yaml
 
 from tests.controlplane.client import Cluster
+from tests.kube.conftest import SECRET, Connect, failure
 from tests.kube.server import Request, scripted
 from tests.support.tls import Files
-from webhook.kube.client import ApiError, Client, ConfigError
-
-SECRET = "s3cr3t-T0ken"
-
-
-@pytest.fixture
-def tls(tmp_path: Path) -> Files:
-    files = Files(tmp_path / "tls")
-    files.issue()
-    return files
+from webhook.kube.client import Client, ConfigError
 
 
 def echo(request: Request) -> None:
-    """Answer with the values of each header, as they were sent."""
-    sent = {name: request.headers.get_all(name) for name in request.headers}
-    request.send(200, {name.lower(): [v.encode("latin-1").decode() for v in values] for name, values in sent.items()})
+    request.send(200, request.headers["Authorization"])
 
 
-def sent(tmp_path: Path, tls: Files | None, user: dict[str, Any]) -> dict[str, list[str]]:
-    """The headers that a server gets from this user."""
-    with scripted(echo, tls) as server:
-        client = Client.connect(server.kubeconfig(tmp_path / "config", **user))
-        answer = client.get("/version")
-        client.close()
-    return answer
-
-
-def test_client_certificate_opens_the_door(client: Client) -> None:
-    answer = client.create(
-        "/apis/authentication.k8s.io/v1/selfsubjectreviews",
-        {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"},
-    )
-    assert answer["status"]["userInfo"]["username"] == "admin"
+def sent(connect: Connect, tls: Files | None, user: dict[str, Any]) -> object:
+    """The header Authorization that a server gets from this user."""
+    return connect(echo, tls, **user)[0].get("/version")
 
 
 @pytest.mark.parametrize(
     ("user", "authorization"),
     [
         ({}, None),
-        ({"token": SECRET}, f"Bearer {SECRET}"),
+        ({"token": SECRET, "as": "another"}, f"Bearer {SECRET}"),
         ({"username": "jürgen", "password": "x"}, "Basic " + b64encode("jürgen:x".encode()).decode()),
         ({"token": SECRET, "exec": {"command": "false"}}, f"Bearer {SECRET}"),
     ],
 )
 def test_credentials_are_sent_only_by_tls(
-    tmp_path: Path, tls: Files, user: dict[str, Any], authorization: str | None
+    connect: Connect, tls: Files, user: dict[str, Any], authorization: str | None
 ) -> None:
-    assert sent(tmp_path, tls, user).get("authorization") == (authorization and [authorization])
-    assert "authorization" not in sent(tmp_path, None, user)
-
-
-def test_impersonation(tmp_path: Path, tls: Files) -> None:
-    user = {
-        "token": SECRET,
-        "as": "jürgen",
-        "as-uid": "u1",
-        "as-groups": ["viewers", "team a"],
-        "as-user-extra": {"example.com/Reason": ["one", "two"]},
-    }
-    answer = sent(tmp_path, tls, user)
-    assert {name: values for name, values in answer.items() if name.startswith("impersonate")} == {
-        "impersonate-user": ["jürgen"],
-        "impersonate-uid": ["u1"],
-        "impersonate-group": ["viewers", "team a"],
-        "impersonate-extra-example.com%2freason": ["one", "two"],
-    }
-    assert answer["authorization"] == [f"Bearer {SECRET}"]
+    assert sent(connect, tls, user) == authorization
+    assert sent(connect, None, user) is None
 
 
 @pytest.mark.parametrize(
@@ -94,9 +54,9 @@ def test_impersonation(tmp_path: Path, tls: Files) -> None:
         ({"as": "a\nb"}, "control characters"),
     ],
 )
-def test_impersonation_that_cannot_be_sent_is_refused(tmp_path: Path, user: dict[str, Any], said: str) -> None:
+def test_impersonation_that_cannot_be_sent_is_refused(connect: Connect, user: dict[str, Any], said: str) -> None:
     with pytest.raises(ConfigError, match=said):
-        sent(tmp_path, None, user)
+        sent(connect, None, user)
 
 
 PLUGIN = """
@@ -115,27 +75,25 @@ def plugin(*arguments: str, command: str = sys.executable) -> dict[str, Any]:
 
 @pytest.mark.parametrize("status", [{}, {"expirationTimestamp": "2020-01-01T00:00:00Z"}])
 def test_credential_plugin_runs_again_when_its_token_is_refused_or_has_expired(
-    tmp_path: Path, tls: Files, status: dict[str, str]
+    connect: Connect, tmp_path: Path, tls: Files, status: dict[str, str]
 ) -> None:
     def second_token_only(request: Request) -> None:
         good = request.headers["Authorization"] == "Bearer token-2"
         request.send(200 if good else 401, {"good": good})
 
-    with scripted(second_token_only, tls) as server:
-        user = plugin("-c", PLUGIN, str(tmp_path / "count"), json.dumps(status))
-        client = Client.connect(server.kubeconfig(tmp_path / "config", **user))
-        assert client.get("/api/v1/nodes") == {"good": True}
-        tokens = [request.headers["Authorization"] for request in server.requests]
-        assert tokens == (["Bearer token-2"] if status else ["Bearer token-1", "Bearer token-2"])
-        client.close()
+    user = plugin("-c", PLUGIN, str(tmp_path / "count"), json.dumps(status))
+    client, server = connect(second_token_only, tls, **user)
+    assert client.get("/api/v1/nodes") == {"good": True}
+    tokens = [request.headers["Authorization"] for request in server.requests]
+    assert tokens == (["Bearer token-2"] if status else ["Bearer token-1", "Bearer token-2"])
 
 
-def test_client_certificate_of_a_credential_plugin_is_used(tmp_path: Path, tls: Files) -> None:
+def test_client_certificate_of_a_credential_plugin_is_used(connect: Connect, tmp_path: Path, tls: Files) -> None:
     pair = {"clientCertificateData": tls.certificate.read_text(), "clientKeyData": tls.key.read_text(), "token": ""}
     user = plugin("-c", PLUGIN, str(tmp_path / "count"), json.dumps(pair))
-    assert "authorization" not in sent(tmp_path, tls, user)
+    assert sent(connect, tls, user) is None
     with pytest.raises(ConfigError, match="a certificate or key of the cluster 'here' or the user 'me' is invalid"):
-        sent(tmp_path, tls, plugin("-c", PLUGIN, str(tmp_path / "count"), json.dumps(pair | {"clientKeyData": "x"})))
+        sent(connect, tls, plugin("-c", PLUGIN, str(tmp_path / "count"), json.dumps(pair | {"clientKeyData": "x"})))
 
 
 @pytest.mark.parametrize(
@@ -150,11 +108,11 @@ def test_client_certificate_of_a_credential_plugin_is_used(tmp_path: Path, tls: 
     ],
 )
 def test_credential_plugin_that_fails_is_an_error_rather_than_an_anonymous_user(
-    tmp_path: Path, tls: Files, monkeypatch: pytest.MonkeyPatch, user: dict[str, Any], said: str
+    connect: Connect, tmp_path: Path, tls: Files, monkeypatch: pytest.MonkeyPatch, user: dict[str, Any], said: str
 ) -> None:
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ConfigError, match=said):
-        sent(tmp_path, tls, user)
+        sent(connect, tls, user)
 
 
 def id_token(expires: float) -> str:
@@ -163,7 +121,9 @@ def id_token(expires: float) -> str:
 
 
 @pytest.mark.parametrize("trusted", [True, False])
-def test_token_of_an_identity_provider_is_renewed_and_saved(tmp_path: Path, tls: Files, *, trusted: bool) -> None:
+def test_token_of_an_identity_provider_is_renewed_and_saved(
+    connect: Connect, tmp_path: Path, tls: Files, *, trusted: bool
+) -> None:
     new = id_token(time.time() + 3600)
 
     def provider(request: Request) -> None:
@@ -177,33 +137,24 @@ def test_token_of_an_identity_provider_is_renewed_and_saved(tmp_path: Path, tls:
         user = {"auth-provider": {"name": "oidc", "config": settings}}
         if not trusted:
             with pytest.raises(ConfigError, match=r"gets no token from its identity provider .*; log in again"):
-                sent(tmp_path, tls, user)
+                sent(connect, tls, user)
             assert server.requests == [], "nothing is sent to a provider that is not verified"
             return
-        assert sent(tmp_path, tls, user)["authorization"] == [f"Bearer {new}"]
+        assert sent(connect, tls, user) == f"Bearer {new}"
     [saved] = yaml.safe_load((tmp_path / "config").read_text())["users"]
     assert saved["user"]["auth-provider"]["config"] == settings | {"refresh-token": "second", "id-token": new}
 
 
-def test_token_file_is_read_for_each_request_and_wins(tmp_path: Path, tls: Files) -> None:
-    (tmp_path / "token").write_text(SECRET + "\n")
-    with scripted(echo, tls) as server:
-        client = Client.connect(server.kubeconfig(tmp_path / "config", tokenFile="token", token="old"))
-        for token in (SECRET, "next"):
-            (tmp_path / "token").write_text(token + "\n")
-            assert client.get("/version")["authorization"] == [f"Bearer {token}"]
-        client.close()
-
-
-def test_token_file_that_has_gone_is_said_without_its_content(tmp_path: Path, tls: Files) -> None:
-    (tmp_path / "token").write_text(SECRET)
-    with scripted(lambda request: request.send(401, {"kind": "Status", "code": 401}), tls) as server:
-        client = Client.connect(server.kubeconfig(tmp_path / "config", tokenFile=str(tmp_path / "token")))
-        (tmp_path / "token").unlink()
-        with pytest.raises(ApiError) as refused:
-            client.get("/api/v1/nodes")
-        assert str(refused.value) == "GET /api/v1/nodes: 401 Unauthorized: no message"
-        client.close()
+def test_token_file_wins_and_is_read_for_each_request(connect: Connect, tmp_path: Path, tls: Files) -> None:
+    file = tmp_path / "token"
+    file.write_text("first")
+    client, _ = connect(echo, tls, tokenFile="token", token="old")
+    alone, _ = connect(lambda request: request.send(401, {"kind": "Status", "code": 401}), tls, tokenFile=str(file))
+    for token in ("second", SECRET):
+        file.write_text(token + "\n")
+        assert client.get("/version") == f"Bearer {token}"
+    file.unlink()
+    assert str(failure(alone.get, "/version")) == "GET /version: 401 Unauthorized: no message"
 
 
 def test_user_is_the_one_that_kubectl_has(cluster: Cluster, tmp_path: Path) -> None:

@@ -7,6 +7,8 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from tests.controlplane.client import Cluster, wait_for
 from tests.kube.conftest import KeptLog
 from webhook.kube.client import ApiError, Client
@@ -20,15 +22,20 @@ def service(namespace: str, name: str = "habitat-ring-default", uid: str = "") -
 
 
 @contextlib.contextmanager
-def recording(client: Any, log: KeptLog, **options: Any) -> Iterator[Recorder]:
-    recorder = Recorder(client, controller="habitat.sh/controller", instance="pod-0", log=log, **options)
-    recorder.start()
-    try:
-        yield recorder
-    finally:
-        recorder.stop()
-        assert recorder._thread is not None
-        recorder._thread.join(SECONDS)
+def recording(client: Any, log: KeptLog, **constants: float) -> Iterator[tuple[Recorder, list[int]]]:
+    """Yield a recorder, and the numbers of Events that it has dropped."""
+    dropped: list[int] = []
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in constants.items():
+            patch.setattr(f"webhook.kube.events._{name.upper()}", value)
+        recorder = Recorder(
+            client, controller="habitat.sh/controller", instance="pod-0", log=log, dropped=dropped.append
+        )
+        recorder.start()
+        try:
+            yield recorder, dropped
+        finally:
+            recorder.stop(SECONDS)
 
 
 # on the real API server
@@ -40,7 +47,7 @@ def test_event_is_shown_by_kubectl_describe_and_get(
     body = {"metadata": {"name": "web"}, "spec": {"ports": [{"port": 80}]}}
     made = client.create(f"/api/v1/namespaces/{namespace}/services", body)
     regarding = service(namespace, "web", made["metadata"]["uid"])
-    with recording(client, log) as recorder:
+    with recording(client, log) as (recorder, dropped):
         recorder.event(regarding, "Warning", "ForeignService", "the Service web is not ours; it is left alone")
     described = cluster.kubectl("describe", "service", "web", "-n", namespace)
     line = next(line for line in described.splitlines() if "ForeignService" in line)
@@ -51,14 +58,12 @@ def test_event_is_shown_by_kubectl_describe_and_get(
     assert "service/web" in listed
     (event,) = events(client, namespace)
     assert (event["action"], event["reportingInstance"]) == ("Reconcile", "pod-0")
-    assert recorder.dropped == 0
+    assert sum(dropped) == 0
     assert log.lines == []
 
 
-def test_event_that_is_said_again_counts_up_and_the_same_words_of_another_object_do_not(
-    client: Client, cluster: Cluster, namespace: str, log: KeptLog
-) -> None:
-    with recording(client, log, repeat=0.2) as recorder:
+def test_event_counts_up_for_each_object(client: Client, cluster: Cluster, namespace: str, log: KeptLog) -> None:
+    with recording(client, log, repeat_seconds=0.2) as (recorder, _):
         for _ in range(3):
             recorder.event(service(namespace), "Normal", "Repaired", "the Service had drifted")
         recorder.event(service(namespace, "other"), "Normal", "Repaired", "the Service had drifted")
@@ -66,57 +71,29 @@ def test_event_that_is_said_again_counts_up_and_the_same_words_of_another_object
         for _ in range(4):
             recorder.event(service(namespace), "Normal", "Repaired", "the Service had drifted")
         wait_for("the count", lambda: counts(client, namespace) == [0, 7])
-    assert "x7 over" in cluster.kubectl("events", "-n", namespace)
+        assert "x7 over" in cluster.kubectl("events", "-n", namespace)
+        client.delete(path(namespace))  # as the API server does after an hour
+        recorder.event(service(namespace), "Normal", "Repaired", "the Service had drifted")
+    assert counts(client, namespace) == [8]
 
 
-def test_event_that_the_api_server_has_forgotten_is_made_anew(client: Client, namespace: str, log: KeptLog) -> None:
-    with recording(client, log, repeat=0.2) as recorder:
-        recorder.event(service(namespace), "Normal", "Repaired", "again")
-        (first,) = wait_for("the event", lambda: events(client, namespace))
-        client.delete(f"{path(namespace)}/{first['metadata']['name']}")
-        recorder.event(service(namespace), "Normal", "Repaired", "again")
-        (second,) = wait_for("the next one", lambda: events(client, namespace))
-    assert second["metadata"]["name"] != first["metadata"]["name"]
-    assert second["series"]["count"] == 2
-
-
-def test_longest_names_and_notes_are_accepted(client: Client, namespace: str, log: KeptLog) -> None:
-    with recording(client, log) as recorder:
-        recorder.event(service(namespace, "n" * 253), "Normal", "Repaired", "é" * 2000)
-    (event,) = events(client, namespace)
-    assert event["note"] == "é" * 512
-    assert event["regarding"]["name"] == "n" * 253
-
-
-def test_event_about_an_object_without_a_namespace_is_in_default(client: Client, log: KeptLog, namespace: str) -> None:
-    regarding = {"apiVersion": "v1", "kind": "Namespace", "name": namespace, "uid": f"uid-{namespace}"}
-    with recording(client, log) as recorder:
-        recorder.event(regarding, "Normal", "Seen", "a namespace")
-    found = [event for event in events(client, "default") if event["regarding"]["name"] == namespace]
-    assert len(found) == 1
+def test_event_may_have_long_texts_and_no_namespace(client: Client, namespace: str, log: KeptLog) -> None:
+    name = namespace.ljust(253, "n")
+    with recording(client, log) as (recorder, _):
+        recorder.event({"apiVersion": "v1", "kind": "Node", "name": name, "uid": "u"}, "Normal", "Seen", "é" * 2000)
+    assert [e["note"] for e in events(client, "default") if e["regarding"]["name"] == name] == ["é" * 512]
 
 
 def test_namespace_that_goes_or_has_gone_takes_its_events_with_it(client: Client, namespace: str, log: KeptLog) -> None:
     maps = f"/api/v1/namespaces/{namespace}/configmaps"
     client.create(maps, {"metadata": {"name": "stays", "finalizers": ["test/stay"]}})
     client.delete(f"/api/v1/namespaces/{namespace}")
-    with recording(client, log) as recorder:
+    with recording(client, log) as (recorder, dropped):
         recorder.event(service(namespace), "Normal", "Repaired", "too late")
         recorder.event(service("never-was"), "Normal", "Repaired", "nowhere")
-        wait_for("both to be dropped", lambda: recorder.dropped == 2)
+        wait_for("both to be dropped", lambda: sum(dropped) == 2)
     client.patch(f"{maps}/stays", {"metadata": {"finalizers": None}})
     assert [line["level"] for line in log.said("event dropped")] == ["debug"] * 2
-
-
-def test_missing_right_is_a_warning(cluster: Cluster, namespace: str, log: KeptLog) -> None:
-    weak = Client.connect(cluster.kubeconfig_for(namespace, "default"))
-    with recording(weak, log) as recorder:
-        recorder.event(service(namespace), "Normal", "Repaired", "no right")
-        wait_for("it to be dropped", lambda: recorder.dropped == 1)
-    weak.close()
-    (line,) = log.said("event dropped")
-    assert line["level"] == "warning"
-    assert 'cannot create resource "events"' in line["error"]
 
 
 def path(namespace: str) -> str:
@@ -160,7 +137,7 @@ class Notes:
 
 def test_thousand_repeats_are_one_event_and_at_most_one_write_until_the_time_is_over(log: KeptLog) -> None:
     notes = Notes()
-    with recording(notes, log) as recorder:
+    with recording(notes, log) as (recorder, dropped):
         for _ in range(1000):
             recorder.event(service("shop"), "Normal", "Repaired", "again")
         wait_for("the event", lambda: notes.created)
@@ -168,13 +145,13 @@ def test_thousand_repeats_are_one_event_and_at_most_one_write_until_the_time_is_
             recorder.event(service("shop"), "Normal", "Repaired", "again")
     assert len(notes.created) == 1
     assert notes.patched == [2000]  # written when it was stopped
-    assert recorder.dropped == 0
+    assert sum(dropped) == 0
 
 
 def test_event_that_is_repeated_while_it_is_written_is_not_written_again_at_once(log: KeptLog) -> None:
     notes = Notes()
     notes.hold.clear()
-    with recording(notes, log) as recorder:
+    with recording(notes, log) as (recorder, _):
         recorder.event(service("shop"), "Normal", "Repaired", "again")
         wait_for("the write that hangs", lambda: not recorder._due)
         recorder.event(service("shop"), "Normal", "Repaired", "again")
@@ -187,26 +164,25 @@ def test_event_that_is_repeated_while_it_is_written_is_not_written_again_at_once
 def test_recording_never_waits_for_the_api_server_and_drops_what_is_too_much(log: KeptLog) -> None:
     notes = Notes()
     notes.hold.clear()
-    with recording(notes, log, limit=10) as recorder:
+    with recording(notes, log, most_waiting=10) as (recorder, dropped):
         recorder.event(service("shop"), "Normal", "Repaired", "under way")
         wait_for("the write that hangs", lambda: not recorder._due)
         for number in range(25):
             recorder.event(service("shop"), "Normal", "Repaired", f"number {number}")
-        assert recorder.dropped == 15
+        assert sum(dropped) == 15
         recorder.event(service("shop"), "Normal", "Repaired", "number 3")
-        assert recorder.dropped == 15
+        assert sum(dropped) == 15
         notes.hold.set()
     assert len(notes.created) == 11
     assert [body["series"]["count"] for body in notes.created if "series" in body] == [2]
     recorder.event(service("shop"), "Normal", "Repaired", "after the end")
-    assert recorder.dropped == 16
+    assert sum(dropped) == 16
 
 
-def test_namespace_with_many_events_leaves_room_for_those_of_others(log: KeptLog, monkeypatch: Any) -> None:
-    monkeypatch.setattr("webhook.kube.events._WRITES_PER_SECOND", 1e6)
+def test_namespace_with_many_events_leaves_room_for_those_of_others(log: KeptLog) -> None:
     notes = Notes()
     notes.hold.clear()
-    with recording(notes, log) as recorder:
+    with recording(notes, log, writes_per_second=1e6) as (recorder, _):
         for number in range(1200):
             recorder.event(service("evil"), "Warning", "RingNotShared", f"number {number}")
         recorder.event(service("bank"), "Normal", "RingFormed", "new")
@@ -217,44 +193,26 @@ def test_namespace_with_many_events_leaves_room_for_those_of_others(log: KeptLog
         wait_for("that", lambda: notes.created[-1]["note"] == "there is room again")
 
 
-def test_write_that_failed_in_passing_is_tried_again(log: KeptLog, monkeypatch: Any) -> None:
-    monkeypatch.setattr("webhook.kube.events._FIRST_DELAY", 0.01)
-    notes = Notes()
-    notes.failures = [ApiError(0, "NewConnectionError", "refused"), ApiError(503, "ServiceUnavailable", "starting")]
-    with recording(notes, log) as recorder:
-        recorder.event(service("shop"), "Normal", "Repaired", "once")
-        wait_for("the event", lambda: notes.created)
-    assert recorder.dropped == 0
+AWAY = ApiError(0, "NewConnectionError", "refused")
 
 
-def test_write_that_fails_for_good_is_dropped_and_the_same_words_begin_anew(log: KeptLog, monkeypatch: Any) -> None:
-    monkeypatch.setattr("webhook.kube.events._FIRST_DELAY", 0.001)
+@pytest.mark.parametrize("failures", [[AWAY] * 8, [ApiError(403, "Forbidden", "no right")], [RuntimeError()]])
+def test_recorder_drops_after_lasting_failures_and_retries_others(log: KeptLog, failures: list[Exception]) -> None:
     notes = Notes()
-    notes.failures = [ApiError(0, "NewConnectionError", "refused")] * 8 + [ApiError(422, "Invalid", "bad")]
-    with recording(notes, log) as recorder:
-        for number in (1, 2):
-            recorder.event(service("shop"), "Normal", "Repaired", "again")
-            wait_for("it to be dropped", lambda number=number: recorder.dropped == number)
+    notes.failures = [*failures, AWAY, ApiError(503, "ServiceUnavailable", "starting")]
+    with recording(notes, log, first_delay=0.001) as (recorder, dropped):
+        recorder.event(service("shop"), "Normal", "Repaired", "again")
+        [line] = wait_for("it to be dropped", lambda: log.said("event dropped"))
         recorder.event(service("shop"), "Normal", "Repaired", "again")
         wait_for("the event", lambda: notes.created)
+    assert (sum(dropped), line["level"]) == (1, "warning")
+    assert str(failures[0]) in line["error"]
     assert "series" not in notes.created[0]
-    assert len(log.said("event dropped")) == 2
 
 
-def test_failure_of_any_kind_does_not_end_the_thread(log: KeptLog) -> None:
+def test_flood_of_different_events_is_slowed_down(log: KeptLog) -> None:
     notes = Notes()
-    notes.failures = [RuntimeError("no")]
-    with recording(notes, log) as recorder:
-        recorder.event(service("shop"), "Normal", "Repaired", "one")
-        recorder.event(service("shop"), "Normal", "Repaired", "two")
-        wait_for("the event", lambda: notes.created)
-    assert recorder.dropped == 1
-
-
-def test_flood_of_different_events_is_slowed_down(log: KeptLog, monkeypatch: Any) -> None:
-    monkeypatch.setattr("webhook.kube.events._WRITES_PER_SECOND", 0.001)
-    notes = Notes()
-    with recording(notes, log) as recorder:
+    with recording(notes, log, writes_per_second=0.001) as (recorder, _):
         for number in range(200):
             recorder.event(service("shop"), "Normal", "Repaired", f"number {number}")
         wait_for("the first ones", lambda: len(notes.created) == 50)
@@ -264,7 +222,7 @@ def test_flood_of_different_events_is_slowed_down(log: KeptLog, monkeypatch: Any
 
 def test_what_was_said_long_ago_is_forgotten(log: KeptLog) -> None:
     notes = Notes()
-    with recording(notes, log, window=0.01, limit=5) as recorder:
+    with recording(notes, log, window_seconds=0.01, most_waiting=5) as (recorder, _):
         for number in range(3):
             recorder.event(service("shop"), "Normal", "Repaired", "again")
             wait_for("the event", lambda number=number: len(notes.created) == number + 1)
@@ -284,7 +242,7 @@ def test_what_waits_is_written_at_the_end_although_the_recorder_was_made_before_
             self.written += 1
 
     client = Slow()
-    recorder = Recorder(client, controller="habitat.sh/webhook", instance="pod-0", log=log)  # type: ignore[arg-type]
+    recorder = Recorder(client, controller="habitat.sh/webhook", instance="pod-0", log=log, dropped=print)
     child = os.fork()
     if not child:
         recorder.start()

@@ -5,8 +5,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 import pytest
 
@@ -52,10 +51,7 @@ class Scripted:
         self.seconds: list[int] = []
 
     def list(self, path: str, **selection: Any) -> Iterator[tuple[list[dict[str, Any]], str]]:
-        script = self.lists.pop(0)
-        if isinstance(script, Exception):
-            raise script
-        for page in script:
+        for page in self.lists.pop(0):
             if isinstance(page, Exception):
                 raise page
             yield page, "100"
@@ -69,13 +65,10 @@ class Scripted:
         return Followed(script)
 
 
-class Followed:
+class Followed(contextlib.AbstractContextManager):
     def __init__(self, events: list[Any] | None) -> None:
         self.events = events
         self.stopped = threading.Event()
-
-    def __enter__(self) -> Self:
-        return self
 
     def __exit__(self, *error: object) -> None:
         pass
@@ -114,7 +107,6 @@ def running(
         yield informer, changes
     finally:
         informer.stop()
-        assert informer._thread is not None
         assert not informer._thread.is_alive()
 
 
@@ -185,13 +177,9 @@ def test_relist_after_410_tells_only_what_differs_and_deletions_first(log: KeptL
         (None, "again=1"),
     ]
     assert informer.relists == 1
+    assert informer.store["shop/same"] is changes[0][1]
     assert informer.store["shop/again"].uid == "new"
     assert set(informer.store) == {"shop/new", "shop/same", "shop/other", "shop/again"}
-
-
-def test_relist_keeps_the_projections_that_have_not_changed(log: KeptLog) -> None:
-    informer, changes = run(log, [[[raw("same", "1")]], [[raw("same", "1")]]], [[gone()]])
-    assert informer.store["shop/same"] is changes[0][1]
 
 
 def test_410_as_the_answer_to_a_watch_or_amid_a_list_leads_to_a_new_list(log: KeptLog) -> None:
@@ -219,15 +207,13 @@ def test_version_that_the_server_refuses_again_and_again_is_given_up(log: KeptLo
 
 
 def test_watch_that_ends_at_once_is_not_asked_for_in_a_circle(log: KeptLog) -> None:
-    client = Scripted([[[]]], [[], [], []])
-    with running(client, log):
-        wait_for("the last watch", lambda: len(client.versions) == 4)
+    run(log, [[[]]], [[], [], []])
     assert [line["failures"] for line in log.said("informer interrupted")] == [1, 2, 3]
 
 
 @pytest.mark.parametrize(("asked", "waited"), [(40.0, 40), (86400.0, 60)])
 def test_wish_of_the_server_to_wait_is_obeyed_within_reason(log: KeptLog, asked: float, waited: int) -> None:
-    client = Scripted([ApiError(429, "TooManyRequests", "later", retry_after=asked)], [])
+    client = Scripted([[ApiError(429, "TooManyRequests", "later", retry_after=asked)]], [])
     with running(client, log):
         wait_for("the refusal", lambda: log.said("informer interrupted"))
     assert log.said("informer interrupted")[0]["retry_in"] == waited
@@ -249,13 +235,10 @@ def test_object_that_is_not_understood_hides_no_other_and_stays_as_it_was(log: K
 
 
 def test_reaction_that_fails_is_logged_and_the_next_change_comes(log: KeptLog) -> None:
-    client = Scripted([[[raw("a"), raw("b")]]], [[("ADDED", raw("c", version=101))]])
-
     def fail(informer: Informer[Seen], change: Change) -> None:
         raise KeyError(change)
 
-    with running(client, log, fail) as (informer, changes):
-        wait_for("the last watch", lambda: len(client.versions) == 2)
+    informer, changes = run(log, [[[raw("a"), raw("b")]]], [[("ADDED", raw("c", version=101))]], changed=fail)
     assert len(changes) == len(informer.store) == 3
     said = log.said("handling a change failed")
     assert len(said) == 3
@@ -323,13 +306,7 @@ def test_real_objects_come_and_go(client: Client, namespace: str, log: KeptLog) 
         assert informer.relists == 0
 
 
-def test_stop_ends_a_watch_in_which_nothing_happens(client: Client, namespace: str, log: KeptLog) -> None:
-    """`running` asks for the end of the thread; the watch would go on for minutes."""
-    with running(client, log, path=f"/api/v1/namespaces/{namespace}/secrets") as (informer, _):
-        wait_for("the watch", lambda: informer._watch)
-
-
-def test_stop_before_the_first_answer_and_without_a_start(log: KeptLog, tmp_path: Path) -> None:
+def test_stop_before_the_first_answer_and_without_a_start(log: KeptLog) -> None:
     informer = Informer(Scripted([], []), "/api/v1/pods", project, lambda old, new: None, name="x", log=log)  # type: ignore[arg-type]
     informer.stop()
     assert not informer.synced

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import json
 import os
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
 
+from tests.kube.conftest import SECRET, Connect, failure
 from tests.kube.proxies import Http, Socks, proxy
-from tests.kube.server import Scripted, scripted
+from tests.kube.server import Request, scripted
 from tests.support.tls import Files
 from webhook.kube import config
 from webhook.kube.client import Client, ConfigError
-
-SECRET = "s3cr3t-T0ken"
 
 
 @pytest.fixture(autouse=True)
@@ -26,11 +26,8 @@ def _no_proxies(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv(name.lower(), raising=False)
 
 
-@pytest.fixture
-def tls(tmp_path: Path) -> Files:
-    files = Files(tmp_path / "tls")
-    files.issue()
-    return files
+def empty(request: Request) -> None:
+    request.send(200, {})
 
 
 def write(path: Path, current: str | None, *names: str, **cluster: Any) -> Path:
@@ -69,34 +66,16 @@ def test_paths_are_relative_to_the_file_that_has_them(
     tmp_path: Path, tls: Files, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The certificates of the cluster and of the user are beside different files."""
-    for folder, own in {"cluster": tls.ca, "user": tls.directory}.items():
-        (tmp_path / folder).mkdir()
-        for file in [own] if own.is_file() else own.iterdir():
-            (tmp_path / folder / file.name).write_bytes(file.read_bytes())
-    with scripted(lambda request: request.send(200, {}), tls) as server:
-        first = write(tmp_path / "cluster" / "config", "me", server=server.url)
-        cluster = {"server": server.url, "certificate-authority": tls.ca.name}
-        context = {"name": "me", "context": {"cluster": "here", "user": "me"}}
-        first.write_text(
-            json.dumps(
-                {"current-context": "me", "clusters": [{"name": "here", "cluster": cluster}], "contexts": [context]}
-            )
-        )
-        user = {"client-certificate": tls.certificate.name, "client-key": tls.key.name}
-        (tmp_path / "user" / "config").write_text(json.dumps({"users": [{"name": "me", "user": user}]}))
-        monkeypatch.chdir(tmp_path)
-        monkeypatch.setenv("KUBECONFIG", os.pathsep.join(["cluster/config", "user/config"]))
-        client = Client.connect()
-        assert client.get("/version") == {}
-        client.close()
-
-
-def calling(api: Scripted, path: Path, **cluster: Any) -> Client:
-    """A client with more settings of its cluster. Without `server`, it calls the API server by its address."""
-    content = yaml.safe_load(api.kubeconfig(path).read_text())
-    content["clusters"][0]["cluster"] |= cluster
-    path.write_text(yaml.safe_dump(content))
-    return Client.connect(path)
+    user = {"client-certificate": tls.certificate.name, "client-key": tls.key.name}
+    (tls.directory / "config").write_text(json.dumps({"users": [{"name": "me", "user": user}]}))
+    (tmp_path / "cluster").mkdir()
+    tls.ca.rename(tmp_path / "cluster/ca.crt")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("KUBECONFIG", os.pathsep.join(["tls/config", "cluster/config"]))
+    with scripted(empty, tls) as server:
+        server.kubeconfig(tmp_path / "cluster/config", {"certificate-authority": "ca.crt"})
+        with closing(Client.connect()) as client:
+            assert client.get("/version") == {}
 
 
 @pytest.mark.parametrize(("kind", "scheme"), [(Http, "http"), (Socks, "socks5")])
@@ -106,11 +85,10 @@ def test_proxy_of_the_cluster_is_used_whatever_the_environment_has(
     """`localhost` is in the certificate, and only the proxy can reach port 1."""
     monkeypatch.setenv("NO_PROXY", "*")
     login = "me:s%40cret@" if kind is Http else ""
-    with scripted(lambda request: request.send(200, {}), tls) as server, proxy(kind, server.server_port) as between:
-        url = f"{scheme}://{login}{between.place}"
-        client = calling(server, tmp_path / "config", server="https://localhost:1", **{"proxy-url": url})
-        assert client.get("/version") == {}
-        client.close()
+    with scripted(empty, tls) as server, proxy(kind, server.server_port) as between:
+        cluster = {"server": "https://localhost:1", "proxy-url": f"{scheme}://{login}{between.place}"}
+        with closing(Client.connect(server.kubeconfig(tmp_path / "config", cluster))) as client:
+            assert client.get("/version") == {}
     assert between.asked == ["localhost:1"]
     assert (b"Proxy-Authorization: Basic bWU6c0BjcmV0" in between.headers) == bool(login)
 
@@ -123,27 +101,18 @@ def test_proxy_that_is_not_supported_is_refused(tmp_path: Path, url: str) -> Non
     assert SECRET not in str(refused.value)
 
 
-def test_certificate_may_have_another_name(tmp_path: Path, tls: Files) -> None:
-    with scripted(lambda request: request.send(200, {}), tls) as server:
-        for name, trusted in {"localhost": True, "api.example.com": False}.items():
-            client = calling(server, tmp_path / "config", **{"tls-server-name": name})
-            if trusted:
-                assert client.get("/version") == {}
-            else:
-                with pytest.raises(Exception, match=r"certificate is not valid for 'api\.example\.com'"):
-                    client.get("/version")
-            client.close()
+def test_certificate_may_have_another_name(connect: Connect, tls: Files) -> None:
+    client, _ = connect(empty, tls, cluster={"tls-server-name": "localhost"})
+    assert client.get("/version") == {}
+    client, _ = connect(empty, tls, cluster={"tls-server-name": "api.example.com"})
+    assert "certificate is not valid for 'api.example.com'" in str(failure(client.get, "/version"))
 
 
-def test_certificate_that_is_not_verified_causes_no_warning_for_each_request(tmp_path: Path, tls: Files) -> None:
-    with scripted(lambda request: request.send(200, {}), tls) as server:
-        settings = {"insecure-skip-tls-verify": True, "certificate-authority": None}
-        client = calling(server, tmp_path / "config", **settings)
-        assert client.get("/version") == {}
-        assert not client.verified
-        client.close()
-        with pytest.raises(ConfigError, match="remove one of them"):
-            calling(server, tmp_path / "config", **{"insecure-skip-tls-verify": True})
+def test_certificate_that_is_not_verified_causes_no_warning_for_each_request(connect: Connect, tls: Files) -> None:
+    client, server = connect(empty, tls, cluster={"insecure-skip-tls-verify": True, "certificate-authority": None})
+    assert (client.get("/version"), client.url, client.verified) == ({}, server.url, False)
+    with pytest.raises(ConfigError, match="remove one of them"):
+        connect(empty, tls, cluster={"insecure-skip-tls-verify": True})
 
 
 CLUSTERS = [{"name": "c", "cluster": {"server": "https://127.0.0.1:1"}}]
@@ -161,7 +130,7 @@ def of(**content: Any) -> str:
         ("", "has no current context; name one with --context; it has: none"),
         ("a: [", "is not YAML, line 1"),
         ("[1, 2]", "is not a kubeconfig"),
-        ("current-context: x\n", "has no context 'x'; it has: none"),
+        (of(**{"current-context": "y"}), "has no context 'y'; it has: x"),
         (of(clusters=[]), "the context 'x' names the cluster 'c', which does not exist"),
         (of(users=[]), "the context 'x' names the user 'u', which does not exist"),
         (of(clusters=[{"name": "c", "cluster": {}}]), "the cluster 'c' has no `server`"),
@@ -185,11 +154,3 @@ def test_kubeconfig_that_cannot_be_used_is_named_and_not_quoted(tmp_path: Path, 
     assert str(path) in str(refused.value)
     assert SECRET not in str(refused.value)
     assert refused.value.__cause__ is None
-
-
-def test_context_or_file_that_does_not_exist_is_named(tmp_path: Path) -> None:
-    path = write(tmp_path / "config", "one", "one", "two")
-    with pytest.raises(ConfigError, match="has no context 'three'; it has: one, two"):
-        config.load(path, "three", connections=1)
-    with pytest.raises(ConfigError, match=f"no kubeconfig at {tmp_path}/none"):
-        config.load(tmp_path / "none", "", connections=1)

@@ -11,8 +11,8 @@ from urllib.parse import parse_qs, urlsplit
 import orjson
 import pytest
 
-from tests.kube.conftest import KeptLog
-from tests.kube.server import Request, Scripted, scripted
+from tests.kube.conftest import Connect, KeptLog
+from tests.kube.server import Request
 from tests.support.allocations import allocated
 from webhook.kube.client import Client
 from webhook.kube.informer import Informer
@@ -22,9 +22,9 @@ from webhook.kube.pages import PAGE_BYTES
 class Pods:
     """An API server's list of pods with an annotation of so many bytes each."""
 
-    def __init__(self, sizes: list[int]) -> None:
+    def __init__(self, sizes: list[int], *busy: int) -> None:
         self.sizes = sizes
-        self.busy: list[int] = []
+        self.busy = list(busy)
         """For each of these, a page that begins there is refused once."""
 
     def __call__(self, request: Request) -> None:
@@ -37,43 +37,20 @@ class Pods:
             self.busy.remove(begin)
             request.send(429, {"kind": "Status", "code": 429, "reason": "TooManyRequests"}, **{"Retry-After": "3"})
             return
-        more = {"continue": str(begin + limit)} if begin + limit < len(self.sizes) else {}
-        request.send_response(200)
-        request.send_header("Transfer-Encoding", "chunked")
-        request.end_headers()
-        write(request, b'{"metadata":%s,"items":[' % orjson.dumps({"resourceVersion": "7"} | more))
-        for number in range(begin, min(begin + limit, len(self.sizes))):
-            write(request, b"," * (number > begin) + orjson.dumps(self.pod(number)))
-        write(request, b"]}")
-        write(request, b"")
+        request.stream(self.page(begin, min(begin + limit, len(self.sizes))))
+
+    def page(self, begin: int, end: int) -> Iterator[bytes]:
+        """The server never holds a whole page, so that what is allocated is the client's."""
+        more = {"continue": str(end)} if end < len(self.sizes) else {}
+        yield b'{"metadata":%s,"items":[' % orjson.dumps({"resourceVersion": "7"} | more)
+        for number in range(begin, end):
+            yield b"," * (number > begin) + orjson.dumps(self.pod(number))
+        yield from (b"]}", b"")
 
     def pod(self, number: int) -> dict[str, Any]:
         annotations = {"large": "x" * self.sizes[number]}
         name = f"pod-{number}"
         return {"metadata": {"name": name, "namespace": "shop", "uid": name, "annotations": annotations}}
-
-
-def write(request: Request, chunk: bytes) -> None:
-    """Send one chunk; the server never holds a whole page, so that what is allocated is the client's."""
-    request.wfile.write(b"%x\r\n%s\r\n" % (len(chunk), chunk))
-
-
-@pytest.fixture
-def pods() -> Pods:
-    return Pods([])
-
-
-@pytest.fixture
-def server(pods: Pods) -> Iterator[Scripted]:
-    with scripted(pods) as running:
-        yield running
-
-
-@pytest.fixture
-def client(server: Scripted, tmp_path: Path) -> Iterator[Client]:
-    made = Client.connect(server.kubeconfig(tmp_path / "config"))
-    yield made
-    made.close()
 
 
 def names(client: Client, limit: int = 100) -> list[list[str]]:
@@ -85,8 +62,8 @@ def names(client: Client, limit: int = 100) -> list[list[str]]:
     [[10] * 250, [300_000] * 40, [2 * PAGE_BYTES] * 3, [10] * 150 + [300_000] * 20 + [3 * PAGE_BYTES] + [10] * 200],
     ids=["small", "large", "larger than a page", "mixed"],
 )
-def test_every_object_comes_once_and_in_order_however_large(pods: Pods, client: Client, sizes: list[int]) -> None:
-    pods.sizes = sizes
+def test_every_object_comes_once_and_in_order_however_large(connect: Connect, sizes: list[int]) -> None:
+    client, _ = connect(Pods(sizes))
     pages = names(client)
     assert [name for page in pages for name in page] == [f"pod-{number}" for number in range(len(sizes))]
     for page in pages:
@@ -94,41 +71,32 @@ def test_every_object_comes_once_and_in_order_however_large(pods: Pods, client: 
         assert size <= PAGE_BYTES or len(page) == 1
 
 
-def test_pages_of_small_objects_are_full_and_come_on_one_connection(
-    pods: Pods, client: Client, server: Scripted
-) -> None:
-    pods.sizes = [10] * 250
-    assert [len(page) for page in names(client)] == [100, 100, 50]
-    assert len({request.client_address for request in server.requests}) == 1
-
-
-def test_a_client_can_ask_for_smaller_pages(pods: Pods, server: Scripted, tmp_path: Path) -> None:
-    pods.sizes = [10_000] * 100
+def test_a_client_can_ask_for_smaller_pages(connect: Connect, tmp_path: Path) -> None:
+    _, server = connect(Pods([10_000] * 100))
     with closing(Client.connect(server.kubeconfig(tmp_path / "config"), page_bytes=100_000)) as client:
         pages = names(client)
     assert sum(map(len, pages)) == 100
     assert 1 < max(map(len, pages)) < 10
 
 
-def test_page_that_a_busy_server_refuses_is_asked_for_again(
-    pods: Pods, client: Client, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_page_that_a_busy_server_refuses_is_asked_for_again(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
     """A list of hundreds of pages that begins anew each time would never end, and add to the load."""
     waited: list[float] = []
     monkeypatch.setattr("webhook.kube.client.time.sleep", waited.append)
-    pods.sizes, pods.busy = [10] * 250, [0, 100, 100, 200]
+    client, server = connect(Pods([10] * 250, 0, 100, 100, 200))
     assert [len(page) for page in names(client)] == [100, 100, 50]
     assert waited == [3.0] * 4
+    assert len({request.client_address for request in server.requests}) == 1
 
 
-def test_few_requests_are_wasted_on_large_objects(pods: Pods, client: Client, server: Scripted) -> None:
-    pods.sizes = [300_000] * 100
+def test_few_requests_are_wasted_on_large_objects(connect: Connect) -> None:
+    client, server = connect(Pods([300_000] * 100))
     pages = names(client)
     assert len(server.requests) <= len(pages) + 3
 
 
-def test_informer_holds_no_more_than_a_page_at_a_time(pods: Pods, client: Client, log: KeptLog) -> None:
-    pods.sizes = [250_000] * 100
+def test_informer_holds_no_more_than_a_page_at_a_time(connect: Connect, log: KeptLog) -> None:
+    client, _ = connect(Pods([250_000] * 100))
 
     def run() -> None:
         informer = Informer(

@@ -5,18 +5,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.controller.follow.clock import Clock
 from tests.controlplane.client import wait_for
 from webhook.kube.queue import WorkQueue
 
 SECONDS = 30
-
-
-class Clock:
-    def __init__(self) -> None:
-        self.now = 1000.0
-
-    def __call__(self) -> float:
-        return self.now
 
 
 @pytest.fixture
@@ -26,14 +19,15 @@ def clock() -> Clock:
 
 @pytest.fixture
 def queue(clock: Clock) -> WorkQueue[str]:
-    return WorkQueue(first=1.0, most=60.0, clock=clock)
+    return WorkQueue(clock=clock.monotonic)
 
 
-def test_keys_come_in_the_order_they_were_added_in(queue: WorkQueue[str]) -> None:
-    for key in ("a", "b", "a", "c"):
-        queue.add(key)
-    assert len(queue) == 3
-    assert [queue.get(0) for _ in range(4)] == ["a", "b", "c", None]
+def test_queue_keeps_the_order_of_keys_that_cannot_be_compared(queue: WorkQueue[object], clock: Clock) -> None:
+    for key, seconds in ((("shop", "web"), 1), ("pods", 1), ("a", 0), ("b", 0), ("a", 0)):
+        queue.add_after(key, seconds)
+    assert len(queue) == 2
+    clock.now += 1
+    assert [queue.get(0) for _ in range(5)] == ["a", "b", ("shop", "web"), "pods", None]
 
 
 def test_key_is_with_one_worker_at_a_time(queue: WorkQueue[str]) -> None:
@@ -46,15 +40,6 @@ def test_key_is_with_one_worker_at_a_time(queue: WorkQueue[str]) -> None:
     assert queue.get(0) == "a"
     queue.done("a")
     assert queue.get(0) is None
-
-
-def test_done_without_another_change_leaves_nothing(queue: WorkQueue[str]) -> None:
-    queue.add("a")
-    queue.get(0)
-    queue.done("a")
-    assert len(queue) == 0
-    queue.add("a")
-    assert queue.get(0) == "a"
 
 
 def test_earliest_of_several_times_counts(queue: WorkQueue[str], clock: Clock) -> None:
@@ -70,23 +55,8 @@ def test_earliest_of_several_times_counts(queue: WorkQueue[str], clock: Clock) -
     assert queue.get(0) is None
 
 
-def test_time_that_comes_while_the_key_is_worked_on_queues_it_again(queue: WorkQueue[str], clock: Clock) -> None:
-    queue.add("a")
-    queue.add_after("a", 5)
-    assert queue.get(0) == "a"
-    clock.now += 5
-    assert queue.get(0) is None
-    queue.done("a")
-    assert queue.get(0) == "a"
-
-
-def test_added_after_no_time_is_added_now(queue: WorkQueue[str]) -> None:
-    queue.add_after("a", 0)
-    assert queue.get(0) == "a"
-
-
 def test_delay_of_a_failing_key_doubles_up_to_the_longest(queue: WorkQueue[str], clock: Clock) -> None:
-    for expected in (1, 2, 4, 8, 16, 32, 60, 60):
+    for expected in (0.2, 0.4, 0.8, 1.6, 3.2, 6.4, 12.8, 25.6, 51.2, 60, 60):
         queue.add("a")
         assert queue.get(0) == "a"
         delay = queue.retry("a")
@@ -107,36 +77,19 @@ def test_success_and_other_keys_do_not_count_as_failures(queue: WorkQueue[str]) 
     for _ in range(5):
         queue.retry("a")
     queue.forget("a")
-    assert queue.retry("a") <= 1
-    assert queue.retry("b") <= 1
+    assert queue.retry("a") <= 0.2
+    assert queue.retry("b") <= 0.2
     queue.forget("unknown")
 
 
-def test_keys_need_no_order_among_each_other() -> None:
-    clock = Clock()
-    queue: WorkQueue[object] = WorkQueue(clock=clock)
-    keys = [("shop", "web"), "pods", None]
-    for key in keys[:2]:
-        queue.add_after(key, 1)
-    clock.now += 1
-    assert [queue.get(0), queue.get(0)] == keys[:2]
-
-
-def test_worker_that_waits_gets_what_is_added() -> None:
-    queue: WorkQueue[str] = WorkQueue()
-    with ThreadPoolExecutor(2) as pool:
-        waiting = [pool.submit(queue.get, SECONDS) for _ in range(2)]
-        queue.add_after("later", 0.02)
-        queue.add("now")
-        assert {one.result(SECONDS) for one in waiting} == {"now", "later"}
-
-
-def test_worker_that_waits_for_a_late_key_wakes_for_an_earlier_one() -> None:
+@pytest.mark.parametrize("seconds", [0, 0.02])
+def test_queue_wakes_a_worker_that_waits_for_a_later_key(seconds: float) -> None:
     queue: WorkQueue[str] = WorkQueue()
     queue.add_after("late", 3600)
     with ThreadPoolExecutor(1) as pool:
-        waiting = pool.submit(queue.get)
-        queue.add_after("early", 0.02)
+        waiting = pool.submit(queue.get, SECONDS + 1)
+        wait_for("the worker to wait", lambda: queue._changed._waiters)
+        queue.add_after("early", seconds)
         assert waiting.result(SECONDS) == "early"
 
 

@@ -58,6 +58,10 @@ class BuilderError(Exception):
         self.throttled = throttled
         self.retry_after = retry_after
 
+    def delay(self, least: float) -> float:
+        """Return the seconds until the next attempt."""
+        return min(max(least, self.retry_after), LONGEST_PAUSE) * random.uniform(1, 1.5)  # noqa: S311
+
 
 class NoReleaseError(BuilderError):
     """The channel has no release of the package, or the token may not read it."""
@@ -197,7 +201,7 @@ class Builder:
                 if not pause or time.monotonic() - started >= MOST_LOST:
                     self._lost += max(_LEAST_LOST, time.monotonic() - started) if self._pauses else 0.0
                     raise
-                time.sleep(min(max(pause, error.retry_after), LONGEST_PAUSE) * random.uniform(1, 1.5))  # noqa: S311
+                time.sleep(error.delay(pause))
         raise AssertionError("the last attempt returns or raises")
 
     def _latest(self, path: str, package: Package, channel: str) -> Release:
@@ -252,11 +256,13 @@ class Builder:
         try:
             answer = self.web.send(f"{self._api}/depot/{path}?target={target or self.target}", self._headers)
         except NoAnswerError as error:
-            text = f"{self.url} {error}; {error.advice or 'try again later'}"
-            raise BuilderError(text, passing=not error.advice) from None
+            raise self.unreachable(error) from None
         if answer.status in statuses:
             return answer
         raise self.refusal(answer)
+
+    def unreachable(self, error: NoAnswerError) -> BuilderError:
+        return BuilderError(f"{self.url} {error}; {error.advice or 'try again later'}", passing=not error.advice)
 
     def refusal(self, answer: Answer) -> BuilderError:
         """Return what an unexpected answer means."""

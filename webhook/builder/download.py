@@ -13,7 +13,7 @@ from urllib.error import HTTPError
 from urllib.request import HTTPSHandler, Request, build_opener
 
 from webhook import __version__
-from webhook.builder.client import LONGEST_PAUSE, Builder, BuilderError
+from webhook.builder.client import Builder, BuilderError
 from webhook.builder.web import SECONDS, Answer, NoAnswerError, NoRedirect
 
 PAUSES = (0.5, 1.0, 2.0, 4.0, 8.0, 16.0)
@@ -49,23 +49,18 @@ class Downloads:
         """
         part = file.with_name(f"{file.name}.{random.getrandbits(64):x}.part")
         try:
-            for pause in (*PAUSES, 0.0):
+            for pause in PAUSES:
                 try:
-                    found = self._attempt(part, path, advance)
+                    return self._attempt(file, part, path, advance)
                 except BuilderError as error:
-                    if not error.passing or not pause:
+                    if not error.passing:
                         raise
-                    seconds = min(max(pause, error.retry_after), LONGEST_PAUSE)
-                    self.stop.wait(seconds * random.uniform(1, 1.5))  # noqa: S311
-                else:
-                    if found:
-                        part.replace(file)
-                    return found
-            raise AssertionError("the last attempt returns or raises")
+                    self.stop.wait(error.delay(pause))
+            return self._attempt(file, part, path, advance)
         finally:
             part.unlink(missing_ok=True)
 
-    def _attempt(self, part: Path, path: tuple[str, ...], advance: Advance) -> bool:
+    def _attempt(self, file: Path, part: Path, path: tuple[str, ...], advance: Advance) -> bool:
         if self.stop.is_set():
             raise BuilderError("the download was stopped")
         url, headers = self._builder.location(*path)
@@ -80,11 +75,13 @@ class Downloads:
             answer = self._receive(url, headers, part, count)
         except NoAnswerError as error:
             advance(-arrived)
-            text = f"{self._builder.url} {error}; {error.advice or 'try again later'}"
-            raise BuilderError(text, passing=not error.advice) from None
-        if answer.status not in {HTTPStatus.OK, HTTPStatus.NOT_FOUND}:
+            raise self._builder.unreachable(error) from None
+        if answer.status == HTTPStatus.NOT_FOUND:
+            return False
+        if answer.status != HTTPStatus.OK:
             raise self._builder.refusal(answer)
-        return answer.status == HTTPStatus.OK
+        part.replace(file)
+        return True
 
     def _receive(self, url: str, headers: dict[str, str], part: Path, advance: Advance) -> Answer:
         """Write what arrives into the file. Raises NoAnswerError, and OSError if it cannot be written."""

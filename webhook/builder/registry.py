@@ -70,6 +70,11 @@ class Allowed:
             url = api_address(host)
         return Registry(url, self.credentials[place] if place else "") if url else None
 
+    def authorized(self, registry: Registry, web: Web, setting: str) -> Authorized:
+        """Return a client for a registry. Any listed one may be its token service."""
+        trusted, elsewhere = self.urls.values(), "add its host to follow.registries"
+        return Authorized(web, registry.url, lambda: registry.credential, trusted, setting=setting, elsewhere=elsewhere)
+
     def __str__(self) -> str:
         return ", ".join(sorted({*self.urls, *(place.partition("/")[0] for place in self.credentials)})) or "none"
 
@@ -140,14 +145,7 @@ class Registries:
             raise RegistryError(f"{name} answered {answer.meaning} about {path}{advice}")
 
     def _ask(self, registry: Registry, path: str, tag: str) -> Answer:
-        authorized = Authorized(
-            self._web,
-            registry.url,
-            lambda: registry.credential,
-            self._allowed.urls.values(),
-            setting="follow.registrySecret",
-            elsewhere="add its host to follow.registries",
-        )
+        authorized = self._allowed.authorized(registry, self._web, "follow.registrySecret")
         url = f"{registry.url}/v2/{path}/manifests/{tag}"
         return authorized.send(url, {"Accept": MANIFESTS}, "HEAD", (f"repository:{path}:pull",))
 

@@ -11,7 +11,7 @@ from webhook.annotations.problems import shown
 
 _RELEASE_TAG = re.compile(r"[^-].*-(?P<release>[0-9]{14})")
 _VERSION = re.compile(r"([0-9]+(?:\.[0-9]+)*)?-?(.*)", re.DOTALL)
-_TAG = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}", re.ASCII)
+TAG = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}", re.ASCII)
 
 
 class TagError(ValueError):
@@ -58,7 +58,7 @@ class Release:
 
     def checked(self) -> Release:
         """Return the release. Raises TagError if it cannot be a tag."""
-        if not _TAG.fullmatch(self.tag):
+        if not TAG.fullmatch(self.tag):
             allowed = 'at most 113 letters, digits, ".", "_" and "-"'
             raise TagError(f"is {shown(self.tag)}, which cannot be an image tag; use a version of {allowed}")
         return self

@@ -128,17 +128,13 @@ class _Answering(HTTPConnection):
                 raise
 
 
-class _Connection(_Answering):
-    pass
-
-
 class _TLSConnection(_Answering, HTTPSConnection):
     pass
 
 
 class _HTTP(HTTPHandler):
     def http_open(self, req: Request) -> HTTPResponse:
-        return self.do_open(_Connection, req)
+        return self.do_open(_Answering, req)
 
 
 class _HTTPS(HTTPSHandler):

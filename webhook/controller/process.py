@@ -8,12 +8,15 @@ from __future__ import annotations
 import resource
 import threading
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from typing import Protocol
 
 from webhook.controller.settings import ControllerSettings
 from webhook.kube.client import Client
 from webhook.kube.election import LeaseElection
+from webhook.kube.events import Recorder
 from webhook.runtime.log import Log, trace
+from webhook.runtime.metrics import Exposition
 
 
 def raise_file_limit() -> None:
@@ -39,6 +42,23 @@ class Component(Protocol):
 
     def stop(self) -> None:
         """Stop everything. Called only once."""
+
+
+@dataclass(frozen=True, slots=True)
+class Context:
+    """What components share. namespace: of the Lease. leading: see `Process.leading`."""
+
+    client: Client
+    settings: ControllerSettings
+    namespace: str
+    leading: Callable[[], bool]
+    identity: str
+    exposition: Exposition
+    log: Log
+
+    def recorder(self, controller: str) -> Recorder:
+        dropped = self.exposition.events_dropped.inc
+        return Recorder(self.client, controller=controller, instance=self.identity, log=self.log, dropped=dropped)
 
 
 class Process:

@@ -5,19 +5,16 @@ from __future__ import annotations
 import os
 import socket
 import uuid
-from pathlib import Path
 
 from webhook import __version__
 from webhook.controller.certificates.component import Certificates
-from webhook.controller.certificates.metrics import CertificateMetrics
-from webhook.controller.process import Component, Process, raise_file_limit
+from webhook.controller.process import Component, Context, Process, raise_file_limit
 from webhook.controller.rings.controller import LOOKERS, Controller
 from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.settings import ControllerSettings
-from webhook.controller.uninjected import UninjectedMetrics, UninjectedPods, WebhookScope
+from webhook.controller.uninjected import UninjectedPods
 from webhook.kube.client import Client
 from webhook.kube.pages import SMALL_PAGE_BYTES
-from webhook.policy.loaded import LoadedPolicy
 from webhook.runtime.build import commit
 from webhook.runtime.health import health_server
 from webhook.runtime.log import Log
@@ -47,43 +44,16 @@ def run(settings: ControllerSettings) -> None:
     parts: list[Component] = [
         Controller(client, settings, leading=process.leading, identity=identity, metrics=metrics, log=log)
     ]
+    context = Context(client, settings, process.namespace, process.leading, identity, metrics.exposition, log)
     if settings.certificates == "managed":
-        parts.append(
-            Certificates(
-                client,
-                settings.certificate_policy(process.namespace),
-                namespace=process.namespace,
-                authority=settings.ca_secret,
-                serving=settings.tls_secret,
-                resync=settings.resync,
-                leading=process.leading,
-                identity=identity,
-                metrics=CertificateMetrics(metrics.exposition),
-                log=log,
-            )
-        )
+        parts.append(Certificates(context))
     if settings.injection_check:
-        parts.append(
-            UninjectedPods(
-                client,
-                WebhookScope(own_namespace=process.namespace, excluded=settings.excluded()),
-                policy=_policy(settings.policy, log),
-                every=settings.injection_check,
-                leading=process.leading,
-                identity=identity,
-                metrics=UninjectedMetrics(metrics.exposition),
-                log=log,
-            )
-        )
+        parts.append(UninjectedPods(context))
     if settings.follow:
         # Imported only here, so that the feature takes no memory where it is off.
         from webhook.controller.follow.component import Following
 
-        parts.append(
-            Following(
-                client, settings, leading=process.leading, identity=identity, exposition=metrics.exposition, log=log
-            )
-        )
+        parts.append(Following(context))
     health = health_server(settings.metrics_listen, live=process.live, ready=process.ready, metrics=metrics.text)
     health.start()
     announce(
@@ -101,11 +71,3 @@ def run(settings: ControllerSettings) -> None:
     finally:
         health.stop()
         client.close()
-
-
-def _policy(path: str, log: Log) -> LoadedPolicy | None:
-    if not path:
-        return None
-    return LoadedPolicy(
-        Path(path), loaded=lambda _policy: None, refused=lambda why: log("warning", f"policy not loaded: {why}")
-    )

@@ -4,22 +4,22 @@ from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import Any
 
 from webhook.annotations.options import INJECTED
 from webhook.annotations.situation import EngineSettings, Rules, Situation
+from webhook.controller.process import Context
 from webhook.controller.rings.pods import Owner, owner
 from webhook.inject.decide import decide
 from webhook.inject.target import runs_supervisor
-from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
-from webhook.kube.events import Recorder
 from webhook.objects.raw import mapping, sequence
 from webhook.policy.loaded import LoadedPolicy
 from webhook.policy.policy import Policy
-from webhook.runtime.log import Log, trace
+from webhook.runtime.log import trace
 from webhook.runtime.metrics import Exposition
 
 REASON = "SlippedThrough"
@@ -40,7 +40,7 @@ class WebhookScope:
     """
 
     own_namespace: str = ""
-    excluded: frozenset[str] = field(default_factory=frozenset)
+    excluded: frozenset[str] = frozenset()
     policy: Policy | None = None
 
 
@@ -75,10 +75,7 @@ def _left_out(pod: Mapping[str, Any], situation: Situation, policy: Policy | Non
 
 
 class UninjectedMetrics:
-    """The metrics about pods that were not injected."""
-
     def __init__(self, exposition: Exposition) -> None:
-        self.exposition = exposition
         self.pods = exposition.gauge(
             "pods_not_injected",
             "Annotated pods without a Supervisor, at the last check. NaN unless this controller is active.",
@@ -91,53 +88,36 @@ class UninjectedMetrics:
 
 
 class UninjectedPods:
-    """A component that regularly looks for pods that were not injected.
+    """A `Component` that regularly looks for pods that were not injected."""
 
-    webhook: its policy is set from `policy`, which is None if there is none.
-    every: the seconds between two checks.
-    """
-
-    def __init__(
-        self,
-        client: Client,
-        webhook: WebhookScope,
-        *,
-        policy: LoadedPolicy | None,
-        every: float,
-        leading: Callable[[], bool],
-        identity: str,
-        metrics: UninjectedMetrics,
-        log: Log,
-    ) -> None:
-        self._client = client
-        self._webhook = webhook
-        self._policy = policy
-        self._every = every
-        self._leading = leading
-        self._metrics = metrics
+    def __init__(self, context: Context) -> None:
+        settings, log = context.settings, context.log
+        self._client = context.client
+        self._webhook = WebhookScope(own_namespace=context.namespace, excluded=settings.excluded())
+        self._policy = None
+        if settings.policy:
+            self._policy = LoadedPolicy(
+                Path(settings.policy),
+                loaded=lambda _: None,
+                refused=lambda why: log("warning", f"policy not loaded: {why}"),
+            )
+        self._every = settings.injection_check
+        self._leading = context.leading
+        self._metrics = UninjectedMetrics(context.exposition)
         self._log = log
-        self._events = Recorder(
-            client,
-            controller="habitat.sh/injection-controller",
-            instance=identity,
-            log=log,
-            dropped=metrics.exposition.events_dropped.inc,
-        )
+        self._events = context.recorder("habitat.sh/injection-controller")
         self._acting = threading.Event()
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._run, name="uninjected", daemon=True)
 
     def start(self) -> None:
-        """Start the thread, which waits for `begin`."""
         self._events.start()
         self._thread.start()
 
     def waiting(self) -> list[str]:
-        """Return nothing, because this component has no watches."""
         return []
 
     def begin(self) -> None:
-        """Start to check."""
         self._acting.set()
 
     def pause(self) -> None:
@@ -146,7 +126,6 @@ class UninjectedPods:
         self._metrics.forget()
 
     def stop(self) -> None:
-        """Stop the thread. Called only once."""
         self._stopping.set()
         self._acting.set()
         self._thread.join(_STOP_SECONDS)

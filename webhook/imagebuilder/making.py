@@ -14,7 +14,7 @@ from typing import TypeVar
 
 from webhook.annotations.kinds import CHANNEL
 from webhook.annotations.problems import listed, shown
-from webhook.builder.authorization import Authorized, RegistryError
+from webhook.builder.authorization import RegistryError
 from webhook.builder.client import Builder, BuilderError
 from webhook.builder.download import Progress
 from webhook.builder.image import Image as Reference
@@ -114,14 +114,7 @@ class Maker:
         registry = allowed.find(name.registry, name.repository)
         if registry is None:
             raise RegistryError(f"nothing is pushed to {name.registry}")
-        authorized = Authorized(
-            web,
-            registry.url,
-            lambda: registry.credential,
-            allowed.urls.values(),
-            setting=setting,
-            elsewhere="add its host to follow.registries",
-        )
+        authorized = allowed.authorized(registry, web, setting)
         stop = threading.Event()
         return Repository(authorized, name.registry, registry.url, name.repository, stop, login=f"check {setting}")
 

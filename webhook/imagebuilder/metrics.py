@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Literal
 
 from webhook.runtime.metrics import Exposition
@@ -23,8 +22,4 @@ class ImageBuilderMetrics:
         self.exposition = Exposition()
         images = self.exposition.counter("images", "Images that were asked for, by result.", result=RESULTS)
         self.images = {result: images.labels(result) for result in RESULTS}
-        self._waiting = self.exposition.gauge("images_waiting", "Images that wait until others are made.")
-
-    def watch(self, waiting: Callable[[], float]) -> None:
-        """Set the function that returns how many images wait."""
-        self._waiting.set_function(waiting)
+        self.waiting = self.exposition.gauge("images_waiting", "Images that wait until others are made.")

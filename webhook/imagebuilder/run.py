@@ -28,7 +28,7 @@ def run(settings: ImageBuilderSettings) -> None:
     metrics = ImageBuilderMetrics()
     maker = Maker(settings, cache)
     jobs = Jobs(maker.check, maker.make, metrics, log)
-    metrics.watch(jobs.waiting)
+    metrics.waiting.set_function(jobs.waiting)
     worker = threading.Thread(target=jobs.run, name="images", daemon=True)
 
     def live() -> str | None:

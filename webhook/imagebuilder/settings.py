@@ -5,50 +5,42 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from webhook.builder.defaults import PUBLIC_URL, TARGETS, builder_url, registry_list
-from webhook.runtime.settings import (
-    LOG_LEVELS,
-    Bounds,
-    SettingError,
-    address,
-    check_bounds,
-    check_log_level,
-)
-from webhook.runtime.settings import setting as _setting
+from webhook.runtime.settings import LOG_LEVELS, SettingError, address, check_bounds, check_log_level, setting
 
 
 @dataclass(frozen=True, slots=True)
 class ImageBuilderSettings:
     """The settings of the image builder."""
 
-    origins: str = _setting(
+    origins: str = setting(
         "", "Origins whose packages become images, separated by commas. They may depend on packages of any origin."
     )
-    registries: str = _setting(
+    registries: str = setting(
         "docker.io",
         "Registries that get images, as host or host:port, separated by commas. http://host:port is used without TLS.",
     )
-    registry_config: str = _setting("", "File with credentials for registries, like ~/.docker/config.json.")
-    builder: str = _setting(PUBLIC_URL, "Address of Builder.")
-    token_file: str = _setting("", "File with a token for Builder, needed for private packages.")
-    target: str = _setting(TARGETS[0], "Platform of the packages.", choices=TARGETS)
-    supervisor: str = _setting("2", "The version of the Supervisor in images.", choices=("2", "1.6"))
-    ca: str = _setting("", "File with more certificate authorities, for Builder and registries.")
-    cache_size: int = _setting(
+    registry_config: str = setting("", "File with credentials for registries, like ~/.docker/config.json.")
+    builder: str = setting(PUBLIC_URL, "Address of Builder.")
+    token_file: str = setting("", "File with a token for Builder, needed for private packages.")
+    target: str = setting(TARGETS[0], "Platform of the packages.", choices=TARGETS)
+    supervisor: str = setting("2", "The version of the Supervisor in images.", choices=("2", "1.6"))
+    ca: str = setting("", "File with more certificate authorities, for Builder and registries.")
+    cache_size: int = setting(
         10, "GiB that the cache may take. An image needs about five times the size of its packages while it is made."
     )
-    listen: str = _setting("0.0.0.0:8081", "Address for requests of the controller in plain HTTP, as host:port.")
-    metrics_listen: str = _setting(
+    listen: str = setting("0.0.0.0:8081", "Address for requests of the controller in plain HTTP, as host:port.")
+    metrics_listen: str = setting(
         "0.0.0.0:8080",
         "Address for /livez, /readyz and /metrics in plain HTTP, as host:port. Port 0 selects a free port.",
     )
-    log_level: str = _setting("info", f"Lowest level that is logged: {', '.join(LOG_LEVELS)}.", choices=LOG_LEVELS)
+    log_level: str = setting("info", f"Lowest level that is logged: {', '.join(LOG_LEVELS)}.", choices=LOG_LEVELS)
 
     def validate(self) -> None:
         """Raise SettingError for the first invalid setting."""
         address(self.listen, "--listen")
         address(self.metrics_listen, "--metrics-listen")
         check_log_level(self.log_level)
-        check_bounds(self, _BOUNDS)
+        check_bounds(self, {"cache_size": (1, 1000)})
         if not self.allowed_origins():
             raise SettingError("--origins is empty; name the origins whose packages become images, such as acme")
         try:
@@ -63,6 +55,3 @@ class ImageBuilderSettings:
 
     def allowed_origins(self) -> frozenset[str]:
         return frozenset(self.origins.replace(",", " ").split())
-
-
-_BOUNDS: Bounds = {"cache_size": (1, 1000)}

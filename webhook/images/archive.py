@@ -11,7 +11,7 @@ from tarfile import BLOCKSIZE, PAX_FORMAT, TarInfo
 from typing import BinaryIO
 
 from webhook.builder.image import Image as Reference
-from webhook.images.image import MANIFEST, Image, digest, encoded
+from webhook.images.image import MANIFEST, Image, descriptor, digest, encoded
 
 _PART = 1 << 20
 
@@ -36,16 +36,12 @@ def write(image: Image, reference: str, to: BinaryIO) -> None:
 
 def _small_files(image: Image, name: str) -> Iterator[tuple[str, bytes]]:
     manifest, config = image.manifest(), image.configuration()
-    descriptor = {
-        "mediaType": MANIFEST,
-        "digest": digest(manifest),
-        "size": len(manifest),
-        # containerd and Docker read the first name, Podman and Skopeo the second.
-        "annotations": {"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name},
-    }
+    # containerd and Docker read the first name, Podman and Skopeo the second.
+    names = {"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name}
+    listed = descriptor(MANIFEST, manifest) | {"annotations": names}
     layers = [_blob(layer.digest) for layer in image.layers]
     yield "oci-layout", encoded({"imageLayoutVersion": "1.0.0"})
-    yield "index.json", encoded({"schemaVersion": 2, "manifests": [descriptor]})
+    yield "index.json", encoded({"schemaVersion": 2, "manifests": [listed]})
     yield "manifest.json", encoded([{"Config": _blob(digest(config)), "RepoTags": [name], "Layers": layers}])
     yield _blob(digest(manifest)), manifest
     yield _blob(digest(config)), config

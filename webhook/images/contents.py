@@ -17,7 +17,7 @@ _DEFAULT_USER = "hab"
 class Contents:
     """Facts about a package, gathered while its archive is read.
 
-    metadata: the text of each file in METADATA that it has. programs: the files in each of its folders.
+    metadata: the text of each file in METADATA that it has. files: those in each of its folders.
     """
 
     ident: Ident

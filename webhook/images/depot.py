@@ -28,13 +28,7 @@ class Depot:
     same names.
     """
 
-    def __init__(
-        self,
-        builder: Builder,
-        cache: Path,
-        pins: Pins,
-        progress: Progress = unseen,
-    ) -> None:
+    def __init__(self, builder: Builder, cache: Path, pins: Pins, progress: Progress = unseen) -> None:
         self._builder = builder
         self._cache = cache / quote(builder.url.partition("://")[2], safe="")
         self._pins = pins
@@ -70,12 +64,8 @@ class Depot:
         file = self._cache / f"{name}.pub"
         if file.exists():
             with suppress(PackageError):
-                return _read(file, name)
+                return Key.read(file, name)
         origin, revision = parts(name)
         if not self._downloads.save(file, "origins", origin, "keys", revision):
             raise PackageError(f"{self._builder.url} has no key {name}, which signed a package; ask its origin for it")
-        return _read(file, name)
-
-
-def _read(file: Path, name: str) -> Key:
-    return Key.read(file.read_text("utf-8", "replace"), name)
+        return Key.read(file, name)

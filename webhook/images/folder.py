@@ -13,6 +13,8 @@ from webhook.images.keys import Key, Pins
 from webhook.images.packages import Ident, PackageError
 from webhook.images.source import verified
 
+_ADVICE = "copy the files from /hab/cache/artifacts of a machine that has them, or leave out --from"
+
 
 class Folder:
     """A folder with .hart files and keys under the names that Habitat gives them, also in folders below it.
@@ -33,22 +35,18 @@ class Folder:
         found = [Hart.open(file).ident() for known, file in self._files.items() if name.fullmatch(known)]
         releases = [ident for ident in found if ident.is_of(package)]  # a name may also begin like that of another
         if not releases:
-            raise PackageError(f"{self._folder} has no release of {package} for {self._target}; {self._advice}")
+            raise PackageError(f"{self._folder} has no release of {package} for {self._target}; {_ADVICE}")
         return max(releases, key=lambda ident: order(f"{ident.version}-{ident.release}"))
 
     def get(self, idents: Iterable[Ident]) -> Mapping[Ident, Hart]:
         names = {ident: ident.file_name(self._target) for ident in sorted(set(idents))}
         missing = [name for name in names.values() if name not in self._files]
         if missing:
-            raise PackageError(f"{self._folder} lacks {listed(missing)}; {self._advice}")
+            raise PackageError(f"{self._folder} lacks {listed(missing)}; {_ADVICE}")
         return {ident: verified(self._files[name], ident, self._key, self._pins) for ident, name in names.items()}
-
-    @property
-    def _advice(self) -> str:
-        return "copy the files from /hab/cache/artifacts of a machine that has them, or leave out --from"
 
     def _key(self, name: str) -> Key:
         file = self._files.get(f"{name}.pub")
         if file is None:
             raise PackageError(f"{self._folder} lacks {name}.pub, the key of a package; download it from Builder")
-        return Key.read(file.read_text("utf-8", "replace"), name)
+        return Key.read(file, name)

@@ -15,7 +15,7 @@ import tarfile
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, cast
 
 from webhook.builder.download import Advance
 from webhook.images.keys import Key
@@ -60,11 +60,9 @@ class Hart:
 
     def verify(self, key: Key) -> None:
         """Check that the key has signed the content. Raises PackageError."""
-        computed = hashlib.blake2b(digest_size=32)
         with self.file.open("rb") as content:
             content.seek(self.start)
-            while block := content.read(_BLOCK):
-                computed.update(block)
+            computed = hashlib.file_digest(content, lambda: hashlib.blake2b(digest_size=32))
         if not key.has_signed(self.signature, computed.hexdigest().encode()):
             raise DamagedError(f"{self.file} is not what {self.key} has signed; download it again")
 
@@ -78,8 +76,8 @@ class Hart:
             content.seek(self.start)
             try:
                 with (
-                    lzma.open(_binary(_Counted(content, advance))) as plain,
-                    tarfile.open(fileobj=_binary(plain), mode="r|", bufsize=_BLOCK) as archive,
+                    lzma.open(cast("BinaryIO", _Counted(content, advance))) as plain,
+                    tarfile.open(fileobj=plain, mode="r|", bufsize=_BLOCK) as archive,
                 ):
                     yield archive
             except (lzma.LZMAError, EOFError, tarfile.TarError) as error:
@@ -108,8 +106,3 @@ class _Counted:
         block = self._file.read(size)
         self._advance(len(block))
         return block
-
-
-def _binary(file: lzma.LZMAFile | _Counted) -> BinaryIO:
-    """Return the file, which has all that its reader uses."""
-    return file  # type: ignore[return-value]

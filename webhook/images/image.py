@@ -8,9 +8,9 @@ from __future__ import annotations
 import hashlib
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 CONFIG = "application/vnd.oci.image.config.v1+json"
 LAYER = "application/vnd.oci.image.layer.v1.tar"
@@ -19,6 +19,10 @@ MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 
 def digest(content: bytes) -> str:
     return f"sha256:{hashlib.sha256(content).hexdigest()}"
+
+
+def descriptor(kind: str, content: bytes) -> dict[str, Any]:
+    return {"mediaType": kind, "digest": digest(content), "size": len(content)}
 
 
 def encoded(content: Any) -> bytes:
@@ -41,6 +45,9 @@ class Layer:
     packages: tuple[str, ...] = ()
     media_type: str = LAYER
 
+    def open(self) -> BinaryIO:
+        return self.file.open("rb")
+
     def descriptor(self) -> dict[str, Any]:
         return {"mediaType": self.media_type, "digest": self.digest, "size": self.size}
 
@@ -54,19 +61,16 @@ class Image:
 
     layers: Sequence[Layer]
     config: Mapping[str, Any]
-    annotations: Mapping[str, str] = field(default_factory=dict)
 
     def configuration(self) -> bytes:
         return encoded({**self.config, "rootfs": {"type": "layers", "diff_ids": [one.diff_id for one in self.layers]}})
 
     def manifest(self) -> bytes:
-        config = self.configuration()
         return encoded(
             {
                 "schemaVersion": 2,
                 "mediaType": MANIFEST,
-                "config": {"mediaType": CONFIG, "digest": digest(config), "size": len(config)},
+                "config": descriptor(CONFIG, self.configuration()),
                 "layers": [one.descriptor() for one in self.layers],
-                **({"annotations": dict(self.annotations)} if self.annotations else {}),
             }
         )

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import base64
-import binascii
 import hashlib
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
@@ -38,13 +38,13 @@ class Key:
     content: bytes
 
     @classmethod
-    def read(cls, text: str, name: str) -> Key:
+    def read(cls, file: Path, name: str) -> Key:
         """Read the file of a key, which must have this name. Raises PackageError."""
-        lines = [line.strip() for line in text.strip().splitlines()]
+        lines = [line.strip() for line in file.read_text("utf-8", "replace").strip().splitlines()]
         try:
             form, named, empty, encoded = lines
             content = base64.b64decode(encoded, validate=True)
-        except (ValueError, binascii.Error):
+        except ValueError:
             form = named = empty = encoded = ""
             content = b""
         if (form, named, empty, len(content)) != (_FORMAT, name, "", _KEY_BYTES):

@@ -10,7 +10,7 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 
-def each(work: Callable[[T], R], items: Iterable[T], threads: int, stop: Callable[[], None] = lambda: None) -> list[R]:
+def each(work: Callable[[T], R], items: Iterable[T], threads: int, stop: Callable[[], None]) -> list[R]:
     """Return the result for each item. After an error, nothing new is begun, and `stop` is called for the rest."""
     with ThreadPoolExecutor(threads) as pool:
         begun = [pool.submit(work, item) for item in items]

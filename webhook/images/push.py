@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import re
 import threading
 from collections.abc import Callable, Iterable, Mapping
-from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
 from dataclasses import dataclass, replace
-from functools import partial
-from typing import BinaryIO, TypeVar
+from itertools import compress
 
 from webhook.annotations.problems import shown
 from webhook.builder.authorization import RegistryError
 from webhook.builder.image import Image as Reference
+from webhook.builder.release import TAG
 from webhook.images.connection import connect
 from webhook.images.image import MANIFEST, Image, Layer, digest
 from webhook.images.mounts import Mounts
+from webhook.images.parallel import each
 from webhook.images.referrers import attach
 from webhook.images.repository import Repository
 from webhook.images.sbom import SPDX, sbom
@@ -26,10 +25,6 @@ _CHECKS = 16
 
 _UPLOADS = 4
 """How many layers are sent at a time."""
-
-T = TypeVar("T")
-
-_TAG = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +76,7 @@ def push_to(
 def read_name(reference: str) -> Reference:
     """Return the name of an image to push. Raises RegistryError if it cannot be one."""
     name = Reference.read(reference)
-    if not name.has_valid_name or not _TAG.fullmatch(name.tag) or name.digest:
+    if not name.has_valid_name or not TAG.fullmatch(name.tag) or name.digest:
         raise RegistryError(
             f"{shown(reference)} is not a name to push to; use one like registry.example.com/core/redis:8.2.1, with "
             "lower-case letters before the tag"
@@ -114,26 +109,12 @@ def _upload(
         origin = known.get(blob.digest, "")
         return upload(repository, blob, "" if origin == repository.path else origin, advance)
 
-    blobs = {layer.digest: Blob(layer.digest, layer.size, partial(_opened, layer)) for layer in layers}
-    present = {digest for digest, there in _together(_CHECKS, repository.has, blobs, repository.stop) if there}
+    blobs = {layer.digest: Blob(layer.digest, layer.size, layer.open) for layer in layers}
+    present = set(compress(blobs, each(repository.has, blobs, _CHECKS, repository.stop.set)))
     advance(sum(blobs[digest].size for digest in present))
     missing = [blob for digest, blob in blobs.items() if digest not in present]
-    return present | {blob.digest for blob, mounted in _together(_UPLOADS, send, missing, repository.stop) if mounted}
-
-
-def _together(threads: int, do: Callable[[T], bool], items: Iterable[T], stop: threading.Event) -> list[tuple[T, bool]]:
-    """Return each item with its result. The first error stops the others."""
-    with ThreadPoolExecutor(threads) as pool:
-        work = {pool.submit(do, item): item for item in items}
-        try:
-            done, _ = wait(work, return_when=FIRST_EXCEPTION)
-            for one in done:
-                one.result()
-        except BaseException:
-            stop.set()
-            pool.shutdown(wait=False, cancel_futures=True)
-            raise
-    return [(item, one.result()) for one, item in work.items()]
+    mounted = compress(missing, each(send, missing, _UPLOADS, repository.stop.set))
+    return present | {blob.digest for blob in mounted}
 
 
 def _attach_sbom(image: Image, tag: str, repository: Repository) -> str:
@@ -145,7 +126,3 @@ def _attach_sbom(image: Image, tag: str, repository: Repository) -> str:
     except RegistryError as error:
         return str(error)
     return ""
-
-
-def _opened(layer: Layer) -> BinaryIO:
-    return layer.file.open("rb")

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any
 
 from webhook.builder.authorization import RegistryError
-from webhook.images.image import MANIFEST, digest, encoded
+from webhook.images.image import MANIFEST, descriptor, digest, encoded
 from webhook.images.repository import Repository
 from webhook.images.upload import upload_small
 
@@ -25,19 +25,19 @@ def attach(repository: Repository, image: bytes, document: bytes, kind: str, fil
     """
     upload_small(repository, _EMPTY)
     upload_small(repository, document)
-    layer = _descriptor(kind, document) | {"annotations": {"org.opencontainers.image.title": file}}
+    layer = descriptor(kind, document) | {"annotations": {"org.opencontainers.image.title": file}}
     manifest = {
         "schemaVersion": 2,
         "mediaType": MANIFEST,
         "artifactType": kind,
-        "config": _descriptor(_EMPTY_KIND, _EMPTY),
+        "config": descriptor(_EMPTY_KIND, _EMPTY),
         "layers": [layer],
-        "subject": _descriptor(MANIFEST, image),
+        "subject": descriptor(MANIFEST, image),
     }
     content = encoded(manifest)
     answer = repository.store(digest(content), content, MANIFEST)
     if "OCI-Subject" not in answer.headers:
-        _list(repository, image, _descriptor(MANIFEST, content) | {"artifactType": kind})
+        _list(repository, image, descriptor(MANIFEST, content) | {"artifactType": kind})
 
 
 def _list(repository: Repository, image: bytes, referrer: dict[str, Any]) -> None:
@@ -53,7 +53,3 @@ def _list(repository: Repository, image: bytes, referrer: dict[str, Any]) -> Non
     if referrer not in listed:
         index = {"schemaVersion": 2, "mediaType": _INDEX, "manifests": [*listed, referrer]}
         repository.store(tag, encoded(index), _INDEX)
-
-
-def _descriptor(kind: str, content: bytes) -> dict[str, Any]:
-    return {"mediaType": kind, "digest": digest(content), "size": len(content)}

@@ -94,10 +94,7 @@ class Repository:
 
     def has_image(self, tag: str) -> bool:
         """Return whether a tag names an image, whatever is in it."""
-        answer = self.patiently(partial(self.send, "HEAD", self._manifest(tag), {"Accept": MANIFESTS}))
-        if answer.status not in (HTTPStatus.OK, HTTPStatus.NOT_FOUND):
-            raise self.refused(answer)
-        return answer.status == HTTPStatus.OK
+        return self.manifest(tag, MANIFESTS, "HEAD").status == HTTPStatus.OK
 
     def names(self, tag: str, manifest: bytes, kind: str) -> bool:
         """Return whether a tag already names a manifest.
@@ -107,9 +104,9 @@ class Repository:
         answer = self.patiently(partial(self.send, "HEAD", self._manifest(tag), {"Accept": kind}))
         return answer.status == HTTPStatus.OK and answer.headers.get("Docker-Content-Digest") == digest(manifest)
 
-    def manifest(self, tag: str, kind: str) -> Answer:
+    def manifest(self, tag: str, kind: str, method: str = "GET") -> Answer:
         """Return an answer with a manifest, or one that there is none."""
-        answer = self.patiently(partial(self.send, "GET", self._manifest(tag), {"Accept": kind}))
+        answer = self.patiently(partial(self.send, method, self._manifest(tag), {"Accept": kind}))
         if answer.status not in (HTTPStatus.OK, HTTPStatus.NOT_FOUND):
             raise self.refused(answer)
         return answer

@@ -19,13 +19,13 @@ from typing import Any
 from urllib.parse import urlencode
 
 import orjson
-from urllib3 import BaseHTTPResponse, HTTPHeaderDict, PoolManager, Timeout
+from urllib3 import BaseHTTPResponse, HTTPHeaderDict, Timeout
 from urllib3.connection import HTTPConnection
 from urllib3.exceptions import HTTPError, ProtocolError
 
 from webhook.kube import config
 from webhook.kube.access import Access
-from webhook.kube.errors import NO_ANSWER, ApiError, ConfigError, decoded, from_answer
+from webhook.kube.errors import NO_ANSWER, ApiError, ConfigError, decoded, from_answer, retry_after
 from webhook.kube.pages import PAGE_BYTES, Page, pages
 from webhook.kube.paths import resource_of
 from webhook.kube.times import elapsed
@@ -49,8 +49,10 @@ RELOAD_SECONDS = 10.0
 """The minimum time between two reloads of the configuration after a 401."""
 
 Object = dict[str, Any]
+Query = Mapping[str, str]
 Body = dict[str, Any] | list[Any]
 
+_METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE"}
 _JSON = "application/json"
 _METADATA = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 _METADATA_LIST = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
@@ -65,7 +67,6 @@ class Client:
 
     If the server is too busy and says when to try again, the call is repeated then, unless its time is over.
 
-    page_bytes: see PAGE_BYTES.
     on_call: called after each request with its RBAC verb, its resource (such as "pods/status") and the status, which is
     0 if there was no answer. Called for a watch when it starts.
     """
@@ -92,29 +93,20 @@ class Client:
         page_bytes: int = PAGE_BYTES,
         as_user: bool = False,
     ) -> Client:
-        """Return a client for the given kubeconfig, or else the pod's ServiceAccount, or else $KUBECONFIG.
-
-        as_user: prefer $KUBECONFIG to the ServiceAccount, as kubectl does.
-        connections: how many connections stay open. If more threads call, more are opened.
-
-        Raises ConfigError. Does not connect yet.
-        """
+        """Return a client for the access that `config.load` finds. Raises ConfigError. Does not connect yet."""
         load = partial(config.load, kubeconfig, context, connections=connections, as_user=as_user)
         return cls(load, user_agent=user_agent, page_bytes=page_bytes)
 
     @property
     def url(self) -> str:
-        """The URL of the API server, such as `https://10.96.0.1:443`."""
         return self._access.url
 
     @property
     def namespace(self) -> str:
-        """The namespace of the context or the ServiceAccount, or else "default"."""
         return self._access.namespace
 
     @property
     def verified(self) -> bool:
-        """Whether the certificate of the API server is verified."""
         return self._access.verified
 
     def close(self) -> None:
@@ -129,7 +121,7 @@ class Client:
         metadata_only: return a PartialObjectMetadata, without spec, status and data.
         """
         accept = _METADATA if metadata_only else _JSON
-        return self._json("get", "GET", path, accept=accept, seconds=seconds)
+        return self._json("get", path, {}, accept=accept, seconds=seconds)
 
     def clock(self) -> datetime | None:
         """Return the API server's time, from the date of its last answer. None if that had no date."""
@@ -148,7 +140,7 @@ class Client:
         """
         query = _selection(labels, fields)
         accept = _METADATA_LIST if metadata_only else _JSON
-        get = partial(self._streamed, "list", path, accept=accept)
+        get = partial(self._streamed, "list", path, accept=accept, seconds=READ_SECONDS)
         return pages(get, query, limit=limit, page_bytes=self._page_bytes, call=f"GET {path}")
 
     def watch(
@@ -169,7 +161,7 @@ class Client:
             "timeoutSeconds": str(seconds),
         }
         accept = _METADATA if metadata_only else _JSON
-        answer = self._send("watch", "GET", path, query, accept=accept, stream=True)
+        answer = self._send("watch", path, query, accept=accept, stream=True)
         # The answer begins immediately, within READ_SECONDS. After that, nothing arrives until something changes.
         if isinstance(answer.connection, HTTPConnection) and answer.connection.sock is not None:
             answer.connection.sock.settimeout(seconds + WATCH_GRACE_SECONDS)
@@ -192,21 +184,18 @@ class Client:
     ) -> Object:
         """Create an object in a collection, and return it as stored."""
         query = _manager(manager) | ({"dryRun": "All"} if dry_run else {})
-        return self._json("create", "POST", path, query, body=body, seconds=seconds)
+        return self._json("create", path, query, body=body, seconds=seconds)
 
     def replace(self, path: str, body: Object, *, manager: str = "", seconds: float = READ_SECONDS) -> Object:
         """Replace an object.
 
         If the body has a metadata.resourceVersion and the object has changed since, this fails with 409.
         """
-        return self._json("update", "PUT", path, _manager(manager), body=body, seconds=seconds)
+        return self._json("update", path, _manager(manager), body=body, seconds=seconds)
 
     def patch(self, path: str, body: Body, *, manager: str = "", seconds: float = READ_SECONDS) -> Object:
         """Apply a JSON Patch (a list, RFC 6902) or a merge patch (a dict, RFC 7396)."""
-        content_type = "application/json-patch+json" if isinstance(body, list) else "application/merge-patch+json"
-        return self._json(
-            "patch", "PATCH", path, _manager(manager), body=body, content_type=content_type, seconds=seconds
-        )
+        return self._json("patch", path, _manager(manager), body=body, seconds=seconds)
 
     def delete(self, path: str, *, uid: str = "") -> None:
         """Delete an object.
@@ -214,79 +203,51 @@ class Client:
         uid: delete only the object with this uid (409 otherwise).
         """
         body = {"preconditions": {"uid": uid}} if uid else None
-        self._json("delete", "DELETE", path, body=body)
+        self._json("delete", path, {}, body=body, seconds=READ_SECONDS)
 
     # the request itself
 
-    def _streamed(
-        self,
-        verb: str,
-        path: str,
-        query: Mapping[str, str],
-        most: int | None,
-        accept: str,
-        seconds: float = READ_SECONDS,
-    ) -> bytes:
+    def _streamed(self, verb: str, path: str, query: Query, most: int | None, accept: str, seconds: float) -> bytes:
         """Return the body of a GET, but at most `most` bytes."""
-        with contextlib.closing(
-            self._send(verb, "GET", path, query, accept=accept, seconds=seconds, stream=True)
-        ) as answer:
+        with contextlib.closing(self._send(verb, path, query, accept=accept, seconds=seconds, stream=True)) as answer:
             try:
                 return answer.read(most)
             except (HTTPError, OSError) as error:
                 raise ApiError(NO_ANSWER, type(error).__name__, str(error), call=f"GET {path}") from error
 
     def _json(
-        self,
-        verb: str,
-        method: str,
-        path: str,
-        query: Mapping[str, str] | None = None,
-        *,
-        body: Body | None = None,
-        content_type: str = _JSON,
-        accept: str = _JSON,
-        seconds: float = READ_SECONDS,
+        self, verb: str, path: str, query: Query, *, body: Body | None = None, accept: str = _JSON, seconds: float
     ) -> Object:
-        answer = self._send(
-            verb, method, path, query or {}, body=body, content_type=content_type, accept=accept, seconds=seconds
-        )
-        return decoded(answer.data, answer.status, f"{method} {path}")
+        answer = self._send(verb, path, query, body=body, accept=accept, seconds=seconds)
+        return decoded(answer.data, answer.status, f"{_METHODS.get(verb, 'GET')} {path}")
 
     def _send(
         self,
         verb: str,
-        method: str,
         path: str,
-        query: Mapping[str, str],
+        query: Query,
         *,
         body: Body | None = None,
-        content_type: str = _JSON,
         accept: str = _JSON,
         seconds: float = READ_SECONDS,
         stream: bool = False,
     ) -> BaseHTTPResponse:
         """Send a request and return the successful answer. Its body is read already, unless `stream` is set."""
+        method = _METHODS.get(verb, "GET")
         call, resource = f"{method} {path}", resource_of(path)
+        target = f"{path}?{urlencode(query)}" if query else path
         headers = {"Accept": accept, "User-Agent": self._user_agent}
         if body is not None:
-            headers["Content-Type"] = content_type
+            patch = "application/json-patch+json" if isinstance(body, list) else "application/merge-patch+json"
+            headers["Content-Type"] = patch if verb == "patch" else _JSON
         content = None if body is None else orjson.dumps(body)
         repeated, refusals = False, 0
         until = elapsed() + (LIST_SECONDS if verb == "list" else seconds)
         while True:
             access, credential = self._credential(call)
             try:
-                answer = _exchange(
-                    access.connections,
-                    method,
-                    access.url + path,
-                    query,
-                    credential | headers,
-                    content,
-                    min(seconds, until - elapsed()),
-                    stream=stream,
-                )
+                left = min(seconds, until - elapsed())
+                answer = _exchange(access, method, target, credential | headers, content, left, stream=stream)
                 # Reading a streamed error releases its connection.
                 error_body = answer.data if answer.status >= 300 else b""
             except (HTTPError, OSError) as error:
@@ -354,41 +315,25 @@ def _wait(answer: BaseHTTPResponse, method: str) -> float | None:
     A write is repeated only after 429: after another status, it may have succeeded.
     """
     busy = answer.status == HTTPStatus.TOO_MANY_REQUESTS or (answer.status >= 500 and method == "GET")
-    asked = answer.headers.get("Retry-After", "")
-    return float(asked) if busy and asked.isascii() and asked.isdigit() else None
+    return retry_after(answer.headers) if busy else None
 
 
 def _exchange(
-    connections: PoolManager,
-    method: str,
-    url: str,
-    query: Mapping[str, str],
-    headers: Mapping[str, str],
-    content: bytes | None,
-    seconds: float,
-    *,
-    stream: bool,
+    access: Access, method: str, target: str, headers: HTTPHeaderDict, body: bytes | None, left: float, *, stream: bool
 ) -> BaseHTTPResponse:
-    timeout = Timeout(connect=min(CONNECT_SECONDS, seconds), read=seconds)
-    target = f"{url}?{urlencode(query)}" if query else url
-    attempts = 2 if method == "GET" else 1
-    while True:
-        attempts -= 1
-        try:
-            return connections.urlopen(
-                method,
-                target,
-                redirect=False,
-                body=content,
-                headers=headers,
-                timeout=timeout,
-                retries=False,
-                preload_content=not stream,
-            )
-        except ProtocolError:
-            # The server closed the kept-alive connection just now.
-            if attempts == 0:
-                raise
+    send = partial(
+        access.connections.urlopen,
+        redirect=False,
+        body=body,
+        headers=headers,
+        timeout=Timeout(connect=min(CONNECT_SECONDS, left), read=left),
+        retries=False,
+        preload_content=not stream,
+    )
+    if method == "GET":
+        with contextlib.suppress(ProtocolError):  # the server closed the kept-alive connection just now
+            return send(method, access.url + target)
+    return send(method, access.url + target)
 
 
 def _selection(labels: str, fields: str) -> dict[str, str]:

@@ -16,7 +16,7 @@ def load(kubeconfig: Path | None, context: str, *, connections: int, as_user: bo
 
     context: a context in the kubeconfig, or "" for the current one. A named context selects the kubeconfig even in a
     pod.
-    connections: how many connections stay open.
+    connections: how many connections stay open. If more threads call, more are opened.
     as_user: prefer $KUBECONFIG and ~/.kube/config to the ServiceAccount, as kubectl does.
 
     Raises ConfigError.

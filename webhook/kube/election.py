@@ -27,7 +27,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from webhook.kube.client import Client
-from webhook.kube.errors import ApiError
+from webhook.kube.errors import ApiError, unless
 from webhook.kube.paths import path_to
 from webhook.kube.times import elapsed, micro_time
 from webhook.runtime.log import Log, trace
@@ -59,9 +59,9 @@ class LeaseElection:
         name: str,
         identity: str,
         *,
-        duration: float = 15.0,
-        renew_deadline: float = 10.0,
-        retry: float = 2.0,
+        duration: float,
+        renew_deadline: float,
+        retry: float,
         started: Callable[[], None],
         stopped: Callable[[], None],
         log: Log,
@@ -115,22 +115,15 @@ class LeaseElection:
             if attempt.is_alive():
                 attempt.join(self._call_seconds)
             if not attempt.is_alive():  # otherwise its write could follow ours, so the Lease must expire
-                self.release()
+                self._release()
 
-    def release(self) -> None:
-        """Release the Lease, so that another candidate does not have to wait.
-
-        `run` does this; call it only after `run`.
-        """
-        self._ending = True
-        self._give_up()
-
-    def _give_up(self) -> None:
+    def _release(self) -> None:
+        """Release the Lease, so that another candidate does not have to wait."""
         if not self._claimed:
             return
         self._claimed = False
         try:
-            lease = self._lease or self._client.get(path_to(self._collection, self._name), seconds=self._call_seconds)
+            lease = self._lease or self._read()
             self._lease = None
             if _holder(lease) != self.identity:
                 return
@@ -166,7 +159,7 @@ class LeaseElection:
         if not self._call(self._started, "starting the leader's work failed"):
             self._valid_until = float("-inf")
             self._settle()
-            self._give_up()  # another candidate may succeed
+            self._release()  # another candidate may succeed
 
     def _call(self, reaction: Callable[[], None], complaint: str) -> bool:
         try:
@@ -198,12 +191,7 @@ class LeaseElection:
         # Until there is an answer, it is unknown whether the write has succeeded.
         lease, self._lease = self._lease, None
         if lease is None:
-            try:
-                lease = self._client.get(path_to(self._collection, self._name), seconds=self._call_seconds)
-            except ApiError as error:
-                if error.status != 404:
-                    raise
-                lease = {}
+            lease = unless(self._read, 404) or {}
         if lease and not self._may_take(lease):
             self._claimed = False
             self._valid_until = float("-inf")
@@ -226,6 +214,9 @@ class LeaseElection:
         if _holder(lease) in ("", self.identity):
             return True
         return elapsed() >= self._seen_at + (spec.get("leaseDurationSeconds") or self._duration)
+
+    def _read(self) -> dict[str, Any]:
+        return self._client.get(path_to(self._collection, self._name), seconds=self._call_seconds)
 
     def _write(self, lease: dict[str, Any], spec: dict[str, Any]) -> dict[str, Any]:
         """Store the Lease with some changed fields. Create it if it does not exist."""

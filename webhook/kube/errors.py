@@ -80,12 +80,16 @@ def from_answer(status: int, headers: Mapping[str, str], body: bytes, *, call: s
         # The text is not from the API server. It may be a proxy's error page.
         content = {"message": "the answer is not from a Kubernetes API server; check the address and any proxies"}
     error = from_status(content, call=call, status=status)
-    asked = headers.get("Retry-After", "")
-    if asked.isascii() and asked.isdigit():
-        error.retry_after = float(asked)
+    if (asked := retry_after(headers)) is not None:
+        error.retry_after = asked
     if resource.partition("/")[0] == "secrets" and status in _QUOTING:
         error.message = "the API server's message is not shown, because it may contain values of the Secret"
     return error
+
+
+def retry_after(headers: Mapping[str, str]) -> float | None:
+    asked = headers.get("Retry-After", "")
+    return float(asked) if asked.isascii() and asked.isdigit() else None
 
 
 def from_status(content: Mapping[str, Any], *, call: str, status: int = 0) -> ApiError:

@@ -29,6 +29,10 @@ Key = tuple[str, ...]
 NOTE_BYTES = 1024
 _NAME_LENGTH = 253
 
+_MOST_WAITING = 1000
+_MOST_OF_A_NAMESPACE = 100  # so that it does not delay the Events of others for long
+_REPEAT_SECONDS = 30.0  # the minimum between two writes of the same Event
+_WINDOW_SECONDS = 600.0  # after so long without a repetition, the same text becomes a new Event
 _WRITES_PER_SECOND = 10.0
 _BURST = 50.0
 _ATTEMPTS = 8
@@ -68,39 +72,17 @@ class Recorder:
 
     controller: the reportingController, a qualified name.
     instance: the reportingInstance, such as the name of the pod.
-    limit: how many Events can wait.
-    share: how many of them can be of one namespace, so that it does not delay the Events of others for long.
-    repeat: the minimum number of seconds between two writes of the same Event.
-    window: after this many seconds without a repetition, the same text becomes a new Event.
     dropped: called with the number of dropped Events.
     """
 
     def __init__(
-        self,
-        client: Client,
-        *,
-        controller: str,
-        instance: str,
-        log: Log,
-        limit: int = 1000,
-        share: int = 100,
-        repeat: float = 30.0,
-        window: float = 600.0,
-        dropped: Callable[[int], object] = lambda _count: None,
+        self, client: Client, *, controller: str, instance: str, log: Log, dropped: Callable[[int], object]
     ) -> None:
-        self.dropped = 0
-        """The number of Events that were dropped."""
-
-        self._tell_dropped = dropped
-
+        self._drop = dropped
         self._client = client
         self._controller = controller
         self._instance = instance[:128]
         self._log = log
-        self._limit = limit
-        self._share = share
-        self._repeat = repeat
-        self._window = window
         self._changed = threading.Condition()
         self._entries: OrderedDict[Key, _PendingEvent] = OrderedDict()  # the last repeated one is at the end
         self._due: list[tuple[float, int, _PendingEvent]] = []  # a heap
@@ -145,7 +127,7 @@ class Recorder:
             entry = self._entries.get(key)
             if entry is None:
                 entry = _PendingEvent(key, dict(regarding), kind, reason, action, note, now)
-                full = len(self._due) >= self._limit or self._waiting[entry.namespace] >= self._share
+                full = len(self._due) >= _MOST_WAITING or self._waiting[entry.namespace] >= _MOST_OF_A_NAMESPACE
                 if full or self._ends < float("inf"):
                     self._drop(1)
                     return
@@ -154,17 +136,13 @@ class Recorder:
             entry.count += 1
             self._entries.move_to_end(key)
             if not entry.queued:
-                self._queue(entry, max(clock, entry.written_at + self._repeat))
-
-    def _drop(self, count: int) -> None:
-        self.dropped += count
-        self._tell_dropped(count)
+                self._queue(entry, max(clock, entry.written_at + _REPEAT_SECONDS))
 
     def _forget(self, clock: float) -> None:
         """Remove written Events that were not repeated within the window, and the oldest if there are too many."""
         while self._entries:
             entry = next(iter(self._entries.values()))
-            if entry.queued or (clock - entry.seen < self._window and len(self._entries) < 4 * self._limit):
+            if entry.queued or (clock - entry.seen < _WINDOW_SECONDS and len(self._entries) < 4 * _MOST_WAITING):
                 return
             del self._entries[entry.key]
 
@@ -199,9 +177,7 @@ class Recorder:
             if now >= self._ends:
                 return None
             if self._ends < float("inf"):
-                if not self._due:
-                    return None
-                return self._pop()
+                return self._pop() if self._due else None
             self._tokens = min(_BURST, self._tokens + (now - self._filled) * _WRITES_PER_SECOND)
             self._filled = now
             wait: float | None = None
@@ -255,7 +231,7 @@ class Recorder:
         if error is None:
             entry.written, entry.written_at, entry.attempts = count, now, 0
             if entry.count > count:
-                self._queue(entry, now + self._repeat)
+                self._queue(entry, now + _REPEAT_SECONDS)
             return
         entry.attempts += 1
         if _passing(error) and entry.attempts < _ATTEMPTS and self._ends == float("inf"):

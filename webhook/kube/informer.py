@@ -12,6 +12,7 @@ import random
 import threading
 import time
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
+from functools import partial
 from typing import Any, Generic, TypeVar
 
 from webhook.kube.client import Client
@@ -39,7 +40,7 @@ _STOP_SECONDS = 5.0
 
 
 class Store(Mapping[str, T]):
-    """Maps "namespace/name" (or "name") to projections. Safe to read from any thread, and iteration uses a snapshot."""
+    """Maps "namespace/name" (or "name") to projections. Any thread may read it: iteration uses an atomic copy."""
 
     def __init__(self, kept: dict[str, T]) -> None:
         self._kept = kept
@@ -51,17 +52,13 @@ class Store(Mapping[str, T]):
         return len(self._kept)
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self.snapshot())
+        return iter(self._kept.copy())
 
     def values(self) -> ValuesView[T]:
-        return self.snapshot().values()
+        return self._kept.copy().values()
 
     def items(self) -> ItemsView[str, T]:
-        return self.snapshot().items()
-
-    def snapshot(self) -> dict[str, T]:
-        """Return a copy. This is atomic, because it is a single step for the interpreter."""
-        return self._kept.copy()
+        return self._kept.copy().items()
 
 
 class Informer(Generic[T]):
@@ -106,11 +103,9 @@ class Informer(Generic[T]):
         self._path = path
         self._project = project
         self._changed = changed
-        self._labels = labels
-        self._fields = fields
-        self._metadata_only = metadata_only
+        self._selection: dict[str, Any] = {"labels": labels, "fields": fields, "metadata_only": metadata_only}
         self._resync = resync
-        self._log = log
+        self._log = partial(log, informer=name)
         self._uids: dict[str, str] = {}
         self._version = ""  # to watch from; "" when a list is needed
         self._resynced = 0.0
@@ -121,7 +116,6 @@ class Informer(Generic[T]):
         self._synced = threading.Event()
         self._lock = threading.Lock()
         self._watch: Watch | None = None
-        self._name = f"informer-{name}"
         self._thread: threading.Thread | None = None
 
     @property
@@ -136,7 +130,7 @@ class Informer(Generic[T]):
     def start(self) -> None:
         """Start the informer's thread. Call this only once."""
         # Created here for the same reason as in webhook.kube.events.Recorder.start.
-        self._thread = threading.Thread(target=self._run, name=self._name, daemon=True)
+        self._thread = threading.Thread(target=self._run, name=f"informer-{self.name}", daemon=True)
         self._thread.start()
 
     def stop(self) -> None:
@@ -169,10 +163,7 @@ class Informer(Generic[T]):
     def _list(self) -> None:
         found: dict[str, tuple[str, T]] = {}
         version = ""
-        pages = self._client.list(
-            self._path, labels=self._labels, fields=self._fields, metadata_only=self._metadata_only
-        )
-        for objects, page_version in pages:
+        for objects, page_version in self._client.list(self._path, **self._selection):
             self.contact = time.monotonic()
             version = page_version
             for raw in objects:
@@ -191,7 +182,7 @@ class Informer(Generic[T]):
         self._resynced = time.monotonic()
         if not self._synced.is_set() and not self._stop.is_set():
             self._synced.set()
-            self._log("debug", "informer synced", informer=self.name, objects=len(self._kept))
+            self._log("debug", "informer synced", objects=len(self._kept))
 
     def _take(self, raw: dict[str, Any], found: dict[str, tuple[str, T]]) -> None:
         key, uid = _identity(raw)
@@ -205,13 +196,7 @@ class Informer(Generic[T]):
         try:
             return self._project(raw)
         except Exception as error:  # noqa: BLE001 - a malformed object must not affect others
-            self._log(
-                "error",
-                "object ignored, because it cannot be read",
-                informer=self.name,
-                object=key,
-                exception=trace(error),
-            )
+            self._log("error", "object ignored, because it cannot be read", object=key, exception=trace(error))
             return old
 
     # watch
@@ -222,14 +207,7 @@ class Informer(Generic[T]):
         if self._resync:
             seconds = min(seconds, self._resynced + self._resync - time.monotonic())
         began, events = time.monotonic(), 0
-        with self._client.watch(
-            self._path,
-            self._version,
-            labels=self._labels,
-            fields=self._fields,
-            metadata_only=self._metadata_only,
-            seconds=max(1, round(seconds)),
-        ) as watch:
+        with self._client.watch(self._path, self._version, seconds=max(1, round(seconds)), **self._selection) as watch:
             with self._lock:
                 self._watch = watch
             if self._stop.is_set():
@@ -278,10 +256,10 @@ class Informer(Generic[T]):
         try:
             self._changed(old, new)
         except Exception as error:  # noqa: BLE001 - a bug in the callback; the store is correct
-            self._log("error", "handling a change failed", informer=self.name, object=key, exception=trace(error))
+            self._log("error", "handling a change failed", object=key, exception=trace(error))
 
     def _all_again(self) -> None:
-        for key, kept in self.store.snapshot().items():
+        for key, kept in self.store.items():
             if self._stop.is_set():
                 return
             self._tell(key, kept, kept)
@@ -306,7 +284,7 @@ class Informer(Generic[T]):
         delay = max(min(least, _MOST_ASKED), delay * random.uniform(0.5, 1.0))  # noqa: S311 - spreads load, keeps no secret
         self._failures += 1
         self._interrupted = True
-        self._log(level, message, informer=self.name, failures=self._failures, retry_in=round(delay, 2), **fields)
+        self._log(level, message, failures=self._failures, retry_in=round(delay, 2), **fields)
         self._stop.wait(delay)
 
     def _answered(self) -> None:
@@ -314,7 +292,7 @@ class Informer(Generic[T]):
         self.contact = time.monotonic()
         if self._interrupted:
             self._interrupted = False
-            self._log("info", "informer recovered", informer=self.name, failures=self._failures)
+            self._log("info", "informer recovered", failures=self._failures)
 
 
 def _identity(raw: dict[str, Any]) -> tuple[str, str]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from http import HTTPStatus
-from typing import Any, Protocol
+from typing import Any
 
 from webhook.kube.errors import decoded
 
@@ -24,12 +24,8 @@ _USUAL_BYTES = 10 * 1024
 """The size of an injected pod."""
 
 Page = tuple[list[dict[str, Any]], str]
-
-
-class Get(Protocol):
-    """Requests a page. Returns at most `most` bytes of it."""
-
-    def __call__(self, query: Mapping[str, str], most: int | None) -> bytes: ...
+Get = Callable[[Mapping[str, str], int | None], bytes]
+"""Requests a page with a query. Returns at most so many bytes of it."""
 
 
 def pages(get: Get, query: Mapping[str, str], *, limit: int, page_bytes: int, call: str) -> Iterator[Page]:

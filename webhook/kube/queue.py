@@ -24,27 +24,16 @@ _MOST_DOUBLINGS = 32
 """Prevents a float overflow."""
 
 
-_FIRST_SECONDS, _MOST_SECONDS = 0.2, 60.0
-
-
-def backoff(failures: int, first: float = _FIRST_SECONDS, most: float = _MOST_SECONDS) -> float:
+def backoff(failures: int, first: float = 0.2, most: float = 60.0) -> float:
     """Return the seconds to wait after another failure. The delay doubles each time, with up to 20 % of jitter."""
     delay = min(most, first * 2.0 ** min(failures, _MOST_DOUBLINGS))
     return delay * (1 - random.uniform(0, _JITTER))  # noqa: S311 - spreads load, keeps no secret
 
 
 class WorkQueue(Generic[K]):
-    """A queue of keys for any number of workers.
+    """A queue of keys for any number of workers. Only tests replace the clock."""
 
-    first, most: the first and the longest delay after a failure, in seconds.
-    clock: monotonic seconds. Only tests replace it.
-    """
-
-    def __init__(
-        self, *, first: float = _FIRST_SECONDS, most: float = _MOST_SECONDS, clock: Callable[[], float] = time.monotonic
-    ) -> None:
-        self._first = first
-        self._most = most
+    def __init__(self, *, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
         self._changed = threading.Condition()
         self._ready: deque[K] = deque()
@@ -63,7 +52,6 @@ class WorkQueue(Generic[K]):
             return len(self._ready)
 
     def add(self, key: K) -> None:
-        """Queue the key."""
         with self._changed:
             self._add(key)
 
@@ -103,7 +91,7 @@ class WorkQueue(Generic[K]):
         with self._changed:
             failures = self._failures.get(key, 0)
             self._failures[key] = failures + 1
-            delay = backoff(failures, self._first, self._most)
+            delay = backoff(failures)
             self._add_after(key, delay)
             return delay
 

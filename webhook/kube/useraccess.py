@@ -21,11 +21,7 @@ _HEADER_KEY = "!#$&'*+^`|"
 
 
 def load(files: Sequence[Path], context: str, connections: int) -> Access:
-    """Return the access of a context. Raises ConfigError.
-
-    files: kubeconfigs. context: "" for the current one.
-    connections: how many connections stay open.
-    """
+    """Return the access of a context, "" for the current one. Raises ConfigError."""
     try:
         return _access(*choose(files, context), connections)
     except OSError as error:

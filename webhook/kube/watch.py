@@ -10,8 +10,7 @@ import contextlib
 import threading
 from collections import deque
 from collections.abc import Iterator
-from types import TracebackType
-from typing import Any, Self
+from typing import Any
 
 import orjson
 from urllib3 import BaseHTTPResponse
@@ -39,7 +38,7 @@ class LineSplitter:
         return [line for line in ended if line]
 
 
-class Watch(Iterator[tuple[str, dict[str, Any]]]):
+class Watch(Iterator[tuple[str, dict[str, Any]]], contextlib.AbstractContextManager["Watch"]):
     """Yields events: ("ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK", the object).
 
     It ends when the server ends it, or after `stop`. Raises ApiError for an ERROR event (status 410: the
@@ -102,10 +101,5 @@ class Watch(Iterator[tuple[str, dict[str, Any]]]):
             self._closed = True
             self._response.close()
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_error: object) -> None:
         self.close()

@@ -19,24 +19,18 @@ def health_server(
     live, ready: return None, or a sentence that says what is wrong. The status is then 503.
     metrics: returns the metrics in Prometheus' text format.
     """
-
-    def check(question: Callable[[], str | None]) -> Callable[[], tuple[int, str, bytes]]:
-        def answer() -> tuple[int, str, bytes]:
-            wrong = question()
-            status = HTTPStatus.SERVICE_UNAVAILABLE if wrong else HTTPStatus.OK
-            return status, "text/plain; charset=utf-8", f"{wrong or 'ok'}\n".encode()
-
-        return answer
-
-    pages: dict[str, Callable[[], tuple[int, str, bytes]]] = {
-        "/livez": check(live),
-        "/readyz": check(ready),
-        "/metrics": lambda: (HTTPStatus.OK, _METRICS_TYPE, metrics()),
-    }
+    probes = {"/livez": live, "/readyz": ready}
 
     class Handler(PlainHandler):
         def do_GET(self) -> None:  # noqa: N802 - the name that http.server looks for
-            page = pages.get(self.path.partition("?")[0])
-            self.answer(*(page() if page else (HTTPStatus.NOT_FOUND, "text/plain", b"not found\n")))
+            path = self.path.partition("?")[0]
+            if path == "/metrics":
+                self.answer(HTTPStatus.OK, _METRICS_TYPE, metrics())
+            elif path in probes:
+                wrong = probes[path]()
+                status = HTTPStatus.SERVICE_UNAVAILABLE if wrong else HTTPStatus.OK
+                self.answer(status, "text/plain; charset=utf-8", f"{wrong or 'ok'}\n".encode())
+            else:
+                self.answer(HTTPStatus.NOT_FOUND, "text/plain", b"not found\n")
 
     return PlainServer(listen, "--metrics-listen", Handler)

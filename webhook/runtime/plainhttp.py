@@ -47,7 +47,6 @@ class PlainServer:
 
         class Server(ThreadingHTTPServer):
             address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
-            daemon_threads = True
             request_queue_size = 2 * _MOST_CONNECTIONS
 
             def process_request(self, request: Any, client_address: Any) -> None:

@@ -47,17 +47,10 @@ def variable(name: str) -> str:
 
 def address(text: str, where: str) -> tuple[str, int]:
     """Parse "host:port" or "[IPv6]:port". Raises SettingError."""
-    host, colon, port = text.rpartition(":")
+    host, _, port = text.rpartition(":")
     bracketed = host.startswith("[") and host.endswith("]")
     host = host[1:-1] if bracketed else host
-    if (
-        not colon
-        or not host
-        or (":" in host) != bracketed
-        or not port.isascii()
-        or not port.isdigit()
-        or int(port) > 65535
-    ):
+    if not host or (":" in host) != bracketed or not (port.isascii() and port.isdigit()) or int(port) > 65535:
         raise SettingError(f"{where} is {text!r}; allowed: host:port, such as 127.0.0.1:8443 or [::]:8443")
     return host, int(port)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import signal
 import threading
-from types import FrameType
 
 from webhook.runtime.log import Log
 
@@ -17,13 +16,11 @@ def handle_signals(log: Log, announce: Log) -> threading.Event:
     """
     stop = threading.Event()
 
-    def end(number: int, frame: FrameType | None) -> None:
-        del frame
+    def end(number: int, _frame: object) -> None:
         log("info", "stopping", signal=signal.Signals(number).name)
         stop.set()
 
-    def switch_log(number: int, frame: FrameType | None) -> None:
-        del number, frame
+    def switch_log(_number: int, _frame: object) -> None:
         # In another thread, because the signal may interrupt a line of the log.
         threading.Thread(target=lambda: announce("info", "log level", log_level=log.switch(), pid=os.getpid())).start()
 

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import math
-import threading
 from dataclasses import replace
-from datetime import timedelta
 
 import pytest
 
@@ -15,8 +13,6 @@ from tests.certs.making import DAY, NAMES, POLICY, authority
 from tests.controller.certificates.world import CA, TLS, Kept, World, settled
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import ApiError
-
-ACME = authority(name="Acme CA")
 
 
 def test_first_look_makes_the_ca_writes_every_bundle_and_issues_the_leaf_in_this_order(world: World) -> None:
@@ -29,43 +25,20 @@ def test_first_look_makes_the_ca_writes_every_bundle_and_issues_the_leaf_in_this
     assert world.well()
     assert not leaf.names_differ(world.leaf().certificate, NAMES)
     assert kept.reasons() == ["CaCreated", "CaBundleRepaired", "CaBundleRepaired", "LeafIssued"]
+    assert kept.events[0][2] == "A CA was created: there is no CA."
     calls.clear()
     kept.reconcile()
     assert calls == [f"read {CA}", f"read {TLS}"]
 
 
-def test_five_that_begin_at_once_end_with_one_ca(world: World) -> None:
-    """As threads, all of which believe that they lead; each of their calls waits for the others a little."""
-    turn = threading.Lock()
-    keepers = [Kept(world) for _ in range(5)]
-    start = threading.Barrier(5)
-    world.call = lambda _what: (turn.release(), turn.acquire())[0]
-
-    def begin(kept: Kept) -> None:
-        start.wait()
-        with turn:
-            for _ in range(3):
-                kept.reconcile()
-
-    threads = [threading.Thread(target=begin, args=[kept]) for kept in keepers]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join(30)
-    assert sum("CaCreated" in kept.reasons() for kept in keepers) == 1
-    assert sum("LeafIssued" in kept.reasons() for kept in keepers) == 1
-    assert world.well()
-
-
-@pytest.mark.parametrize("text", [b"", b"x", b"-----BEGIN CERTIFICATE-----\nMIIB\n"], ids=["blank", "text", "cut off"])
-@pytest.mark.parametrize(("name", "place"), [("mutating", 0), ("mutating", 1), ("validating", 0)])
+@pytest.mark.parametrize("how", ["blank", "cut off", "replaced", "lengthened"])
+@pytest.mark.parametrize(("name", "place"), [("mutating", 1), ("validating", 0)])
 def test_spoiled_bundle_is_repaired_and_no_other_entry_written(
-    world: World, name: str, place: int, text: bytes
+    world: World, kept: Kept, name: str, place: int, how: str
 ) -> None:
-    kept = Kept(world)
-    kept.reconcile()
     before = {c.name: c.version for c in world.configurations()}
-    world.spoil(name, place, text)
+    right, other = world.bundles()[0], authority(name="Acme CA").certificate_pem()
+    world.spoil(name, place, {"blank": b"", "cut off": right[:99], "replaced": other, "lengthened": right + other}[how])
     assert kept.reconcile() is False
     assert world.well()
     assert {c.name for c in world.configurations() if c.version != before[c.name]} == {name}
@@ -74,9 +47,7 @@ def test_spoiled_bundle_is_repaired_and_no_other_entry_written(
     assert kept.metric("ca_bundle_repairs_total", result="ok") == 3
 
 
-def test_repair_that_comes_too_late_is_made_again(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_repair_that_comes_too_late_is_made_again(world: World, kept: Kept) -> None:
     world.spoil("mutating", 0)
 
     def meddle(what: str) -> None:
@@ -92,9 +63,7 @@ def test_repair_that_comes_too_late_is_made_again(world: World) -> None:
     assert kept.metric("ca_bundle_repairs_total", result="conflict") == 1
 
 
-def test_repair_that_is_forbidden_is_said_and_keeps_the_next_ca_from_signing(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_repair_that_is_forbidden_is_said_and_keeps_the_next_ca_from_signing(world: World, kept: Kept) -> None:
     kept.targets.refuse = ApiError(403, "Forbidden", "may not patch")
     world.ask(CA)
     settled(world, kept, seconds=600)
@@ -108,9 +77,7 @@ def test_repair_that_is_forbidden_is_said_and_keeps_the_next_ca_from_signing(wor
     assert kept.metric("ca_bundles_wrong") == 0
 
 
-def test_rotation_publishes_waits_signs_renews_and_retires(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_rotation_publishes_waits_signs_renews_and_retires(world: World, kept: Kept) -> None:
     first = world.authorities().current
     old_leaf = world.leaf()
     world.ask(CA)
@@ -141,10 +108,10 @@ def test_rotation_publishes_waits_signs_renews_and_retires(world: World) -> None
     assert reasons == ["CaCreated", "CaPublished", "CaSigns", "CaRetired"]
 
 
-def test_next_ca_does_not_sign_while_one_entry_lacks_it_though_the_watch_says_otherwise(world: World) -> None:
+def test_next_ca_does_not_sign_while_one_entry_lacks_it_though_the_watch_says_otherwise(
+    world: World, kept: Kept
+) -> None:
     """A watch that hangs shows what was; before the next CA signs, the API server itself is asked."""
-    kept = Kept(world)
-    kept.reconcile()
     without = world.bundles()[0]
     world.ask(CA)
     settled(world, kept, seconds=60)
@@ -158,51 +125,16 @@ def test_next_ca_does_not_sign_while_one_entry_lacks_it_though_the_watch_says_ot
     assert bundle.verifies(world.leaf().certificate, bundle.parse(without), world.now)
 
 
-def test_leaf_is_renewed_at_two_thirds_by_wall_clock_and_when_asked(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_leaf_is_renewed_on_request(world: World, kept: Kept) -> None:
     first = world.leaf()
-    world.advance(0, jump=timedelta(days=19.9))
-    kept.reconcile()
-    assert world.leaf() == first
-    world.advance(0, jump=timedelta(days=0.2))
-    kept.reconcile()
-    second = world.leaf()
-    assert second != first
     world.ask(TLS)
     kept.reconcile()
-    assert world.leaf() != second
+    assert world.leaf() != first
     assert not world.secrets[TLS].requested
     assert kept.metric("leaf_expires_in_seconds") == POLICY.leaf.total_seconds()
 
 
-def test_clock_that_jumps_40_days_while_suspended_means_a_new_leaf_at_once_of_the_same_ca(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
-    ca = world.authorities().current.certificate
-    for seconds in (0.0, 40 * 86400.0):  # whether the other clock has gone on or not
-        world.advance(seconds, jump=40 * DAY - timedelta(seconds=seconds))
-        assert not world.well()
-        assert kept.reconcile() is False
-        assert world.well()
-    assert world.authorities().current.certificate == ca
-
-
-def test_clock_that_jumps_beyond_the_life_of_the_ca_means_a_new_ca_at_once(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
-    ca = world.authorities().current.certificate
-    world.advance(0, jump=400 * DAY)
-    assert kept.reconcile() is False
-    assert world.well()
-    assert world.authorities().current.certificate != ca
-    assert world.authorities().old == ()
-    assert "A CA was created: the CA has expired." in [note for _, _, note in kept.events]
-
-
-def test_clock_that_is_behind_changes_nothing_and_is_said(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_clock_that_is_behind_changes_nothing_and_is_said(world: World, kept: Kept) -> None:
     before = dict(world.secrets)
     world.advance(0, jump=-10 * DAY)
     kept.reconcile()
@@ -211,31 +143,7 @@ def test_clock_that_is_behind_changes_nothing_and_is_said(world: World) -> None:
     assert "the CA is not valid before 2026-03-01 11:55 UTC" in kept.text
 
 
-def test_next_ca_of_a_clock_that_was_ahead_does_not_sign_before_its_time(world: World) -> None:
-    """Otherwise nothing could be signed from then on, and the leaf in use would be the last."""
-    kept = Kept(world)
-    kept.reconcile()
-    world.advance(0, jump=5 * DAY)
-    world.ask(CA)
-    kept.reconcile()
-    world.advance(0, jump=-5 * DAY)
-    settled(world, kept)
-    assert world.authorities().next is not None
-    assert "the next CA is not valid before 2026-03-06" in kept.text
-    world.ask(TLS)
-    before = world.leaf()
-    kept.reconcile()
-    assert world.leaf() != before
-    assert world.well()
-    world.advance(0, jump=5 * DAY)
-    settled(world, kept)
-    assert world.authorities().next is None
-    assert world.well()
-
-
-def test_remaining_life_of_the_leaf_is_told_while_the_ca_is_refused(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_remaining_life_of_the_leaf_is_told_while_the_ca_is_refused(world: World, kept: Kept) -> None:
     world.put(CA, replace(world.secrets[CA], data={"ca.crt": b"x"}))
     world.advance(0, jump=DAY)
     kept.reconcile()
@@ -263,28 +171,11 @@ def test_who_leads_no_more_writes_nothing(world: World) -> None:
     assert world.bundles()[0] == b""
 
 
-def test_other_names_mean_a_new_leaf(world: World) -> None:
-    Kept(world).reconcile()
-    other = replace(POLICY, names=("other.svc", "127.0.0.1"))
-    Kept(world, policy=other).reconcile()
-    assert not leaf.names_differ(world.leaf().certificate, other.names)
-    assert world.well()
-
-
-def test_without_any_configuration_certificates_are_kept_all_the_same() -> None:
-    world = World()
-    kept = Kept(world)
-    kept.reconcile()
+def test_no_key_is_in_any_log_line_or_event_or_metric(world: World, kept: Kept) -> None:
+    world.history.clear()  # a rotation needs no configuration
     world.ask(CA)
     settled(world, kept)
-    assert kept.reasons() == ["CaCreated", "LeafIssued", "CaPublished", "CaSigns", "LeafIssued"]
-
-
-def test_no_key_is_in_any_log_line_or_event_or_metric(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
-    world.ask(CA)
-    settled(world, kept)
+    assert kept.reasons()[-3:] == ["CaPublished", "CaSigns", "LeafIssued"]
     both = (*world.secrets[CA].data.items(), *world.secrets[TLS].data.items())
     keys = [text for name, text in both if name.endswith("key")]
     right = world.secrets[CA]

@@ -27,16 +27,8 @@ def world() -> World:
 
 
 def reported(world: World, later: timedelta = timedelta(0)) -> CertificateReport:
-    return report(
-        Found(
-            world.now + later,
-            world.secrets.get(CA),
-            world.secrets.get(TLS),
-            world.configurations(),
-            "habitat/ca",
-            "habitat/tls",
-        )
-    )
+    secrets = world.secrets.get(CA), world.secrets.get(TLS)
+    return report(Found(world.now + later, *secrets, world.configurations(), "habitat/ca", "habitat/tls"))
 
 
 def codes(made: CertificateReport) -> list[tuple[str, str]]:
@@ -59,22 +51,7 @@ def test_nothing_is_wrong_after_the_first_look(world: World) -> None:
     assert content["leaf"]["secondsLeft"] == 30 * 86400
     assert content["leaf"]["renewedFrom"] == "2026-03-21 11:58:20".replace(" ", "T") + "Z"
     assert [e["verifies"] for e in content["entries"]] == [True, True]
-    json.dumps(content)
-
-
-def test_no_key_is_in_either_form(world: World) -> None:
-    made = reported(world)
-    for said in (as_text(made), json.dumps(as_json(made)), repr(made)):
-        assert "PRIVATE" not in said
-
-
-def spoiled(world: World) -> None:
-    world.spoil("habitat-webhook", 1)
-
-
-def differing(world: World) -> None:
-    both = world.authorities().bundle() + authority().certificate_pem()
-    world.spoil("habitat-webhook", 0, both)
+    assert "PRIVATE" not in f"{text} {json.dumps(content)} {made!r}"
 
 
 def rotating(world: World) -> None:
@@ -85,14 +62,6 @@ def rotating(world: World) -> None:
 def asked(world: World) -> None:
     world.ask(CA)
     world.ask(TLS)
-
-
-def without(name: str, world: World) -> None:
-    del world.secrets[name]
-
-
-def foreign(name: str, world: World) -> None:
-    world.secrets[name] = Stored({}, ours=False, requested=False, version="1")
 
 
 def damaged(name: str, key: str, world: World) -> None:
@@ -132,15 +101,17 @@ def damaged_by_somebody_else(world: World) -> None:
     damaged(TLS, "tls.key", world)
 
 
+OTHER_CA = authority().certificate_pem()
+FOREIGN = Stored({}, ours=False, requested=False, version="1")
 CASES = {
-    "spoiled": (spoiled, [("error", "NotTrusted")]),
-    "differing": (differing, [("note", "BundleDiffers")]),
+    "spoiled": (lambda w: w.spoil("habitat-webhook", 1), [("error", "NotTrusted")]),
+    "differing": (lambda w: w.spoil("habitat-webhook", 0, w.bundles()[0] + OTHER_CA), [("note", "BundleDiffers")]),
     "rotating": (rotating, [("note", "Rotating")]),
     "asked": (asked, [("note", "RotationRequested"), ("note", "RenewalRequested")]),
-    "no CA": (lambda w: without(CA, w), [("error", "NoCa")]),
-    "no leaf": (lambda w: without(TLS, w), [("error", "NoLeaf")]),
-    "foreign CA": (lambda w: foreign(CA, w), [("error", "Foreign")]),
-    "foreign leaf": (lambda w: foreign(TLS, w), [("error", "Foreign")]),
+    "no CA": (lambda w: w.secrets.pop(CA), [("error", "NoCa")]),
+    "no leaf": (lambda w: w.secrets.pop(TLS), [("error", "NoLeaf")]),
+    "foreign CA": (lambda w: w.secrets.update({CA: FOREIGN}), [("error", "Foreign")]),
+    "foreign leaf": (lambda w: w.secrets.update({TLS: FOREIGN}), [("error", "Foreign")]),
     "damaged CA": (lambda w: damaged(CA, "ca.key", w), [("error", "CaDamaged")]),
     "damaged leaf": (lambda w: damaged(TLS, "tls.key", w), [("error", "LeafDamaged")]),
     "unknown signer": (unknown, [("error", "LeafUnknown"), ("error", "NotTrusted"), ("error", "NotTrusted")]),

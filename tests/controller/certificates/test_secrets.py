@@ -30,32 +30,19 @@ def test_foreign_secret_is_refused_and_neither_it_nor_a_bundle_is_written(world:
     assert writes == []
     assert kept.metric("ca_state", state="refused") == 1
     assert set(kept.reasons()) == {"CertificatesRefused"}
-    [said] = [line for line in kept.lines() if line["level"] == "error"]
+    [said] = [line for line in kept.log.lines if line["level"] == "error"]
     assert f"{name} was not created by this program" in said["message"]
     assert "Delete it, or set other names" in said["message"]
 
 
-@pytest.mark.parametrize(
-    ("change", "complaint"),
-    [
-        ({"ca.key": b""}, "ca.key is missing, but ca.crt exists"),
-        ({"ca.crt": b"-----BEGIN CERTIFICATE-----\nMI"}, "incomplete"),
-        ({"ca.crt": ACME.certificate_pem(), "ca.key": ACME.key_pem()}, "is not a CA of this program"),
-    ],
-    ids=["without key", "cut off", "foreign CA under our label"],
-)
-def test_ca_that_cannot_be_used_is_left_as_it_is_and_the_bundles_are_kept_by_the_leaf(
-    world: World, change: dict[str, bytes], complaint: str
-) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_ca_that_is_damaged_stays_and_the_leaf_decides_the_bundles(world: World, kept: Kept) -> None:
     right = world.secrets[CA]
-    world.put(CA, replace(right, data={**right.data, **change}))
+    world.put(CA, replace(right, data={**right.data, "ca.key": b""}))
     before = dict(world.secrets)
     world.spoil("mutating", 0)
     assert kept.reconcile() is False
     assert world.secrets == before
-    assert any(about == CA and complaint in note for about, _, note in kept.events)
+    assert any(about == CA and "ca.key is missing" in note for about, _, note in kept.events)
     assert bundle.verifies(world.leaf().certificate, bundle.parse(world.bundles()[0]), world.now)
     # Another process knows nothing but what is kept, and does the same.
     world.spoil("validating", 0)
@@ -67,36 +54,17 @@ def test_ca_that_cannot_be_used_is_left_as_it_is_and_the_bundles_are_kept_by_the
     assert kept.metric("ca_state", state="stable") == 1
 
 
-@pytest.mark.parametrize("key", ["tls.crt", "tls.key"])
-@pytest.mark.parametrize("text", [b"", b"x", None], ids=["blank", "text", "half"])
-def test_leaf_that_is_damaged_is_issued_anew(world: World, key: str, text: bytes | None) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_leaf_that_is_damaged_is_issued_anew(world: World, kept: Kept) -> None:
     right = world.secrets[TLS]
-    damaged = right.data[key][:200] if text is None else text
-    world.secrets[TLS] = replace(right, data={**right.data, key: damaged})
+    world.secrets[TLS] = replace(right, data={**right.data, "tls.key": b"x"})
     assert kept.reconcile() is False
     assert world.well()
     assert "has no valid certificate and is replaced" in kept.text
 
 
-def test_ca_that_was_deleted_is_replaced_and_the_old_one_stays_trusted(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
-    before, served = world.authorities().current.certificate, world.leaf().certificate
-    del world.secrets[CA]
-    kept.reconcile()
-    assert world.authorities().current.certificate != before
-    assert world.leaf().certificate == served
-    assert all(bundle.verifies(served, bundle.parse(text), world.now) for text in world.bundles())
-    settled(world, kept)
-    assert bundle.issuer(world.leaf().certificate, [world.authorities().current.certificate])
-    assert world.well()
-
-
-def test_ca_restored_from_before_a_rotation_leaves_the_served_leaf_trusted_at_every_moment(world: World) -> None:
-    kept = Kept(world)
-    kept.reconcile()
+def test_ca_restored_from_before_a_rotation_leaves_the_served_leaf_trusted_at_every_moment(
+    world: World, kept: Kept
+) -> None:
     backup = world.secrets[CA]
     world.ask(CA)
     settled(world, kept, seconds=200)

@@ -6,13 +6,10 @@ it has to do, time passes, somebody spoils a caBundle.
 
 from __future__ import annotations
 
-import io
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
-from typing import Any
 
-import orjson
 from cryptography import x509
 
 from certs import authorities as cas
@@ -21,11 +18,11 @@ from certs.authorities import Authorities
 from certs.rotation import RotationPolicy
 from certs.stores import Changed, Stored
 from tests.certs.making import NOW, POLICY
+from tests.kube.conftest import KeptLog
 from webhook.controller.certificates.configurations import Configuration, WebhookEntry
 from webhook.controller.certificates.keeper import Clock, Keeper
 from webhook.controller.certificates.metrics import CertificateMetrics
 from webhook.kube.errors import ApiError
-from webhook.runtime.log import Log
 from webhook.runtime.metrics import Exposition
 
 CA, TLS = "Secret habitat/ca", "Secret habitat/tls"
@@ -193,7 +190,7 @@ class Kept:
         self.events: list[tuple[str, str, str]] = []  # (about, reason, note)
         self.leading = True
         self.exposition = Exposition()
-        self._stream = io.BytesIO()
+        self.log = KeptLog()
         self.keeper = Keeper(
             MemoryStore(world, CA),
             MemoryStore(world, TLS),
@@ -202,9 +199,9 @@ class Kept:
             clock=Clock(lambda: world.now, lambda: world.elapsed),
             allowed=lambda: self.leading,
             tell=lambda name, _kind, reason, note: self.events.append((name, reason, note)),
-            tell_configuration=lambda about, _kind, reason, note: self.events.append((about.name, reason, note)),
+            tell_configuration=lambda about, _kind, reason, note: self.events.append((about["name"], reason, note)),
             metrics=CertificateMetrics(self.exposition),
-            log=Log("debug", self._stream),
+            log=self.log,
         )
 
     def reconcile(self) -> bool:
@@ -213,10 +210,7 @@ class Kept:
     @property
     def text(self) -> str:
         """The whole log."""
-        return self._stream.getvalue().decode()
-
-    def lines(self) -> Sequence[dict[str, Any]]:
-        return [orjson.loads(line) for line in self.text.splitlines()]
+        return self.log.kept.getvalue().decode()
 
     def reasons(self) -> list[str]:
         return [reason for _, reason, _ in self.events]

@@ -24,6 +24,7 @@ from tests.support.controller_rights import (
     user_name,
 )
 from tests.support.manifests import as_text
+from webhook.controller.follow.workload import Record
 
 OLD, NEW, BROKEN = "1.3.2-20261020083000", "1.4.0-20261201101500", "1.5.0-20261231666666"
 """Releases. The cluster refuses the pods of the last one, whatever their package is."""
@@ -85,11 +86,11 @@ class Lab:
         self.builder.demote(f"{package}/{tag.replace('-', '/')}")
 
     def deploy(
-        self, namespace: str, package: str, kind: str = "Deployment", *, name: str = "", **spec: Any
+        self, namespace: str, package: str, kind: str = "Deployment", *, name: str = "", host: str = "", **spec: Any
     ) -> Workload:
         """A workload that follows the channel stable, with the release OLD. spec: more fields of its spec."""
         name = name or f"{package.partition('/')[2]}-{kind.lower()}"
-        made = manifest(name, f"{self.registry.host}/{package}:{OLD}", kind, **spec)
+        made = manifest(name, f"{host or self.registry.host}/{package}:{OLD}", kind, **spec)
         path = f"/apis/apps/v1/namespaces/{namespace}/{KINDS[kind]}"
         status, answer = self.cluster.request("POST", path, made)
         assert status == 201, answer
@@ -108,8 +109,7 @@ class Workload:
     def read(self) -> dict[str, Any]:
         status, answer = self.lab.cluster.request("GET", self.path)
         assert status == 200, answer
-        found: dict[str, Any] = answer
-        return found
+        return answer
 
     @property
     def images(self) -> list[str]:
@@ -157,6 +157,16 @@ def manifest(name: str, image: str, kind: str = "Deployment", **spec: Any) -> di
         "metadata": {"name": name, "annotations": {"habitat.sh/follow": "stable"}},
         "spec": {"selector": {"matchLabels": {"app": name}}, "template": template} | spec,
     }
+
+
+def stored(image: str, record: Record | None = None, kind: str = "Deployment", **spec: Any) -> dict[str, Any]:
+    """The workload shop/web as the API server has it, with what the controller has written on it."""
+    raw = manifest("web", image, kind, **spec)
+    raw["metadata"] |= {"namespace": "shop", "uid": "u"}
+    if record:
+        raw["metadata"]["annotations"]["habitat.sh/follow-status"] = record.text
+        raw["metadata"]["labels"] = {"habitat.sh/followed": record.followed}
+    return raw
 
 
 @contextlib.contextmanager

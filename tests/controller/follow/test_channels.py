@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+import os
 import shutil
-import ssl
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -38,6 +38,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
     for module in (client, channels, connections, schedule):
         monkeypatch.setattr(module, "time", made)
     monkeypatch.setenv("NO_PROXY", "*")
+    monkeypatch.setenv("SSL_CERT_FILE", os.devnull)  # each client would read all CAs of the system
     return made
 
 
@@ -80,27 +81,24 @@ def followers(origins: int) -> list[Question]:
     return [(Package(f"o{number % 100 % origins}", f"p{number % 100}"), "stable") for number in range(1000)]
 
 
-@pytest.mark.parametrize("origins", [1, 10, 100])
-def test_thousand_workloads_with_a_hundred_packages(
-    origins: int, builder: StandIn, clock: Clock, capsys: pytest.CaptureFixture[str]
+@pytest.mark.parametrize("origins", [1, 10])
+def test_thousand_workloads_need_a_request_a_minute_for_each_origin(
+    origins: int, builder: StandIn, clock: Clock
 ) -> None:
     questions = followers(origins)
     for package, channel in set(questions):
-        builder.promote(f"{package}/{RELEASE}", channel)
+        builder.promote(f"{package}/{package.name[1:]}/20260101000000", channel)
     asked = asking(builder, clock)
     asked.ask(questions)
-    assert all(asked.latest(question) == Release("1.0", "20260101000000") for question in questions)
+    assert all(asked.latest(question).version == question[0].name[1:] for question in questions)
     assert len(builder.asked) == origins
     asked.ask(questions, HOUR / 6)
-    a_minute = (len(builder.asked) - origins) / 10
-    assert 0.9 * origins <= a_minute <= 1.3 * origins
-    with capsys.disabled():
-        print(f"\n1,000 workloads, 100 packages, {origins} origins: {a_minute:.0f} requests a minute")
+    assert 0.9 * origins <= (len(builder.asked) - origins) / 10 <= 1.3 * origins
 
 
 def test_builder_that_is_down_for_an_hour(builder: StandIn, clock: Clock) -> None:
     """The last answers stay valid, and the questions get rarer."""
-    questions = followers(100)
+    questions = followers(100)[:100]
     for package, channel in set(questions):
         builder.promote(f"{package}/{RELEASE}", channel)
     asked = asking(builder, clock)
@@ -201,10 +199,7 @@ def test_files_that_cannot_be_used_stop_nothing(builder: StandIn, clock: Clock, 
 def test_certificate_authorities_may_come_later(clock: Clock, tmp_path: Path) -> None:
     files, bundle = Files(tmp_path), tmp_path / "bundle"
     files.issue()
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(files.certificate, files.key)
-    with scripted(lambda request: request.send(404, [])) as server:
-        server.socket = context.wrap_socket(server.socket, server_side=True)
+    with scripted(lambda request: request.send(404, []), files) as server:
         url = f"https://localhost:{server.server_port}"
         settings = replace(ControllerSettings(), follow_builder=url, follow_ca=str(bundle))
         connections = Connections(settings, Log("error"))

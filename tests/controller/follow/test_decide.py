@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from tests.controller.follow.lab import manifest
+from tests.controller.follow.lab import manifest, stored
 from tests.docs.page import DOCS
 from webhook.builder.release import Release
 from webhook.controller.follow.decide import Answer, Building, Decision, State, Unanswered, decide
@@ -24,31 +24,30 @@ MONDAY_NOON = datetime(2026, 12, 14, 12, tzinfo=UTC)
 
 
 def following(
-    tag: str = A, record: Record | None = None, stage: Stage = Stage.COMPLETE, *, window: str = "", channel: str = ""
+    tag: str = A,
+    record: Record | None = None,
+    stage: Stage = Stage.COMPLETE,
+    window: str = "",
+    channel: str = "",
+    **spec,
 ) -> Workload:
     """A Deployment that runs a release, with what the controller has written on it."""
-    raw = manifest("web", tag if "/" in tag else f"{IMAGE}:{tag}")
-    raw["metadata"] |= {"namespace": "shop", "uid": "u", "generation": 1}
+    raw = stored(tag if "/" in tag else f"{IMAGE}:{tag}", record, **spec)
     said = {"habitat.sh/follow": channel, "habitat.sh/follow-window": window}
     raw["metadata"]["annotations"] |= {name: value for name, value in said.items() if value}
-    if record:
-        raw["metadata"]["annotations"]["habitat.sh/follow-status"] = record.text
-        raw["metadata"]["labels"] = {"habitat.sh/followed": record.followed}
-    updated = {"observedGeneration": 1, "replicas": 1, "updatedReplicas": 1}
+    updated = {"replicas": 1, "updatedReplicas": 1}
     raw["status"] = updated | {"availableReplicas": int(stage is Stage.COMPLETE)}
     found = workload(raw, "Deployment")
     assert found
     return replace(found, rollout=Rollout(stage)) if stage is Stage.STALLED else found
 
 
-def decided(
-    found: Workload, latest: str | Unanswered | None, missing: Building | str | None = "", at: datetime = MONDAY_NOON
-) -> Decision:
+def decided(found: Workload, latest: str | Unanswered | None, missing: Building | str | None = "") -> Decision:
     """latest: a tag, or another text if the channel has no release."""
     answer: Answer | None = latest
     if isinstance(latest, str) and latest[-14:].isdigit():
         answer = Release(*latest.split("-"))
-    return decide(found, answer, at, lambda *_: missing)
+    return decide(found, answer, MONDAY_NOON, lambda *_: missing)
 
 
 @pytest.mark.parametrize(
@@ -77,6 +76,8 @@ def decided(
         (following(f"{IMAGE}:{A}@sha256:{'0' * 64}"), B, State.PINNED, ""),
         (following(f"{IMAGE}:latest"), B, State.PINNED, ""),
         (following(A, channel="two words"), B, State.INVALID, ""),
+        (following(A, paused=True), B, State.PAUSED, ""),
+        (following(A, Record("", state="paused")), B, State.UPDATING, B),
         (following(A, window=CLOSED), B, State.WAITING, ""),
         (following(A, window="Mon 11:00-13:00"), B, State.UPDATING, B),
         (following(B, Record(B, before=A), Stage.STALLED, window=CLOSED), B, State.UPDATING, A),
@@ -129,7 +130,6 @@ def test_workload_for_which_builder_never_answers_says_why() -> None:
 
 
 def test_failed_release_is_remembered_until_it_is_no_longer_the_latest() -> None:
-    assert decided(following(A), B, missing=Building("since noon")).state is State.BUILDING
     undone = decided(following(B, Record(B, before=A), Stage.STALLED), B).record
     assert (undone.followed, undone.failed, undone.before) == (A, B, "")
     held = decided(following(A, undone), B)
@@ -140,9 +140,7 @@ def test_failed_release_is_remembered_until_it_is_no_longer_the_latest() -> None
 
 def test_rollout_that_is_tried_again_is_not_complete_before_its_pods_are_available() -> None:
     """With `Recreate`, Kubernetes still reports the rollout before, because it knows the ReplicaSet."""
-    raw = manifest("web", f"{IMAGE}:{B}")
-    raw["metadata"] |= {"namespace": "shop", "uid": "u", "labels": {"habitat.sh/followed": B}}
-    raw["metadata"]["annotations"]["habitat.sh/follow-status"] = Record(B, before=A, state="updating").text
+    raw = stored(f"{IMAGE}:{B}", Record(B, before=A, state="updating"))
     found = workload(raw | {"status": {"replicas": 1, "updatedReplicas": 1} | AVAILABLE}, "Deployment")
     assert found
     assert found.rollout.stage is Stage.RUNNING
@@ -150,21 +148,11 @@ def test_rollout_that_is_tried_again_is_not_complete_before_its_pods_are_availab
 
 def test_status_has_the_release_that_another_client_has_set() -> None:
     changed = following(A, decided(following(A, Record(B, state="current")), B).record)
-    raw = {"metadata": {"namespace": "shop", "name": "web", "labels": {"habitat.sh/followed": changed.record.followed}}}
-    raw["metadata"]["annotations"] = {"habitat.sh/follow": "stable", "habitat.sh/follow-status": changed.status}
-    shown = FollowerStatus.read("Deployment", raw)
+    shown = FollowerStatus.read("Deployment", stored(f"{IMAGE}:{A}", changed.record))
     assert shown
     assert shown.as_json()["release"] == A
     assert f"Deployment/web in shop: {A}; stable has {B}, " in shown.as_line()
     assert decided(following(B, changed.record), B).record == Record(B, latest=B, state="current")
-
-
-def test_paused_deployment_is_left_alone() -> None:
-    raw = manifest("web", f"{IMAGE}:{A}", paused=True)
-    raw["metadata"] |= {"namespace": "shop", "uid": "u"}
-    found = workload(raw, "Deployment")
-    assert found
-    assert decided(found, B).state is State.PAUSED
 
 
 def test_workload_of_another_controller_is_left_alone_and_status_says_so() -> None:
@@ -185,8 +173,6 @@ def test_workload_of_another_controller_is_left_alone_and_status_says_so() -> No
 def test_record_survives_being_written() -> None:
     record = Record(A, before=B, failed=C, latest=B, state="held", message="why")
     assert following(A, record).record == record
-    found = following(A, record)
-    assert found.record.message == "why"
     assert Record.read({"annotations": {"habitat.sh/follow-status": record.text}}) == Record()
     assert Record.read(
         {"labels": {"habitat.sh/followed": A}, "annotations": {"habitat.sh/follow-status": "["}}

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.controller.follow.clock import Clock
-from tests.controller.follow.lab import NEW, manifest
+from tests.controller.follow.lab import NEW, stored
 from webhook.controller.follow import stalls
 from webhook.controller.follow.stalls import Stalls
 from webhook.controller.follow.workload import Workload, workload
@@ -27,12 +27,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 
 def rolling(status: dict[str, int], kind: str = "Deployment", image: str = f"acme/web:{NEW}", **spec: Any) -> Workload:
-    raw = manifest("web", image, kind, **{"replicas": 3} | spec)
-    raw["metadata"] |= {"namespace": "shop", "uid": "u"}
-    raw["status"] = REVISIONS | status
-    found = workload(raw, kind)
-    assert found
-    return found
+    return workload(stored(image, None, kind, replicas=3, **spec) | {"status": REVISIONS | status}, kind)
 
 
 def stalled(watched: Stalls, found: Workload) -> bool:

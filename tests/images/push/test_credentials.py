@@ -106,7 +106,7 @@ def test_helper_is_asked_for_its_registries(config: dict[str, Any], host: str, u
 )
 @pytest.mark.usefixtures("helper")
 def test_unusable_login_is_reported(content: str, said: str, home: Path) -> None:
-    write(home / ".docker/config.json", {})
+    (home / ".docker").mkdir()
     (home / ".docker/config.json").write_text(content)
     with pytest.raises(RegistryError, match=said) as error:
         find_credential("locked.example.com", "core/redis")

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
 from datetime import UTC, datetime
 
-from certs.rotation import RotationPolicy
 from certs.stores import Secret
-from webhook.controller.certificates.configurations import Configuration, Configurations
+from webhook.controller.certificates.configurations import Configurations
 from webhook.controller.certificates.keeper import Clock, Keeper
 from webhook.controller.certificates.metrics import CertificateMetrics
-from webhook.kube.client import Client
+from webhook.controller.process import Context
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import ApiError
-from webhook.kube.events import EventType, Recorder
+from webhook.kube.events import EventType
 from webhook.kube.times import elapsed
-from webhook.runtime.log import Log, trace
+from webhook.runtime.log import trace
 
 INTERVAL_SECONDS = 5.0
 """The time between two reconciliations without changes.
@@ -32,49 +30,27 @@ _PAUSE_SECONDS = 2.0
 
 
 class Certificates:
-    """Manages the CA, the webhook's certificate and the caBundles.
+    """A `Component` that manages the CA, the webhook's certificate and the caBundles."""
 
-    authority, serving: the names of the two Secrets in `namespace`.
-    """
-
-    def __init__(
-        self,
-        client: Client,
-        policy: RotationPolicy,
-        *,
-        namespace: str,
-        authority: str,
-        serving: str,
-        resync: float,
-        leading: Callable[[], bool],
-        identity: str,
-        metrics: CertificateMetrics,
-        log: Log,
-    ) -> None:
-        self._log = log
-        self._metrics = metrics
-        self._namespace = namespace
-        self._leading = leading
-        self._events = Recorder(
-            client,
-            controller="habitat.sh/certificate-controller",
-            instance=identity,
-            log=log,
-            dropped=metrics.exposition.events_dropped.inc,
-        )
-        self._configurations = Configurations(client, self._wake, resync=resync, log=log)
+    def __init__(self, context: Context) -> None:
+        client, settings = context.client, context.settings
+        self._log = context.log
+        self._metrics = CertificateMetrics(context.exposition)
+        self._namespace = context.namespace
+        self._events = context.recorder("habitat.sh/certificate-controller")
+        self._configurations = Configurations(client, self._wake, resync=settings.resync, log=self._log)
         self._keeper = Keeper(
-            Secret(client, namespace, authority, "Opaque"),
-            Secret(client, namespace, serving, "kubernetes.io/tls"),
+            Secret(client, self._namespace, settings.ca_secret, "Opaque"),
+            Secret(client, self._namespace, settings.tls_secret, "kubernetes.io/tls"),
             self._configurations,
-            policy,
+            settings.certificate_policy(self._namespace),
             # The API server verifies the certificates, so its clock counts.
             clock=Clock(lambda: client.clock() or datetime.now(UTC), elapsed),
-            allowed=self._allowed,
+            allowed=lambda: self._acting and context.leading(),
             tell=self._tell,
-            tell_configuration=self._tell_configuration,
-            metrics=metrics,
-            log=log,
+            tell_configuration=self._events.event,
+            metrics=self._metrics,
+            log=self._log,
         )
         self._acting = False
         self._reconciling = False
@@ -84,14 +60,12 @@ class Certificates:
         self._thread = threading.Thread(target=self._run, name="certificates", daemon=True)
 
     def start(self) -> None:
-        """Start to watch. Nothing is written before `begin`."""
         self._events.start()
         for informer in self._configurations.informers:
             informer.start()
         self._thread.start()
 
     def stop(self) -> None:
-        """Stop everything. Called only once."""
         with self._changed:
             self._acting, self._ending = False, True
             self._changed.notify_all()
@@ -101,17 +75,14 @@ class Certificates:
         self._events.stop()
 
     def waiting(self) -> list[str]:
-        """Return the names of watches that are not synced yet."""
         return [informer.name for informer in self._configurations.informers if not informer.synced]
 
     def begin(self) -> None:
-        """Start to write."""
         with self._changed:
             self._acting = self._due = True
             self._changed.notify_all()
 
     def pause(self) -> None:
-        """Stop writing. Return when no write is in progress."""
         with self._changed:
             self._acting = False
             if not self._changed.wait_for(lambda: not self._reconciling, timeout=_PAUSE_SECONDS):
@@ -119,9 +90,6 @@ class Certificates:
                     "warning", "a reconciliation of the certificates is still running, although leadership has ended"
                 )
         self._metrics.forget()
-
-    def _allowed(self) -> bool:
-        return self._acting and self._leading()
 
     def _wake(self) -> None:
         with self._changed:
@@ -172,6 +140,3 @@ class Certificates:
             "name": name.rpartition("/")[2],
         }
         self._events.event(regarding, kind, reason, note)
-
-    def _tell_configuration(self, about: Configuration, kind: EventType, reason: str, note: str) -> None:
-        self._events.event(about.identity, kind, reason, note)

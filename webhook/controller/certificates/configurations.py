@@ -6,11 +6,12 @@ The label is the owner's consent. It is part of every request, so configurations
 from __future__ import annotations
 
 import base64
-import binascii
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
+from certs.stores import from_base64
 from webhook.kube.client import Client
 from webhook.kube.informer import Informer
 from webhook.runtime.log import Log
@@ -81,17 +82,10 @@ def configuration(kind: str, raw: Mapping[str, Any]) -> Configuration:
     """Read a webhook configuration from the API."""
     metadata = raw["metadata"]
     entries = tuple(
-        WebhookEntry(webhook["name"], _decoded(webhook["clientConfig"].get("caBundle") or ""))
+        WebhookEntry(webhook["name"], from_base64(webhook["clientConfig"].get("caBundle") or ""))
         for webhook in raw.get("webhooks") or ()
     )
     return Configuration(kind, metadata["name"], metadata["uid"], metadata["resourceVersion"], entries)
-
-
-def _decoded(text: str) -> bytes:
-    try:
-        return base64.b64decode(text, validate=True)
-    except (binascii.Error, ValueError):
-        return b""
 
 
 def listed(client: Client) -> list[Configuration]:
@@ -116,7 +110,7 @@ class Configurations:
             Informer(
                 client,
                 collection(kind),
-                lambda raw, kind=kind: configuration(kind, raw),  # type: ignore[misc]  # the default binds the name
+                partial(configuration, kind),
                 lambda _old, _new: changed(),
                 name=resource,
                 labels=SELECTOR,

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Protocol
 
 from certs import authorities as cas
 from certs import bundle, leaf, rotation
@@ -20,7 +19,7 @@ from certs.leaf import Leaf
 from certs.observed import Observed
 from certs.rotation import OF_THE_LEAF, RotationAction, RotationPolicy, Snapshot, Step
 from certs.stores import CertificateStore, Changed, Stored
-from webhook.controller.certificates.configurations import Configuration
+from webhook.controller.certificates.configurations import Configuration, Configurations
 from webhook.controller.certificates.metrics import STEPS, CertificateMetrics
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import ApiError
@@ -32,16 +31,6 @@ LIST_SECONDS = 60.0
 
 _MOST_STEPS = 8
 """The maximum number of steps in one reconciliation. Four are enough to create everything."""
-
-
-class Targets(Protocol):
-    """The webhook configurations. Implemented by `Configurations`."""
-
-    def seen(self) -> Sequence[Configuration]: ...
-
-    def listed(self) -> Sequence[Configuration]: ...
-
-    def repair(self, seen: Configuration, wrong: Mapping[int, bytes]) -> Configuration: ...
 
 
 class RefusedError(Exception):
@@ -89,13 +78,13 @@ class Keeper:
         self,
         authority: CertificateStore,
         serving: CertificateStore,
-        targets: Targets,
+        targets: Configurations,
         policy: RotationPolicy,
         *,
         clock: Clock,
         allowed: Callable[[], bool],
         tell: Tell,
-        tell_configuration: Callable[[Configuration, EventType, str, str], None],
+        tell_configuration: Callable[[Mapping[str, str], EventType, str, str], None],
         metrics: CertificateMetrics,
         log: Log,
     ) -> None:
@@ -298,13 +287,19 @@ class Keeper:
             self._log("debug" if conflict else "warning", "caBundle not repaired", **about, error=str(error))
             if not conflict:
                 self._tell_configuration(
-                    seen, "Warning", "CaBundleNotRepaired", f"The caBundle of {names} could not be updated: {error}"
+                    seen.identity,
+                    "Warning",
+                    "CaBundleNotRepaired",
+                    f"The caBundle of {names} could not be updated: {error}",
                 )
             return seen
         self._metrics.repairs["ok"].inc()
         self._log("info", "caBundle repaired", **about)
         self._tell_configuration(
-            seen, "Normal", "CaBundleRepaired", f"The caBundle of {names} did not match the CA and was corrected."
+            seen.identity,
+            "Normal",
+            "CaBundleRepaired",
+            f"The caBundle of {names} did not match the CA and was corrected.",
         )
         return repaired
 

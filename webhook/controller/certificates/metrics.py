@@ -35,20 +35,12 @@ STEPS: dict[RotationAction, str] = {
     RotationAction.ISSUE: "The webhook's certificate was issued.",
     RotationAction.BUNDLE: "The CA certificates in the Secret of the webhook's certificate were updated.",
 }
-_OF_STATE: dict[CaState, Situation] = {
-    CaState.EMPTY: "empty",
-    CaState.EARLY: "early",
-    CaState.EXPIRED: "expired",
-    CaState.PUBLISHED: "published",
-    CaState.STABLE: "stable",
-}
 
 
 class CertificateMetrics:
     """The metrics about certificates. Unknown times are NaN, so that they trigger no alerts."""
 
     def __init__(self, exposition: Exposition) -> None:
-        self.exposition = exposition
         self._ca = exposition.gauge(
             "ca_expires_in_seconds", "Seconds until the current CA expires. NaN unless this controller is active."
         )
@@ -75,7 +67,7 @@ class CertificateMetrics:
 
     def situation(self, now: CaState | None) -> None:
         """Set the state of the CA; None if it was refused."""
-        self._show("refused" if now is None else _OF_STATE[now])
+        self._show(now or "refused")
         if now is None:
             self._no_ca()
 
@@ -99,6 +91,6 @@ class CertificateMetrics:
         self._ca.set(math.nan)
         self._ca_lifetime.set(math.nan)
 
-    def _show(self, situation: Situation) -> None:
+    def _show(self, situation: Situation | CaState) -> None:
         for one, gauge in self._situations.items():
             gauge.set(one == situation)

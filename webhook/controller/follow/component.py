@@ -9,7 +9,7 @@ from __future__ import annotations
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
@@ -26,14 +26,11 @@ from webhook.controller.follow.missing import ImageBuilder
 from webhook.controller.follow.rollout import KINDS, Stage
 from webhook.controller.follow.stalls import Stalls
 from webhook.controller.follow.workload import Workload, workload
-from webhook.controller.settings import ControllerSettings
+from webhook.controller.process import Context
 from webhook.images.request import ImageRequest
-from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
-from webhook.kube.events import Recorder
 from webhook.kube.informer import Informer
-from webhook.runtime.log import Log, trace
-from webhook.runtime.metrics import Exposition
+from webhook.runtime.log import trace
 
 MANAGER = "habitat-webhook-follow"
 
@@ -50,39 +47,25 @@ _NOTED = frozenset({State.NO_IMAGE, State.CHANGED, State.PINNED, State.NO_RELEAS
 
 
 class Following:
-    """Watches workloads, and compares all that follow a channel with it after every change and every interval.
+    """A `Component` that compares workloads with the channel that they follow after every change and every interval.
 
     Reads every Deployment, StatefulSet and DaemonSet, and keeps those with the annotation `habitat.sh/follow`.
     """
 
-    def __init__(
-        self,
-        client: Client,
-        settings: ControllerSettings,
-        *,
-        leading: Callable[[], bool],
-        identity: str,
-        exposition: Exposition,
-        log: Log,
-    ) -> None:
+    def __init__(self, context: Context) -> None:
+        client, settings, log = context.client, context.settings, context.log
         self._client = client
         self._interval, self._patience = settings.follow_interval, settings.follow_patience
         self._check_images = not settings.follow_unchecked
-        self._leading = leading
+        self._leading = context.leading
         self._log = log
-        self._metrics = FollowMetrics(exposition)
+        self._metrics = FollowMetrics(context.exposition)
         self._connections = Connections(settings, log)
         self._channels = Channels(self._interval, self._metrics, log)
         self._wanted = threading.Event()
         maker = ImageBuilder(settings.follow_image_builder) if settings.follow_image_builder else None
         self._images = Images(self._interval, self._wanted.set, maker.ask if maker else None)
-        self._events = Recorder(
-            client,
-            controller="habitat.sh/follow-controller",
-            instance=identity,
-            log=log,
-            dropped=exposition.events_dropped.inc,
-        )
+        self._events = context.recorder("habitat.sh/follow-controller")
         self._informers = [
             Informer(
                 client,
@@ -108,7 +91,6 @@ class Following:
         ]
 
     def start(self) -> None:
-        """Start to watch. Nothing is written before `begin`."""
         self._events.start()
         for informer in self._informers:
             informer.start()
@@ -116,25 +98,21 @@ class Following:
             thread.start()
 
     def waiting(self) -> list[str]:
-        """Return the names of watches that are not synced yet."""
         return [informer.name for informer in self._informers if not informer.synced]
 
     def begin(self) -> None:
-        """Start to write."""
         self._channels.forget()
         self._stalls = Stalls(self._patience)
         self._acting.set()
         self._wanted.set()
 
     def pause(self) -> None:
-        """Stop writing. Return when no write is in progress."""
         self._acting.clear()
         if self._writing.acquire(timeout=_PAUSE_SECONDS):
             self._writing.release()
         self._metrics.forget()
 
     def stop(self) -> None:
-        """Stop everything. Called only once."""
         self._stopping.set()
         self._acting.set()
         self._changed.set()

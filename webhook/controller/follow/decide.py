@@ -18,7 +18,7 @@ from webhook.controller.follow.workload import Record, Workload, label_value
 
 
 class State(Enum):
-    """How a workload relates to its channel: a code, and a sentence for people."""
+    """How a workload relates to its channel: a code for annotations and metrics, and a sentence for people."""
 
     CURRENT = "current", "The workload runs the release in the channel."
     UPDATING = "updating", "A rollout is running. The next one starts when it has ended."
@@ -33,15 +33,9 @@ class State(Enum):
     INVALID = "invalid", "The workload cannot follow a channel."
     UNKNOWN = "unknown", "The controller does not know the release in the channel."
 
-    @property
-    def code(self) -> str:
-        """The name in annotations and metrics."""
-        return self.value[0]
-
-    @property
-    def meaning(self) -> str:
-        """The sentence."""
-        return self.value[1]
+    def __init__(self, code: str, meaning: str) -> None:
+        self.code = code
+        self.meaning = meaning
 
 
 _ANSWERED = (State.CURRENT, State.WAITING, State.BUILDING, State.NO_IMAGE, State.HELD, State.NO_RELEASE)

@@ -22,7 +22,6 @@ class FollowMetrics:
     """Counts workloads by state, writes to them, and requests to Builder."""
 
     def __init__(self, exposition: Exposition) -> None:
-        self.exposition = exposition
         workloads = exposition.gauge(
             "following_workloads",
             "Workloads with the annotation habitat.sh/follow, by state. 0 unless this controller is active.",

@@ -71,7 +71,7 @@ def _deployment(spec: Mapping[str, Any], status: Mapping[str, Any]) -> Rollout:
     done = updated >= spec.get("replicas", 1) and updated == replicas
     done = done and (available >= updated or "NewReplicaSetAvailable" in conditions)
     counts = (updated, updated - replicas, ready, available)
-    return Rollout(_stage(done), counts, spec.get("progressDeadlineSeconds"))
+    return Rollout(_stage(spec, done=done), counts, spec.get("progressDeadlineSeconds"))
 
 
 def _stateful_set(spec: Mapping[str, Any], status: Mapping[str, Any]) -> Rollout:
@@ -81,7 +81,7 @@ def _stateful_set(spec: Mapping[str, Any], status: Mapping[str, Any]) -> Rollout
     )
     to_update = wanted - mapping(strategy, "rollingUpdate").get("partition", 0)
     done = status.get("currentRevision") == status.get("updateRevision") or (ready >= wanted and updated >= to_update)
-    return _unless_on_delete(strategy, Rollout(_stage(done), (updated, -old, ready, available)))
+    return Rollout(_stage(spec, done=done), (updated, -old, ready, available))
 
 
 def _daemon_set(spec: Mapping[str, Any], status: Mapping[str, Any]) -> Rollout:
@@ -89,16 +89,12 @@ def _daemon_set(spec: Mapping[str, Any], status: Mapping[str, Any]) -> Rollout:
         status, "desiredNumberScheduled", "updatedNumberScheduled", "numberReady", "numberAvailable"
     )
     done = min(updated, available) >= wanted
-    return _unless_on_delete(mapping(spec, "updateStrategy"), Rollout(_stage(done), (updated, ready, available)))
+    return Rollout(_stage(spec, done=done), (updated, ready, available))
 
 
-def _stage(done: bool) -> Stage:  # noqa: FBT001 - the only argument
-    return Stage.COMPLETE if done else Stage.RUNNING
-
-
-def _unless_on_delete(strategy: Mapping[str, Any], made: Rollout) -> Rollout:
-    """Return a complete rollout if pods only change when the user deletes them."""
-    return replace(made, stage=Stage.COMPLETE) if strategy.get("type") == "OnDelete" else made
+def _stage(spec: Mapping[str, Any], *, done: bool) -> Stage:
+    """Count a rollout as complete also if pods only change when the user deletes them."""
+    return Stage.COMPLETE if done or mapping(spec, "updateStrategy").get("type") == "OnDelete" else Stage.RUNNING
 
 
 def _numbers(status: Mapping[str, Any], *names: str) -> tuple[int, ...]:

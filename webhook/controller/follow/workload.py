@@ -94,12 +94,10 @@ class Workload:
 
     @property
     def label(self) -> str:
-        """The name for people, such as "Deployment/web"."""
         return f"{self.kind}/{self.name}"
 
     @property
     def path(self) -> str:
-        """The path in the API."""
         return f"/apis/apps/v1/namespaces/{self.namespace}/{self.kind.lower()}s/{self.name}"
 
     @property

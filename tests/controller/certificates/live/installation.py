@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import base64
 import contextlib
-import http.client
 import json
 import ssl
 import threading
-import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from click.testing import Result
 from cryptography import x509
@@ -37,13 +36,10 @@ from tests.support.controller_rights import (
     user_name,
 )
 from tests.support.mount import Mount, mounted
-from tests.support.reviews import encoded, review
 from tests.support.server import WebhookServer, webhook_server
 from tests.support.tls import Files
 from tests.support.webhook_config import registration
 from webhook.controller.certificates.configurations import LABEL, MANAGED
-
-T = TypeVar("T")
 
 CA, TLS = "habitat-webhook-ca", "habitat-webhook-tls"
 NAME = "habitat-webhook"
@@ -71,20 +67,17 @@ class Installation:
     keys: set[bytes] = field(default_factory=set)
 
     @contextlib.contextmanager
-    def controller(
-        self, name: str = "one", *flags: str, program: Sequence[str] = (), **variables: str
-    ) -> Iterator[ControllerProcess]:
+    def controller(self, name: str = "one", *flags: str) -> Iterator[ControllerProcess]:
         """One that leads or stands by; what its metrics say at the end is kept."""
         where = self.directory / "controllers" / f"{name}-{len(self.processes)}"
         flags = (*QUICK, *FLAGS, *flags)
-        with controller(where, self.kubeconfig, *flags, program=program, **variables) as process:
+        with controller(where, self.kubeconfig, *flags) as process:
             self.processes.append(process)
             yield process
             if process.process.poll() is None:
                 self.said.append(process.get("/metrics")[1])
 
-    def wait(self, what: str, attempt: Callable[[], T | None], *, seconds: float = 60) -> T:
-        return wait_for(what, attempt, seconds=seconds)
+    wait = staticmethod(wait_for)
 
     def ask(self, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
         status, answer = self.cluster.request(method, path, body)
@@ -177,14 +170,6 @@ class Installation:
         assert shown is not None
         return x509.load_der_x509_certificate(shown).serial_number
 
-    def client(self, trusted: bytes) -> http.client.HTTPSConnection:
-        """To `serve`, by its Service's name; opened by its first request."""
-        context = ssl.create_default_context(cadata=trusted.decode())
-        connection = http.client.HTTPSConnection(SERVICE, context=context, timeout=30)
-        # As a cluster's DNS and kube-proxy do it: the name is the Service's, the address that of a replica.
-        connection._create_connection = lambda *_, **__: self.server.connect_plain()  # type: ignore[attr-defined]
-        return connection
-
     def settled(self) -> None:
         """Waits until everything is as it should be."""
         self.wait("every caBundle to verify the leaf", self.whole)
@@ -194,20 +179,34 @@ class Installation:
 
     def admitted(self) -> tuple[int, str]:
         """A pod that is created as a trial: the status, and what is wrong with the answer, "" for nothing."""
-        with contextlib.closing(self.cluster.connect()) as connection:
-            return admit(connection)
+        status, answer = self.cluster.request("POST", "/api/v1/namespaces/default/pods?dryRun=All", POD)
+        injected = status == 201 and "habitat.sh/injected" in answer["metadata"]["annotations"]
+        return status, "" if injected else f"not injected: {answer}"
 
     @contextlib.contextmanager
-    def load(self, threads: int = 4) -> Iterator[Load]:
-        """Trial creations of pods through the webhook, all the time, and new TLS connections besides."""
-        load = Load(self, threads)
-        try:
-            yield load
-        finally:
-            load.stop()
+    def load(self) -> Iterator[Load]:
+        """Create pods through the webhook all the time, and open new TLS connections to it. None of that may fail."""
+        load, over = Load(), threading.Event()
+
+        def admit() -> None:
+            while not over.wait(0.02):
+                assert self.admitted() == (201, "")
+                load.admitted += 1
+
+        def connect() -> None:  # by the caBundle of this moment, as an API server that has just seen it
+            while not over.wait(0.1):
+                load.handshakes += map(self.handshake, set(self.bundles()))
+
+        with ThreadPoolExecutor(2) as pool:
+            running = [pool.submit(admit), pool.submit(connect)]
+            try:
+                yield load
+            finally:
+                over.set()
+                for one in running:
+                    one.result()
 
 
-REVIEWS_PER_SECOND, REVIEWERS = 220, 2
 POD = {
     "apiVersion": "v1",
     "kind": "Pod",
@@ -223,96 +222,12 @@ POD = {
 }
 
 
-REVIEW = encoded(review(POD, namespace="default"))
-
-
-def admit(connection: Any) -> tuple[int, str]:
-    """As Installation.admitted, on a connection that is kept."""
-    headers = {"Content-Type": "application/json"}
-    connection.request("POST", "/api/v1/namespaces/default/pods?dryRun=All", json.dumps(POD), headers)
-    answer = connection.getresponse()
-    text = answer.read().decode()
-    if answer.status != 201:
-        return answer.status, text
-    injected = "habitat.sh/injected" in json.loads(text)["metadata"]["annotations"]
-    return 201, "" if injected else "the pod was not injected"
-
-
+@dataclass
 class Load:
-    """Pods that are created by way of the API server; reviews that go to `serve` itself, at a steady pace on kept-alive
-    connections, begun anew with every change of caBundle as an API server does; and bare handshakes.
+    """handshakes: the serial numbers of the leaves that were met."""
 
-    admitted, reviewed: how many. failed: what went wrong. handshakes: serial numbers of the leaves that were met.
-    """
-
-    def __init__(self, place: Installation, threads: int) -> None:
-        self.admitted = self.reviewed = 0
-        self.failed: list[str] = []
-        self.handshakes: list[int] = []
-        self._place = place
-        self._over = threading.Event()
-        self._lock = threading.Lock()
-        self._trusted = place.bundles()[0]
-        self._began = time.monotonic()
-        self._threads = [threading.Thread(target=self._admit) for _ in range(threads)]
-        self._threads += [threading.Thread(target=self._review) for _ in range(REVIEWERS)]
-        self._threads.append(threading.Thread(target=self._connect))
-        for thread in self._threads:
-            thread.start()
-
-    def stop(self) -> None:
-        if not self._over.is_set():
-            self.seconds = time.monotonic() - self._began
-            self._over.set()
-        for thread in self._threads:
-            thread.join()
-
-    def _admit(self) -> None:
-        with contextlib.closing(self._place.cluster.connect()) as connection:
-            while not self._over.is_set():
-                try:
-                    status, wrong = admit(connection)
-                except OSError as error:
-                    status, wrong = 0, repr(error)
-                with self._lock:
-                    self.admitted += status == 201 and not wrong
-                    if wrong:
-                        self.failed.append(f"{status} {wrong}")
-
-    def _review(self) -> None:
-        due = time.monotonic()
-        while not self._over.is_set():
-            trusted = self._trusted
-            with contextlib.closing(self._place.client(trusted)) as connection:
-                while trusted == self._trusted and not self._over.is_set():
-                    wrong = _reviewed(connection)
-                    with self._lock:
-                        self.reviewed += not wrong
-                        if wrong:
-                            self.failed.append(wrong)
-                    due += REVIEWERS / REVIEWS_PER_SECOND
-                    self._over.wait(max(0.0, due - time.monotonic()))
-
-    def _connect(self) -> None:
-        """By the caBundle of this moment, as an API server does that has just seen it."""
-        while not self._over.wait(0.05):
-            for trusted in set(self._place.bundles()):
-                self._trusted = trusted
-                try:
-                    self.handshakes.append(self._place.handshake(trusted))
-                except OSError as error:
-                    self.failed.append(f"handshake {error!r}")
-
-
-def _reviewed(connection: http.client.HTTPSConnection) -> str:
-    """What went wrong with one review, "" for nothing."""
-    try:
-        connection.request("POST", "/mutate", REVIEW, {"Content-Type": "application/json"})
-        answer = connection.getresponse()
-        return "" if b'"allowed":true' in answer.read() else f"{answer.status} to a review"
-    except (OSError, http.client.HTTPException) as error:
-        connection.close()
-        return repr(error)
+    admitted: int = 0
+    handshakes: list[int] = field(default_factory=list)
 
 
 def validating(labelled: bool, name: str) -> dict[str, Any]:

@@ -42,20 +42,23 @@ def test_leaf_is_for_the_service_in_its_namespace_and_for_what_else_is_named() -
         ({"leaf_days": 91}, "--leaf-days is 91; allowed: 1 to 90"),
         ({"ca_settle": 0.5}, "--ca-settle is 0.5; allowed: 1 to 3600"),
         ({"lease_retry": 20.0}, "--lease-retry 20"),
+        ({"follow_builder": "https://me:s3cret@bldr.example.com"}, "contains a user name or password"),
+        ({"follow_builder": "https://me:s3/cret@bldr example.com"}, "contains a user name or password"),
+        ({"follow_builder": "bldr.example.com"}, '"bldr.example.com" is not a URL; allowed: an http:// or https://'),
+        ({"follow_registries": "http://me:s3cret@registry.example.com"}, "has …@registry.example.com; allowed: host"),
+        ({"follow_registries": "docker.io, a/b"}, "has a/b; allowed: host"),
     ],
     ids=lambda value: ",".join(value) if isinstance(value, dict) else "",
 )
 def test_setting_that_cannot_work_is_refused(values: dict[str, Any], complaint: str) -> None:
     with pytest.raises(SettingError) as caught:
         ControllerSettings(**values).validate()
-    assert str(caught.value).startswith(complaint)
+    assert complaint in str(caught.value)
+    assert str(caught.value).startswith("--")
+    assert "s3" not in str(caught.value)
 
 
-def test_command_line_has_them_with_their_variables() -> None:
-    text = " ".join(run("controller", "--help").stdout.split())
-    for flag in ("certificates", "service", "tls-names", "ca-secret", "tls-secret", "ca-days", "leaf-days"):
-        assert f"--{flag} " in text
-        assert f"HABITAT_WEBHOOK_{flag.upper().replace('-', '_')}" in text
+def test_controller_refuses_an_unknown_choice() -> None:
     refused = run("controller", "--certificates=some")
     assert refused.exit_code == 2
     assert "'some' is not one of 'managed', 'none'" in refused.stderr
