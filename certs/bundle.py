@@ -94,7 +94,6 @@ def _signed(leaf: x509.Certificate, ca: x509.Certificate) -> bool:
 
 
 def valid(certificate: x509.Certificate, now: datetime) -> bool:
-    """Return whether a certificate is valid at this time."""
     return certificate.not_valid_before_utc <= now < certificate.not_valid_after_utc
 
 

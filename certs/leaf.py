@@ -39,7 +39,6 @@ class Leaf:
 
 
 def made(issued: Issued) -> Leaf:
-    """Return a newly issued certificate as a Leaf."""
     return Leaf(bundle.parse(issued.certificate)[0], issued.certificate, issued.key, b"")
 
 

@@ -122,7 +122,6 @@ class Step:
 
 
 def state(authorities: Authorities | None, now: datetime) -> CaState:
-    """Return the state of the CAs, as in the first column of the table."""
     if authorities is None:
         return CaState.EMPTY
     current = authorities.current.certificate

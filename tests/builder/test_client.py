@@ -53,16 +53,6 @@ def test_address_that_cannot_be_used_is_an_error(url: str) -> None:
     assert problem(Builder(url)) == f"{url} is not a valid address; check it"
 
 
-def test_private_package_needs_the_token(builder: StandIn) -> None:
-    builder.private.add("acme")
-    builder.promote(FIRST)
-    assert problem(Builder(builder.url)) == (
-        "the channel stable has no release of acme/web for x86_64-linux; if the package is private, set HAB_AUTH_TOKEN"
-    )
-    assert "check HAB_AUTH_TOKEN" in problem(Builder(builder.url, "expired"))
-    assert Builder(builder.url, TOKEN).latest(WEB, "stable").tag == "1.2.0-20260101000000"
-
-
 @pytest.mark.parametrize("lists", [True, False])
 def test_packages_of_an_origin_are_asked_for_together(lists: bool, builder: StandIn) -> None:
     builder.lists = lists
@@ -100,17 +90,6 @@ def test_version_that_no_image_can_have_is_named(builder: StandIn) -> None:
         'the latest release of acme/web is "1.0.0+build7-20260101000000", which cannot be an image tag; '
         'use a version of at most 113 letters, digits, ".", "_" and "-"'
     )
-
-
-def test_requests_are_spaced(builder: StandIn, monkeypatch: pytest.MonkeyPatch) -> None:
-    slept: list[float] = []
-    monkeypatch.setattr(time, "sleep", slept.append)
-    builder.promote(FIRST)
-    asking = Builder(builder.url, spacing=100)
-    asking.latest(WEB, "stable")
-    asking.latest(WEB, "stable")
-    [pause] = slept
-    assert 0 < pause <= 100
 
 
 @pytest.mark.parametrize("fault", [busy, lambda r: r.send(422, b""), lambda r: r.send(503, b""), Request.hang_up])

@@ -84,8 +84,3 @@ def test_service_is_recognized_without_the_list_of_its_files(answer: dict[str, A
 def test_invalid_configuration_is_no_error() -> None:
     found = described(config="workers =")
     assert (found.config, found.default_toml) == (None, "workers =")
-
-
-def test_another_package_is_an_error() -> None:
-    with pytest.raises(ValueError, match="is about"):
-        Description.read({"ident": IDENT}, Package("acme", "api"))

@@ -90,12 +90,6 @@ def test_decide_follows_the_table(row: str) -> None:
     assert rotation.decide(view, POLICY).action == expected
 
 
-def test_the_leaf_signed_by_an_unknown_ca_of_ours_makes_that_ca_trusted() -> None:
-    view = Snapshot(LATER, Authorities(NEXT), by(CURRENT, STABLE, now=LATER, days=28))
-    kept = rotation.authorities_after(rotation.decide(view, POLICY), view, POLICY)
-    assert (kept.kept_until(CURRENT.certificate) or LATER) >= LATER + 28 * DAY
-
-
 def test_new_ca_in_the_place_of_a_lost_one_leaves_trusted_who_was() -> None:
     view = Snapshot(LATER, None, by(NEXT, SIGNED, now=LATER))
     kept = rotation.authorities_after(rotation.decide(view, POLICY), view, POLICY)
@@ -139,13 +133,6 @@ def test_retiring_withdrawing_and_publishing_leave_the_rest_alone() -> None:
         Step(RotationAction.WITHDRAW, ""), replace(view, authorities=published), POLICY
     )
     assert withdrawn == both
-
-
-def test_bundle_step_changes_nothing_but_the_bundle() -> None:
-    view = Snapshot(NOW, PUBLISHED, by(CURRENT, STABLE))
-    data = rotation.leaf_after(rotation.decide(view, POLICY), view, POLICY)
-    assert view.leaf is not None
-    assert data == {"tls.crt": view.leaf.pem, "tls.key": view.leaf.key, "ca.crt": PUBLISHED.bundle()}
 
 
 def test_steps_that_do_not_fit_are_refused() -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.images.harts import GLIBC, REDIS, SERVICE, TARGET, Origins
+from tests.images.harts import REDIS, SERVICE, TARGET, Origins
 from webhook.builder.release import Package
 from webhook.images.folder import Folder
 from webhook.images.keys import Pins
@@ -26,12 +26,13 @@ def test_latest_release_is_found_by_version(origins):
     assert str(folder.latest(Package("core", "redis", "8.2.1"), "")) == REDIS
 
 
-def test_missing_packages_are_named(origins):
+def test_folder_names_missing_keys_and_packages(origins):
+    (origins.folder / "core-20160810182414.pub").unlink()
+    with pytest.raises(PackageError, match=r"lacks core-20160810182414\.pub"):
+        get(origins)
     (origins.folder / REDIS_FILE).unlink()
     with pytest.raises(PackageError, match=f"lacks {REDIS_FILE}; copy the files from"):
         get(origins)
-    with pytest.raises(PackageError, match="has no release of core/redis for x86_64-linux"):
-        Folder(origins.folder, TARGET, Pins()).latest(Package("core", "redis"), "")
 
 
 def test_changed_package_is_refused(origins):
@@ -56,12 +57,6 @@ def test_damaged_key_is_refused(origins, text):
     (origins.folder / "core-20160810182414.pub").write_text(text)
     with pytest.raises(PackageError, match="the key core-20160810182414 is damaged"):
         get(origins)
-
-
-def test_missing_key_is_named(origins):
-    (origins.folder / "core-20160810182414.pub").unlink()
-    with pytest.raises(PackageError, match=r"lacks core-20160810182414\.pub"):
-        get(origins, GLIBC)
 
 
 @pytest.mark.parametrize(

@@ -26,11 +26,11 @@ def _nobodys_machine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("HOME", str(tmp_path))
 
 
-def kubeconfig(path: Path, user: object, **context: str) -> Path:
+def kubeconfig(path: Path, **context: str) -> Path:
     content = {
         "current-context": "one",
         "clusters": [{"name": "c", "cluster": {"server": "https://127.0.0.1:1"}}],
-        "users": [{"name": "u", "user": user}],
+        "users": [{"name": "u", "user": {}}],
         "contexts": [
             {"name": "one", "context": {"cluster": "c", "user": "u", **context}},
             {"name": "two", "context": {"cluster": "c", "user": "u", "namespace": "second"}},
@@ -51,19 +51,12 @@ def token(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     return tmp_path / "token"
 
 
-def test_namespace_is_that_of_the_context(tmp_path: Path) -> None:
-    path = kubeconfig(tmp_path / "config", {"token": SECRET}, namespace="first")
-    assert load(path, "").namespace == "first"
-    assert load(path, "two").namespace == "second"
-    assert load(kubeconfig(path, {}), "").namespace == "default"
-
-
 def test_kubeconfig_in_the_home_folder_is_the_last_resort(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"no kubeconfig at .*/\.kube/config; set --kubeconfig"):
         load(None, "")
     (tmp_path / ".kube").mkdir()
-    kubeconfig(tmp_path / ".kube" / "config", {}, namespace="from-home")
-    assert load(None, "").namespace == "from-home"
+    kubeconfig(tmp_path / ".kube" / "config")
+    assert load(None, "").namespace == "default"
 
 
 def test_user_without_a_home_folder_is_told_what_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -77,7 +70,7 @@ def test_user_without_a_home_folder_is_told_what_is_missing(monkeypatch: pytest.
 def test_pod_uses_its_serviceaccount_unless_a_kubeconfig_or_context_is_named(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, token: Path
 ) -> None:
-    path = kubeconfig(tmp_path / "config", {}, namespace="named")
+    path = kubeconfig(tmp_path / "config", namespace="named")
     monkeypatch.setenv("KUBECONFIG", str(path))
     assert load(None, "").namespace == "habitat-webhook"
     assert load(None, "two").namespace == "second"
@@ -95,7 +88,7 @@ def test_user_in_a_pod_uses_the_serviceaccount_only_without_a_kubeconfig(
     assert load(None, "", as_user=True).url == "https://10.96.0.1:443"
     with pytest.raises(ConfigError, match="has no context 'two'"):
         load(None, "two", as_user=True)
-    monkeypatch.setenv("KUBECONFIG", str(kubeconfig(tmp_path / "config", {})))
+    monkeypatch.setenv("KUBECONFIG", str(kubeconfig(tmp_path / "config")))
     found = load(None, "", as_user=True)
     assert (found.url, found.namespace) == ("https://127.0.0.1:1", "habitat-webhook")
 

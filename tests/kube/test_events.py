@@ -135,30 +135,21 @@ class Notes:
             raise self.failures.pop(0)
 
 
-def test_thousand_repeats_are_one_event_and_at_most_one_write_until_the_time_is_over(log: KeptLog) -> None:
-    notes = Notes()
-    with recording(notes, log) as (recorder, dropped):
-        for _ in range(1000):
-            recorder.event(service("shop"), "Normal", "Repaired", "again")
-        wait_for("the event", lambda: notes.created)
-        for _ in range(1000):
-            recorder.event(service("shop"), "Normal", "Repaired", "again")
-    assert len(notes.created) == 1
-    assert notes.patched == [2000]  # written when it was stopped
-    assert sum(dropped) == 0
-
-
-def test_event_that_is_repeated_while_it_is_written_is_not_written_again_at_once(log: KeptLog) -> None:
+def test_recorder_delays_repeats_during_and_after_a_write(log: KeptLog) -> None:
     notes = Notes()
     notes.hold.clear()
-    with recording(notes, log) as (recorder, _):
-        recorder.event(service("shop"), "Normal", "Repaired", "again")
+    with recording(notes, log) as (recorder, dropped):
+        recorder.event(service("shop"), "Normal", "Repaired", "during")
         wait_for("the write that hangs", lambda: not recorder._due)
-        recorder.event(service("shop"), "Normal", "Repaired", "again")
+        for note in ("during", "after", "last"):
+            recorder.event(service("shop"), "Normal", "Repaired", note)
         notes.hold.set()
-        wait_for("the next write to be planned", lambda: recorder._due)
-        assert recorder._due[0][0] > time.monotonic() + 10
-    assert notes.patched == [2]
+        wait_for("the events", lambda: len(notes.created) == 3)
+        for note in ["after"] * 2000 + ["overtakes the repeats"]:
+            recorder.event(service("shop"), "Normal", "Repaired", note)
+        wait_for("the new event", lambda: len(notes.created) == 4)
+        assert notes.patched == []
+    assert (notes.patched, dropped) == ([2, 2001], [])  # written when it was stopped
 
 
 def test_recording_never_waits_for_the_api_server_and_drops_what_is_too_much(log: KeptLog) -> None:

@@ -144,6 +144,7 @@ def test_events_change_the_store_before_they_are_told(log: KeptLog) -> None:
         ("MODIFIED", raw("b", "2", version=103)),
         ("MODIFIED", raw("b", "hidden", version=104)),
         ("MODIFIED", raw("b", "3", version=105)),
+        ("MODIFIED", raw("b", "3", uid="new", version=105)),
         ("DELETED", raw("a", version=106)),
         ("DELETED", raw("never-seen", version=107)),
         ("BOOKMARK", {"metadata": {"resourceVersion": "110"}}),
@@ -158,10 +159,11 @@ def test_events_change_the_store_before_they_are_told(log: KeptLog) -> None:
         ("b=1", "b=2"),
         ("b=2", None),
         (None, "b=3"),
+        *(("b=3", None), (None, "b=3")),
         ("a=", None),
     ]
     both = {"shop/a", "shop/b"}
-    assert there == [{"shop/a"}, both, both, {"shop/a"}, both, {"shop/b"}]
+    assert there == [{"shop/a"}, both, both, {"shop/a"}, both, {"shop/a"}, both, {"shop/b"}]
     assert client.versions == ["100", "110"]
 
 
@@ -217,11 +219,6 @@ def test_wish_of_the_server_to_wait_is_obeyed_within_reason(log: KeptLog, asked:
     with running(client, log):
         wait_for("the refusal", lambda: log.said("informer interrupted"))
     assert log.said("informer interrupted")[0]["retry_in"] == waited
-
-
-def test_same_name_with_another_uid_is_a_deletion_and_a_new_object(log: KeptLog) -> None:
-    _, changes = run(log, [[[raw("a", "1", uid="old")]]], [[("MODIFIED", raw("a", "1", uid="new", version=101))]])
-    assert values(changes[1:]) == [("a=1", None), (None, "a=1")]
 
 
 def test_object_that_is_not_understood_hides_no_other_and_stays_as_it_was(log: KeptLog) -> None:

@@ -32,8 +32,6 @@ class Package:
 
 @dataclass(frozen=True, slots=True)
 class Release:
-    """One release of a package."""
-
     version: str
     number: str
 

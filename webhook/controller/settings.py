@@ -25,8 +25,6 @@ CERTIFICATES = ("managed", "none")
 
 @dataclass(frozen=True, slots=True)
 class ControllerSettings(RingSettings):
-    """The settings of the controller."""
-
     certificates: str = _setting(
         "managed",
         "managed: issue the CA and the webhook's certificate, and update the caBundle of webhook configurations "

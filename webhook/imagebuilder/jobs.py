@@ -83,7 +83,6 @@ class Jobs:
             return reply
 
     def waiting(self) -> int:
-        """Return how many images wait."""
         return len(self._waiting)
 
     def run(self) -> None:

@@ -16,8 +16,6 @@ RESULTS: dict[Result, str] = {
 
 
 class ImageBuilderMetrics:
-    """Counts requested images."""
-
     def __init__(self) -> None:
         self.exposition = Exposition()
         images = self.exposition.counter("images", "Images that were asked for, by result.", result=RESULTS)

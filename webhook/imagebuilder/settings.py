@@ -10,8 +10,6 @@ from webhook.runtime.settings import LOG_LEVELS, SettingError, address, check_bo
 
 @dataclass(frozen=True, slots=True)
 class ImageBuilderSettings:
-    """The settings of the image builder."""
-
     origins: str = setting(
         "", "Origins whose packages become images, separated by commas. They may depend on packages of any origin."
     )

@@ -25,8 +25,6 @@ class DamagedError(PackageError):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Ident:
-    """One release of a package."""
-
     origin: str
     name: str
     version: str

@@ -79,7 +79,6 @@ class WorkQueue(Generic[K]):
             return None
 
     def done(self, key: K) -> None:
-        """Mark the key as no longer being worked on."""
         with self._changed:
             self._working.discard(key)
             if key in self._wanted:

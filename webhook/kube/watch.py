@@ -22,8 +22,6 @@ _CHUNK_BYTES = 64 * 1024
 
 
 class LineSplitter:
-    """Splits a stream of bytes into lines."""
-
     def __init__(self) -> None:
         self._begun: list[bytes] = []
 

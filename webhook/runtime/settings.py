@@ -70,7 +70,6 @@ def check_bounds(settings: object, bounds: Bounds) -> None:
 
 
 def check_log_level(level: str) -> None:
-    """Raise SettingError if the level is invalid."""
     if level not in LOG_LEVELS:
         raise SettingError(f"--log-level is {level!r}; allowed: {', '.join(LOG_LEVELS)}")
 

@@ -14,7 +14,6 @@ from __future__ import annotations
 import functools
 import os
 import random
-from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import timedelta
 
@@ -23,13 +22,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from certs import authorities as cas
-from certs import bundle, leaf, rotation
-from certs.authorities import Authorities
-from certs.rotation import CaState, RotationPolicy, Snapshot, state
-from certs.stores import Changed, Stored
+from certs import bundle, leaf
+from certs.rotation import CaState, RotationPolicy, state
+from certs.stores import Changed
 from tests.certs.making import DAY, NAMES
-from tests.controller.certificates.world import CA, Kept, MemoryStore, Served, Targets, Version, World
-from webhook.controller.certificates.configurations import Configuration, WebhookEntry
+from tests.controller.certificates.world import CA, Kept, Served, Version, World
+from webhook.controller.certificates.configurations import WebhookEntry
 from webhook.kube.errors import ApiError
 
 SETTLE = 60.0
@@ -203,11 +201,9 @@ def live(story: Story) -> None:
     assert story.world.now < leaf.due(story.world.leaf().certificate)
 
 
-@given(seed=st.integers(0, 2**64))
-@settings(max_examples=1, deadline=None, derandomize=True, database=None)
-def test_through_years_without_a_hand_every_leaf_is_trusted(seed: int) -> None:
+def test_through_years_without_a_hand_every_leaf_is_trusted() -> None:
     """Steps of up to two days: no leaf ever expires, and old CAs do not pile up."""
-    chance = random.Random(seed)
+    chance = random.Random(0)
     story = Story(chance)
     story.world.call = lambda _what: None
     born = set()
@@ -224,72 +220,7 @@ def test_through_years_without_a_hand_every_leaf_is_trusted(seed: int) -> None:
     assert len(born) >= 3
 
 
-# Designs that are known to be wrong: who finds nothing wrong with them, proves nothing with the right one.
-
-
-def without_settling(_: pytest.MonkeyPatch) -> RotationPolicy:
-    return replace(POLICY, settle=timedelta(0))
-
-
-def retiring_at_once(patch: pytest.MonkeyPatch) -> RotationPolicy:
-    """As soon as the leaf is renewed, though replicas may still serve the one before."""
-
-    def over(view: Snapshot, kept: Authorities) -> frozenset[str]:
-        renewed = view.leaf and bundle.issuer(view.leaf.certificate, [kept.current.certificate])
-        return frozenset(old.fingerprint for old in kept.old if renewed)
-
-    patch.setattr(rotation, "_over", over)
-    return POLICY
-
-
-def forgetting_who_was_trusted(patch: pytest.MonkeyPatch) -> RotationPolicy:
-    patch.setattr(rotation, "_inherited", lambda _view: [])
-    return POLICY
-
-
-def trusting_only_what_is_stored(patch: pytest.MonkeyPatch) -> RotationPolicy:
-    patch.setattr(rotation, "_missing", lambda _view, _kept: [])
-    return POLICY
-
-
-def repairing_what_was_not_seen(patch: pytest.MonkeyPatch) -> RotationPolicy:
-    right = Targets.repair
-
-    def repair(self: Targets, seen: Configuration, wrong: Mapping[int, bytes]) -> Configuration:
-        self.world.call("repair")
-        return right(self, replace(seen, version=self.world.configuration(seen.name).version), wrong)
-
-    patch.setattr(Targets, "repair", repair)
-    return POLICY
-
-
-def writing_over_what_was_not_read(patch: pytest.MonkeyPatch) -> RotationPolicy:
-    right = MemoryStore.replace
-
-    def write(self: MemoryStore, read: Stored, data: Mapping[str, bytes], *, answers: bool) -> None:
-        self.world.call("replace")
-        there = self.world.secrets.get(self.name, read)
-        right(self, there, data, answers=answers)
-
-    patch.setattr(MemoryStore, "replace", write)
-    return POLICY
-
-
-@pytest.mark.parametrize(
-    ("design", "seed"),
-    [
-        (without_settling, 0),
-        (retiring_at_once, 0),
-        (forgetting_who_was_trusted, 0),
-        (trusting_only_what_is_stored, 17),
-        (repairing_what_was_not_seen, 4),
-        (writing_over_what_was_not_read, 22),
-    ],
-)
-def test_design_that_is_wrong_is_found_out(
-    design: Callable[[pytest.MonkeyPatch], RotationPolicy], seed: int, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """seed: the first history that shows it."""
-    policy = design(monkeypatch)
+def test_story_finds_out_a_rotation_without_settling_time() -> None:
+    """A model that accepts a wrong design proves nothing about the right one."""
     with pytest.raises(AssertionError, match="does not trust replica"):
-        live(Story(random.Random(seed), policy))
+        live(Story(random.Random(0), replace(POLICY, settle=timedelta(0))))

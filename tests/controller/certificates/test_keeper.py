@@ -83,7 +83,7 @@ def test_rotation_publishes_waits_signs_renews_and_retires(world: World, kept: K
     world.ask(CA)
     kept.reconcile()
     following = world.authorities().next
-    assert following is not None
+    assert (world.leaf().pem, world.leaf().bundle) == (old_leaf.pem, world.bundles()[0])
     assert not world.secrets[CA].requested
     assert all(bundle.fingerprint(following.certificate) in bundle.held(text) for text in world.bundles())
     world.advance(40)

@@ -86,10 +86,10 @@ class Lab:
         self.builder.demote(f"{package}/{tag.replace('-', '/')}")
 
     def deploy(
-        self, namespace: str, package: str, kind: str = "Deployment", *, name: str = "", host: str = "", **spec: Any
+        self, namespace: str, package: str, kind: str = "Deployment", *, host: str = "", **spec: Any
     ) -> Workload:
         """A workload that follows the channel stable, with the release OLD. spec: more fields of its spec."""
-        name = name or f"{package.partition('/')[2]}-{kind.lower()}"
+        name = f"{package.partition('/')[2]}-{kind.lower()}"
         made = manifest(name, f"{host or self.registry.host}/{package}:{OLD}", kind, **spec)
         path = f"/apis/apps/v1/namespaces/{namespace}/{KINDS[kind]}"
         status, answer = self.cluster.request("POST", path, made)

@@ -166,7 +166,7 @@ def test_namespace_with_thousands_of_channels_does_not_delay_the_others(builder:
     question = Package("acme", "api"), "stable"
     asked = asking(builder, clock)
     asked.channels.refresh(asked.connections.builder, crowd)
-    assert clock.now <= 1010, "new answers are used while others are missing"
+    assert 1000 < clock.now <= 1010, "new answers are used while others are missing"
     asked.channels.refresh(asked.connections.builder, [*crowd, ("shop", question)])
     assert asked.latest(question) == Release("1.0", "20260101000000")
     clock.sleep(60)

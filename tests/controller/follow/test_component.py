@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
+from unittest.mock import Mock
 
+import jsonpatch
 import pytest
 
 from tests.controller.follow.clock import Clock
@@ -19,22 +21,29 @@ from webhook.runtime.metrics import Exposition
 ROLLING = {"replicas": 2, "updatedReplicas": 1, "readyReplicas": 1, "availableReplicas": 1}
 
 
-def test_failed_rollout_is_undone_without_asking_builder(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_rollout_is_undone_once_by_the_leader_without_builder(monkeypatch: pytest.MonkeyPatch) -> None:
     """Builder and registries may take minutes to answer, so they are asked on another thread."""
     clock, patches = Clock(), []
     for module in (component, images, stalls):
         monkeypatch.setattr(module, "time", clock)
     client = SimpleNamespace(patch=lambda path, patch, **_: patches.append((path, patch)))
-    settings = ControllerSettings()
-    following = Following(Context(client, settings, "x", lambda: True, "me", Exposition(), Log("error")))
+    settings, leading, exposition = ControllerSettings(), Mock(), Exposition()
+    following = Following(Context(client, settings, "x", leading, "me", exposition, Log("error")))
     raw = stored(f"acme/web:{NEW}", Record(NEW, before=OLD, state="updating")) | {"status": ROLLING}
     monkeypatch.setattr(following, "_workloads", {"web": workload(raw, "Deployment")}.items)
     monkeypatch.setattr(following, "_connections", None)
-    following._acting.set()
-    for _ in range(2):
+    following.begin()
+    for leads in (True, False, True):
+        leading.return_value = leads
         assert patches == []
         following._reconcile()
+        following._reconcile()  # the watch has not brought the write yet
         clock.sleep(settings.follow_patience)
     [(path, patch)] = patches
     assert path == "/apis/apps/v1/namespaces/shop/deployments/web"
-    assert f"acme/web:{OLD}" in [step["value"] for step in patch if step["op"] == "replace"]
+    written = jsonpatch.apply_patch(raw, patch)
+    assert workload(written, "Deployment").follows.image == f"acme/web:{OLD}"
+    with pytest.raises(jsonpatch.JsonPatchTestFailed):
+        jsonpatch.apply_patch(written, patch)  # as the next leader would, with a stale cache
+    for sample in (b'workload_writes_total{result="undone"} 1.0', b'following_workloads{state="updating"} 1.0'):
+        assert sample in exposition.text()

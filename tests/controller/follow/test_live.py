@@ -7,12 +7,13 @@ import pytest
 from tests.cli.running import run
 from tests.controller.follow.lab import KINDS, NEW, OLD, Lab
 from tests.support import audit
+from tests.support.controller import ControllerProcess
 from tests.support.controller_rights import NAMESPACE, user_name
 
 pytestmark = pytest.mark.usefixtures("leader")
 
 
-def test_promotion_rolls_out_and_demotion_rolls_back(following: Lab, place: str) -> None:
+def test_promotion_rolls_out_and_demotion_rolls_back(following: Lab, leader: ControllerProcess, place: str) -> None:
     """habitat-updater knew only the namespace default, cut images at their first colon, and never went back."""
     following.push("acme/web", OLD, NEW)
     following.promote("acme/web", OLD)
@@ -26,6 +27,7 @@ def test_promotion_rolls_out_and_demotion_rolls_back(following: Lab, place: str)
     following.demote("acme/web", NEW)
     for workload in workloads:
         workload.wait(OLD)
+    assert leader.metric("workload_writes_total", result="started") >= 2 * len(KINDS)
     calls = audit.calls(following.directory, user_name(NAMESPACE))
     assert audit.forbidden(calls) == []
     [role] = [role for role in following.rights.roles if role["metadata"]["name"] == "habitat-webhook-follow"]

@@ -40,8 +40,6 @@ class WebhookEntry:
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """The parts of a webhook configuration that are needed here."""
-
     kind: str
     name: str
     uid: str
@@ -74,12 +72,10 @@ class Configuration:
 
 
 def collection(kind: str) -> str:
-    """Return the path of all configurations of a kind."""
     return f"/apis/{_API}/{KINDS[kind]}"
 
 
 def configuration(kind: str, raw: Mapping[str, Any]) -> Configuration:
-    """Read a webhook configuration from the API."""
     metadata = raw["metadata"]
     entries = tuple(
         WebhookEntry(webhook["name"], from_base64(webhook["clientConfig"].get("caBundle") or ""))

@@ -72,7 +72,6 @@ class CertificateMetrics:
             self._no_ca()
 
     def authority(self, begin: datetime, end: datetime, now: datetime) -> None:
-        """Set the validity of the current CA."""
         self._ca.set((end - now).total_seconds())
         self._ca_lifetime.set((end - begin).total_seconds())
 

@@ -193,7 +193,6 @@ class Following:
                 yield f"{informer.name}/{key}", found
 
     def _write(self, key: str, found: Workload, decision: Decision) -> None:
-        """Carry out a decision."""
         with self._writing:
             if not self._may_write():
                 return

@@ -19,8 +19,6 @@ RESULTS: dict[Result, str] = {
 
 
 class FollowMetrics:
-    """Counts workloads by state, writes to them, and requests to Builder."""
-
     def __init__(self, exposition: Exposition) -> None:
         workloads = exposition.gauge(
             "following_workloads",
@@ -38,7 +36,6 @@ class FollowMetrics:
         )
 
     def show(self, states: Counter[State]) -> None:
-        """Set the number of workloads in each state."""
         for state, gauge in self._workloads.items():
             gauge.set(states[state])
 
