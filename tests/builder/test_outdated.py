@@ -93,7 +93,7 @@ def test_workloads_without_the_annotation_are_not_looked_at(builder: StandIn) ->
 
 
 @pytest.mark.parametrize(
-    ("image", "pod", "package"),
+    ("reference", "pod", "package"),
     [
         (f"registry.example.com:5000/team/acme/web:{OLD}", "habitat.sh/service: web", "acme/web"),
         (f"localhost/acme/web:{OLD}", "habitat.sh/service: web", "acme/web"),
@@ -103,13 +103,13 @@ def test_workloads_without_the_annotation_are_not_looked_at(builder: StandIn) ->
     ],
 )
 def test_package_is_that_of_the_annotation_or_of_the_image_s_name(
-    image: str, pod: str, package: str, builder: StandIn
+    reference: str, pod: str, package: str, builder: StandIn
 ) -> None:
     builder.promote("acme/Web/1.4.0/20261201101500")
-    said = verdict(builder, manifest(image, pod=pod))
+    said = verdict(builder, manifest(reference, pod=pod))
     assert said["package"] == package
     tag = OLD if package.endswith("1.3.2") else NEW
-    assert said["latest"] == image.replace(OLD, tag)
+    assert said["latest"] == reference.replace(OLD, tag)
 
 
 def test_package_in_the_args_counts(builder: StandIn) -> None:
@@ -118,7 +118,7 @@ def test_package_in_the_args_counts(builder: StandIn) -> None:
 
 
 @pytest.mark.parametrize(
-    ("image", "why"),
+    ("reference", "why"),
     [
         ("acme/web", "the image has no tag"),
         ("localhost:5000/acme/web", "the image has no tag"),
@@ -128,16 +128,16 @@ def test_package_in_the_args_counts(builder: StandIn) -> None:
     ],
 )
 def test_image_that_was_pinned_stays_and_the_report_says_what_to_write(
-    image: str, why: str, builder: StandIn, tmp_path: Path
+    reference: str, why: str, builder: StandIn, tmp_path: Path
 ) -> None:
-    said = verdict(builder, manifest(image))
-    new = f"{'localhost:5000/' if 'localhost' in image else ''}acme/web:{NEW}"
+    said = verdict(builder, manifest(reference))
+    new = f"{'localhost:5000/' if 'localhost' in reference else ''}acme/web:{NEW}"
     assert (said["status"], said["latest"]) == ("pinned", new)
-    assert said["message"] == f"{image} stays, because {why}; to follow stable, change it to {new}"
+    assert said["message"] == f"{reference} stays, because {why}; to follow stable, change it to {new}"
     file = tmp_path / "web.yaml"
-    file.write_text(manifest(image))
+    file.write_text(manifest(reference))
     assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == manifest(image)
+    assert file.read_text() == manifest(reference)
 
 
 @pytest.mark.parametrize(

@@ -149,7 +149,7 @@ def test_docker_hub_has_several_names(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("image", "credential"),
+    ("reference", "credential"),
     [
         ("registry.example.com/team-a/web", "a"),
         ("registry.example.com/team-a/private/web", "private"),
@@ -163,7 +163,7 @@ def test_docker_hub_has_several_names(tmp_path: Path) -> None:
         ("x@eu.corp.example/web", None),
     ],
 )
-def test_credential_is_the_one_that_the_kubelet_takes(image: str, credential: str | None, tmp_path: Path) -> None:
+def test_credential_is_the_one_that_the_kubelet_takes(reference: str, credential: str | None, tmp_path: Path) -> None:
     """Several credentials for one registry, and wildcards."""
     entries = {
         "registry.example.com": "host",
@@ -174,7 +174,7 @@ def test_credential_is_the_one_that_the_kubelet_takes(image: str, credential: st
     }
     auths = {place: {"username": "u", "password": password} for place, password in entries.items()}
     config = logins(tmp_path, auths)
-    read = Image.read(image)
+    read = Image.read(reference)
     found = registries([], config).find(read.registry, read.path)
     if credential is None:
         assert found is None
