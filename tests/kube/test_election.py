@@ -56,11 +56,11 @@ def test_election_has_one_leader_at_a_time(client: Client, namespace: str, lease
 
 def test_election_respects_changes_to_the_lease(client: Client, namespace: str, leases: str, log: KeptLog) -> None:
     path, terms = f"{leases}/test", []
-    client.create(leases, {"metadata": {"name": "test", "labels": {"by": "a user"}}, "spec": {}})
+    client.create(leases, {"metadata": {"name": "test", "labels": {"by": "user"}}, "spec": {}})
     with Candidate(client, namespace, "me", log, terms):
         wait_for("the leader", lambda: terms)
         lease = client.patch(path, {"spec": {"holderIdentity": "an administrator", "leaseDurationSeconds": 1}})
-        assert (lease["metadata"]["labels"], lease["spec"]["leaseTransitions"]) == ({"by": "a user"}, 1)
+        assert (lease["metadata"]["labels"], lease["spec"]["leaseTransitions"]) == ({"by": "user"}, 1)
         wait_for("a new term, after the second that the other one promised", lambda: len(terms) == 3)
         client.delete(path)
         wait_for("the lease made anew", lambda: unless(lambda: client.get(path), 404))
