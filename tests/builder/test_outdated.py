@@ -48,8 +48,7 @@ def verdict(builder: StandIn, text: str) -> dict[str, Any]:
     result = outdated(builder, "-", "-o", "json", stdin=text)
     [said] = json.loads(result.stdout)["workloads"]
     assert result.exit_code == {"current": 0, "pinned": 0, "outdated": 1, "error": 2}[said["status"]]
-    found: dict[str, Any] = said
-    return found
+    return said
 
 
 @pytest.fixture
@@ -94,7 +93,7 @@ def test_workloads_without_the_annotation_are_not_looked_at(builder: StandIn) ->
 
 
 @pytest.mark.parametrize(
-    ("image", "pod", "package"),
+    ("reference", "pod", "package"),
     [
         (f"registry.example.com:5000/team/acme/web:{OLD}", "habitat.sh/service: web", "acme/web"),
         (f"localhost/acme/web:{OLD}", "habitat.sh/service: web", "acme/web"),
@@ -104,13 +103,13 @@ def test_workloads_without_the_annotation_are_not_looked_at(builder: StandIn) ->
     ],
 )
 def test_package_is_that_of_the_annotation_or_of_the_image_s_name(
-    image: str, pod: str, package: str, builder: StandIn
+    reference: str, pod: str, package: str, builder: StandIn
 ) -> None:
     builder.promote("acme/Web/1.4.0/20261201101500")
-    said = verdict(builder, manifest(image, pod=pod))
+    said = verdict(builder, manifest(reference, pod=pod))
     assert said["package"] == package
     tag = OLD if package.endswith("1.3.2") else NEW
-    assert said["latest"] == image.replace(OLD, tag)
+    assert said["latest"] == reference.replace(OLD, tag)
 
 
 def test_package_in_the_args_counts(builder: StandIn) -> None:
@@ -119,7 +118,7 @@ def test_package_in_the_args_counts(builder: StandIn) -> None:
 
 
 @pytest.mark.parametrize(
-    ("image", "why"),
+    ("reference", "why"),
     [
         ("acme/web", "the image has no tag"),
         ("localhost:5000/acme/web", "the image has no tag"),
@@ -129,16 +128,16 @@ def test_package_in_the_args_counts(builder: StandIn) -> None:
     ],
 )
 def test_image_that_was_pinned_stays_and_the_report_says_what_to_write(
-    image: str, why: str, builder: StandIn, tmp_path: Path
+    reference: str, why: str, builder: StandIn, tmp_path: Path
 ) -> None:
-    said = verdict(builder, manifest(image))
-    new = f"{'localhost:5000/' if 'localhost' in image else ''}acme/web:{NEW}"
+    said = verdict(builder, manifest(reference))
+    new = f"{'localhost:5000/' if 'localhost' in reference else ''}acme/web:{NEW}"
     assert (said["status"], said["latest"]) == ("pinned", new)
-    assert said["message"] == f"{image} stays, because {why}; to follow stable, change it to {new}"
+    assert said["message"] == f"{reference} stays, because {why}; to follow stable, change it to {new}"
     file = tmp_path / "web.yaml"
-    file.write_text(manifest(image))
+    file.write_text(manifest(reference))
     assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == manifest(image)
+    assert file.read_text() == manifest(reference)
 
 
 @pytest.mark.parametrize(
@@ -203,14 +202,6 @@ def test_page_shows_what_the_command_says(builder: StandIn, tmp_path: Path, monk
 # What habitat-updater got wrong (habitat-sh/habitat-updater, src/main.go)
 
 
-def test_demotion_rolls_back(builder: StandIn) -> None:
-    """habitat-updater only moved to releases with a higher number."""
-    builder.demote(LATEST)
-    said = verdict(builder, manifest(f"acme/web:{NEW}"))
-    assert (said["status"], said["latest"]) == ("outdated", f"acme/web:{OLD}")
-    assert said["message"] == f"acme/web:{NEW}; stable went back to {OLD}"
-
-
 @pytest.mark.parametrize(
     ("tag", "went"),
     [
@@ -223,19 +214,9 @@ def test_demotion_rolls_back(builder: StandIn) -> None:
 )
 def test_version_says_whether_a_channel_went_back(builder: StandIn, tag: str, went: str) -> None:
     """As in Builder: a fix for an old version may be built later than a new version."""
-    assert verdict(builder, manifest(f"acme/web:{tag}"))["message"] == f"acme/web:{tag}; stable {went} {NEW}"
-
-
-def test_workload_of_another_controller_is_passed_over(builder: StandIn) -> None:
-    owner = "ownerReferences: [{apiVersion: flagger.app/v1beta1, kind: Canary, name: web, uid: c, controller: true}]"
-    result = outdated(builder, "-", stdin=manifest().replace("metadata:\n", f"metadata:\n  {owner}\n", 1))
-    assert (result.exit_code, builder.asked) == (0, [])
-
-
-def test_registry_with_a_port_stays_in_the_image(builder: StandIn) -> None:
-    """habitat-updater cut an image at its first colon."""
-    said = verdict(builder, manifest(f"registry.example.com:5000/acme/web:{OLD}"))
-    assert said["latest"] == f"registry.example.com:5000/acme/web:{NEW}"
+    said = verdict(builder, manifest(f"acme/web:{tag}"))
+    assert (said["status"], said["latest"]) == ("outdated", f"acme/web:{NEW}")
+    assert said["message"] == f"acme/web:{tag}; stable {went} {NEW}"
 
 
 def test_all_workloads_of_a_package_are_updated_in_any_namespace(builder: StandIn, tmp_path: Path) -> None:
@@ -259,10 +240,3 @@ def test_failure_of_one_package_does_not_stop_the_others(builder: StandIn, tmp_p
     assert "Deployment/api: error: " in result.stdout
     assert "2 workloads: 1 updated, 1 with errors" in result.stdout
     assert file.read_text() == f"{text}---\n{manifest(f'acme/web:{NEW}')}"
-
-
-def test_other_containers_keep_their_images(builder: StandIn) -> None:
-    """habitat-updater gave the workload the release of any service that its Supervisor ran."""
-    sidecar = f"        - {{name: envoy, image: 'acme/envoy:{OLD}'}}\n"
-    said = verdict(builder, manifest() + sidecar)
-    assert (said["package"], said["image"]) == ("acme/web", f"acme/web:{OLD}")

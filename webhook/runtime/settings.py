@@ -47,17 +47,10 @@ def variable(name: str) -> str:
 
 def address(text: str, where: str) -> tuple[str, int]:
     """Parse "host:port" or "[IPv6]:port". Raises SettingError."""
-    host, colon, port = text.rpartition(":")
+    host, _, port = text.rpartition(":")
     bracketed = host.startswith("[") and host.endswith("]")
     host = host[1:-1] if bracketed else host
-    if (
-        not colon
-        or not host
-        or (":" in host) != bracketed
-        or not port.isascii()
-        or not port.isdigit()
-        or int(port) > 65535
-    ):
+    if not host or (":" in host) != bracketed or not (port.isascii() and port.isdigit()) or int(port) > 65535:
         raise SettingError(f"{where} is {text!r}; allowed: host:port, such as 127.0.0.1:8443 or [::]:8443")
     return host, int(port)
 
@@ -77,7 +70,6 @@ def check_bounds(settings: object, bounds: Bounds) -> None:
 
 
 def check_log_level(level: str) -> None:
-    """Raise SettingError if the level is invalid."""
     if level not in LOG_LEVELS:
         raise SettingError(f"--log-level is {level!r}; allowed: {', '.join(LOG_LEVELS)}")
 

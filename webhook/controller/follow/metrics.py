@@ -19,10 +19,7 @@ RESULTS: dict[Result, str] = {
 
 
 class FollowMetrics:
-    """Counts workloads by state, writes to them, and requests to Builder."""
-
     def __init__(self, exposition: Exposition) -> None:
-        self.exposition = exposition
         workloads = exposition.gauge(
             "following_workloads",
             "Workloads with the annotation habitat.sh/follow, by state. 0 unless this controller is active.",
@@ -39,7 +36,6 @@ class FollowMetrics:
         )
 
     def show(self, states: Counter[State]) -> None:
-        """Set the number of workloads in each state."""
         for state, gauge in self._workloads.items():
             gauge.set(states[state])
 
