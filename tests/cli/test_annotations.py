@@ -76,17 +76,17 @@ def test_table_explains_every_annotation_within_the_terminal_s_width() -> None:
         assert firsts == {option.name for option in EXPLAINED} | {key.removeprefix(PREFIX) for key in WRITTEN}
 
 
-def test_every_link_of_the_page_and_of_error_messages_has_its_heading() -> None:
+def test_page_has_one_anchor_for_each_annotation() -> None:
     page = run("annotations", "-o", "markdown").stdout
-    anchors = [heading.lower().replace(" ", "-") for heading in re.findall(r"^#+ (.*)$", page, re.MULTILINE)]
-    assert len(anchors) == len(set(anchors)), "of two equal headings the second gets another anchor"
-    assert set(re.findall(r"\(#([^)]*)\)", page)) == {option.name for option in EXPLAINED} <= set(anchors)
+    assert re.findall(r'<a id="(.*?)">', page) == [option.name for option in EXPLAINED]
+    headings = {heading.lower().replace(" ", "-") for heading in re.findall(r"^#+ (.*)$", page, re.MULTILINE)}
+    assert not headings & {option.name for option in EXPLAINED}
 
 
 def test_page_is_proper_markdown_and_no_html() -> None:
     page = run("annotations", "-o", "markdown").stdout
     assert page.endswith("|\n")
-    prose = re.sub(r"```.*?```|`[^`]*`|<!--.*?-->", "", page, flags=re.DOTALL)
+    prose = re.sub(r"```.*?```|`[^`]*`|<!--.*?-->|<a id=\S+></a>", "", page, flags=re.DOTALL)
     assert "<" not in prose
     for line in page.splitlines():
         if line.startswith("|"):

@@ -12,6 +12,7 @@ import pytest
 
 from tests.admission.workloads import CASES as APPLIED
 from tests.cli.running import values
+from tests.docs.page import anchors
 from tests.golden.cases import GOLDEN
 from webhook.playground.preview import Preview, PreviewRequest, preview
 from webhook.playground.server import WebhookClient
@@ -65,8 +66,7 @@ def test_preview_equals_inject_and_explains_every_new_line(webhook: WebhookClien
     assert {number for number in new if lines[number - 1] not in text.splitlines()} <= explained
     for page in {piece.cause.page for piece in made.pieces}:
         name, _, anchor = page.partition("#")
-        headings = re.findall(r"^#+ (.+)$", (ROOT / "docs" / name).read_text(), re.MULTILINE)
-        assert not anchor or anchor in [heading.lower().replace(" ", "-") for heading in headings], page
+        assert not anchor or anchor in anchors(name), page
 
 
 @pytest.mark.parametrize("name", APPLIED)

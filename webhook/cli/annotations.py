@@ -143,7 +143,7 @@ def markdown() -> str:
 
 def _reference() -> Iterator[str]:
     for group, options in itertools.groupby(_ALL, key=lambda option: option.group):
-        yield f"## {group}\n"
+        yield f"## {group}\n" if group.lower() not in _EXPLAINED else f"## The {group.lower()}\n"  # a unique anchor
         yield "| annotation | meaning | default | becomes | also set by |"
         yield "|---|---|---|---|---|"
         for option in options:

@@ -17,7 +17,7 @@ import orjson
 
 from webhook.controller.rings.gossip.message import Rumor, endpoint, frame
 from webhook.controller.rings.gossip.push import push
-from webhook.controller.rings.gossip.reported import ReportedState, Speaker, speaker, speaker_alone
+from webhook.controller.rings.gossip.reported import ReportedState, Speaker, reported_state, speaker, speaker_alone
 from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.gossip.shares import Shares
 from webhook.controller.rings.pods import Member
