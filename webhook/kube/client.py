@@ -52,7 +52,6 @@ Object = dict[str, Any]
 Query = Mapping[str, str]
 Body = dict[str, Any] | list[Any]
 
-_METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE"}
 _JSON = "application/json"
 _METADATA = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 _METADATA_LIST = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
@@ -121,7 +120,7 @@ class Client:
         metadata_only: return a PartialObjectMetadata, without spec, status and data.
         """
         accept = _METADATA if metadata_only else _JSON
-        return self._json("get", path, {}, accept=accept, seconds=seconds)
+        return self._json("get", "GET", path, accept=accept, seconds=seconds)
 
     def clock(self) -> datetime | None:
         """Return the API server's time, from the date of its last answer. None if that had no date."""
@@ -161,7 +160,7 @@ class Client:
             "timeoutSeconds": str(seconds),
         }
         accept = _METADATA if metadata_only else _JSON
-        answer = self._send("watch", path, query, accept=accept, stream=True)
+        answer = self._send("watch", "GET", path, query, accept=accept, stream=True)
         # The answer begins immediately, within READ_SECONDS. After that, nothing arrives until something changes.
         if isinstance(answer.connection, HTTPConnection) and answer.connection.sock is not None:
             answer.connection.sock.settimeout(seconds + WATCH_GRACE_SECONDS)
@@ -184,18 +183,18 @@ class Client:
     ) -> Object:
         """Create an object in a collection, and return it as stored."""
         query = _manager(manager) | ({"dryRun": "All"} if dry_run else {})
-        return self._json("create", path, query, body=body, seconds=seconds)
+        return self._json("create", "POST", path, query, body=body, seconds=seconds)
 
     def replace(self, path: str, body: Object, *, manager: str = "", seconds: float = READ_SECONDS) -> Object:
         """Replace an object.
 
         If the body has a metadata.resourceVersion and the object has changed since, this fails with 409.
         """
-        return self._json("update", path, _manager(manager), body=body, seconds=seconds)
+        return self._json("update", "PUT", path, _manager(manager), body=body, seconds=seconds)
 
     def patch(self, path: str, body: Body, *, manager: str = "", seconds: float = READ_SECONDS) -> Object:
         """Apply a JSON Patch (a list, RFC 6902) or a merge patch (a dict, RFC 7396)."""
-        return self._json("patch", path, _manager(manager), body=body, seconds=seconds)
+        return self._json("patch", "PATCH", path, _manager(manager), body=body, seconds=seconds)
 
     def delete(self, path: str, *, uid: str = "") -> None:
         """Delete an object.
@@ -203,27 +202,28 @@ class Client:
         uid: delete only the object with this uid (409 otherwise).
         """
         body = {"preconditions": {"uid": uid}} if uid else None
-        self._json("delete", path, {}, body=body, seconds=READ_SECONDS)
+        self._json("delete", "DELETE", path, body=body)
 
     # the request itself
 
     def _streamed(self, verb: str, path: str, query: Query, most: int | None, accept: str, seconds: float) -> bytes:
         """Return the body of a GET, but at most `most` bytes."""
-        with contextlib.closing(self._send(verb, path, query, accept=accept, seconds=seconds, stream=True)) as answer:
+        with contextlib.closing(
+            self._send(verb, "GET", path, query, accept=accept, seconds=seconds, stream=True)
+        ) as answer:
             try:
                 return answer.read(most)
             except (HTTPError, OSError) as error:
                 raise ApiError(NO_ANSWER, type(error).__name__, str(error), call=f"GET {path}") from error
 
-    def _json(
-        self, verb: str, path: str, query: Query, *, body: Body | None = None, accept: str = _JSON, seconds: float
-    ) -> Object:
-        answer = self._send(verb, path, query, body=body, accept=accept, seconds=seconds)
-        return decoded(answer.data, answer.status, f"{_METHODS.get(verb, 'GET')} {path}")
+    def _json(self, verb: str, method: str, path: str, query: Query | None = None, **options: Any) -> Object:
+        answer = self._send(verb, method, path, query or {}, **options)
+        return decoded(answer.data, answer.status, f"{method} {path}")
 
     def _send(
         self,
         verb: str,
+        method: str,
         path: str,
         query: Query,
         *,
@@ -233,7 +233,6 @@ class Client:
         stream: bool = False,
     ) -> BaseHTTPResponse:
         """Send a request and return the successful answer. Its body is read already, unless `stream` is set."""
-        method = _METHODS.get(verb, "GET")
         call, resource = f"{method} {path}", resource_of(path)
         target = f"{path}?{urlencode(query)}" if query else path
         headers = {"Accept": accept, "User-Agent": self._user_agent}
