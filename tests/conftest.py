@@ -85,7 +85,8 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
-        fixtures = getattr(item, "fixturenames", ())
+        parameters = item.callspec.params if hasattr(item, "callspec") else ()  # pytest lists them as fixtures
+        fixtures = set(getattr(item, "fixturenames", ())).difference(parameters)
         if suite := next((suite for fixture, suite in SUITES.items() if fixture in fixtures), None):
             item.add_marker(suite)
 

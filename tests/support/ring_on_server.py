@@ -39,13 +39,6 @@ class Place:
             self.create(pod, "pods")
         return {name: self.address(name) for name in names}
 
-    def let_run(self, *names: str) -> None:
-        """End the waiting for a key."""
-        for name in names:
-            self.cluster.kubectl("annotate", "pod", name, "-n", self.namespace, f"{HOLD}-")
-        chosen = [f"pod/{name}" for name in names]
-        self.cluster.kubectl("wait", "--for=condition=Ready", *chosen, "-n", self.namespace, "--timeout=60s")
-
     def address(self, name: str) -> str:
         """The pod's address, once it has one."""
 
@@ -54,17 +47,6 @@ class Place:
             return str(pod["status"].get("podIP", ""))
 
         return self.cluster.wait(f"{self.namespace}/{name} to run", running)
-
-    def crash(self, name: str, last: Mapping[str, Any]) -> None:
-        """Have the pod's Supervisor wait for its next start after it ended like this."""
-        path = f"/api/v1/namespaces/{self.namespace}/pods/{name}/status"
-        _, pod = self.cluster.request("GET", path)
-        (container,) = pod["status"]["containerStatuses"]
-        container |= {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": last, "ready": False}
-        for condition in pod["status"]["conditions"]:
-            condition["status"] = "False" if condition["type"] == "Ready" else condition["status"]
-        status, answer = self.cluster.request("PUT", path, pod)
-        assert status == 200, answer
 
     def tell(self, name: str, addresses: Sequence[str]) -> None:
         """Write a pod's list."""
