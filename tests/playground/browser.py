@@ -111,6 +111,7 @@ class Page:
 
     def shows(self, element: WebElement) -> bool:
         """Return whether an element can be seen: without it, the screen looks different."""
+        self.driver.execute_script("document.getAnimations().forEach((one) => one.cancel())")  # they set opacity, too
         shown = element.screenshot_as_png
         self.driver.execute_script("arguments[0].style.opacity = 0", element)
         hidden = element.screenshot_as_png

@@ -132,7 +132,7 @@ def test_an_event_about_a_ring_is_shown_once() -> None:
 
 def test_events_of_every_part_of_the_controller_are_shown() -> None:
     sources = (path.read_text() for path in Path(controller.__file__).parent.rglob("*.py"))
-    assert {name for text in sources for name in re.findall(r'controller="(.+?)"', text)} == set(CONTROLLERS)
+    assert set(re.findall(r'"(habitat.sh/.+?-controller)"', "".join(sources))) == set(CONTROLLERS)
 
 
 def test_a_ring_has_what_the_controller_did_for_it_where_the_newest_are_not_all() -> None:

@@ -12,9 +12,6 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
 from webhook.controller.rings.pods import PEERS_MANAGER
 
-HOLD = "simulated.kubelet/hold"
-"""A pod that has it waits for its key as if there were no such Secret (tests/kubelet/nodes.py)."""
-
 
 @dataclass(frozen=True, slots=True)
 class Place:
@@ -30,13 +27,10 @@ class Place:
         assert status == 201, made
         return dict(made)
 
-    def pods(self, *names: str, hold: bool = False, ring_key: str = "none", **annotations: str) -> dict[str, str]:
-        """Pods as the webhook makes them, running unless they are to wait for their key: name -> address."""
+    def pods(self, *names: str, ring_key: str = "none", **annotations: str) -> dict[str, str]:
+        """Pods as the webhook makes them: name -> address."""
         for name in names:
-            pod = injected_pod(name, self.namespace, ring_key=ring_key, **annotations)
-            if hold:
-                pod["metadata"]["annotations"][HOLD] = ""
-            self.create(pod, "pods")
+            self.create(injected_pod(name, self.namespace, ring_key=ring_key, **annotations), "pods")
         return {name: self.address(name) for name in names}
 
     def address(self, name: str) -> str:
