@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 from typing import Any
 
-from tests.controlplane.client import Cluster
+from tests.controlplane.client import Cluster, WaitError
 from tests.deploy.chart import NAMESPACE
 from tests.deploy.fenced import JSON_PATCH, add
 
@@ -53,9 +53,13 @@ class Installed:
         asked = ",".join(kind for kind in kinds if kind not in ("events", "events.events.k8s.io", "pods"))
         label = "-l=app.kubernetes.io/name=habitat-webhook"
         found = self.cluster.kubectl("get", asked, "-A", label, "-o", "name", "--ignore-not-found").split()
-        return [name for name in found if name != f"namespace/{NAMESPACE}"]
+        # With Kubernetes 1.30, an empty list of admission policies is printed as an object.
+        return [name for name in found if name != f"namespace/{NAMESPACE}" and not name.endswith("/<unknown>")]
 
     def gone(self) -> None:
         # A deleted Deployment's ReplicaSets go a moment later.
-        self.cluster.wait("nothing to be left", lambda: self.left() == [])
+        try:
+            self.cluster.wait("nothing to be left", lambda: not self.left())
+        except WaitError as error:
+            raise AssertionError(f"left: {self.left()}") from error
         self.cluster.kubectl("delete", "namespace", NAMESPACE, "--timeout=60s", "--ignore-not-found")

@@ -251,7 +251,8 @@ def test_no_other_verb_and_no_subresource_leads_to_a_pod(fenced: Fenced, place: 
     waiting = {"metadata": {"name": "waiting", "annotations": {"habitat.sh/injected": "{}"}}}
     fenced.make(f"{place}/pods", waiting | requesting("100m"))
     before = fenced.read(pod)
-    for way, (method, path, *rest) in OTHER_WAYS:
+    resizes = any(one["name"] == "pods/resize" for one in fenced.read("/api/v1")["resources"])  # not in 1.30
+    for way, (method, path, *rest) in (one for one in OTHER_WAYS if resizes or "resize" not in one[0]):
         said = fenced.refused(method, place + path, *rest)
         assert said.endswith(f"may update pods, and do nothing else to them; this is {way}"), path
     assert fenced.read(pod) == before

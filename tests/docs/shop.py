@@ -37,7 +37,7 @@ metadata: {name: shop, labels: {habitat.sh/injection: enabled}}
 def install(cluster: Cluster) -> None:
     """The objects that the runbook's commands name; `register` adds the webhook."""
     cluster.apply(INSTALLED)
-    cluster.kubectl("wait", "--for=create", "serviceaccount/default", "--namespace=shop", "--timeout=60s")
+    cluster.wait("a service account", lambda: cluster.get("serviceaccounts", "--namespace=shop")["items"])
     for name in ("habitat-webhook", "habitat-webhook-controller"):
         deploy(cluster, name, "habitat-webhook")
 

@@ -147,7 +147,8 @@ def test_a_pod_that_is_there_already(place: Place) -> None:
     assert asked(cluster, pod(name="there"), dry=False) == 201
     cluster.kubectl("label", "pod", "there", "-n", SHOP, "more=less")
     cluster.kubectl("debug", "there", "-n", SHOP, "--image=busybox", "--target=web", "--", "true", check=False)
-    copied = ("--copy-to=shell", "--container=web", "--keep-annotations", "--", "sh")
+    keep = {"--keep-annotations"} & set(cluster.kubectl("debug", "--help").replace("=", " ").split())  # since 1.31
+    copied = ("--copy-to=shell", "--container=web", *keep, "--", "sh")
     cluster.kubectl("debug", "there", "-n", SHOP, *copied, check=False)  # it cannot attach, as no kubelet runs
     shell = cluster.get("pod", "shell", "-n", SHOP)
     assert shell["spec"]["containers"][0]["command"] == ["sh"]
