@@ -109,3 +109,9 @@ def test_informer_holds_no_more_than_a_page_at_a_time(connect: Connect, log: Kep
 
     _, _, peak = allocated(run)
     assert peak < 15 * PAGE_BYTES  # to decode a page, orjson reserves twelve times its length
+
+
+@pytest.mark.parametrize("items", [{}, {"items": None}, {"items": []}])
+def test_list_is_empty_without_items(connect: Connect, items: dict[str, Any]) -> None:
+    client, _ = connect(lambda request: request.send(200, {"metadata": {"resourceVersion": "7"}} | items))
+    assert list(client.list("/api/v1/pods")) == [([], "7")]

@@ -44,7 +44,7 @@ def pages(get: Get, query: Mapping[str, str], *, limit: int, page_bytes: int, ca
             count = max(1, count // 4)
             continue
         answer = decoded(body, HTTPStatus.OK, call)
-        about, page = answer["metadata"], answer.pop("items") or []
+        about, page = answer["metadata"], answer.pop("items", None) or []  # 1.30 omits them for admission policies
         version = version or about["resourceVersion"]
         if page:  # as many as fill half a page if the next objects have the same size
             count = min(limit, max(1, len(page) * half // len(body)))
