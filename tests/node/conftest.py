@@ -28,7 +28,11 @@ def cluster(pytestconfig: pytest.Config) -> Cluster:
     access = pytestconfig.getoption(OPTION)
     if access is None:
         raise pytest.UsageError("these tests need a kubelet: run them by `make test-node`")
-    return Cluster(Access.from_json(access))
+    found = Cluster(Access.from_json(access))
+    names = ("namespace/habitat-webhook", "clusterrole/habitat-webhook-controller")
+    if taken := found.kubectl("get", *names, "--ignore-not-found", "--output=name").split():
+        pytest.exit(f"this cluster has {taken[0]}, which the tests would delete; use one without habitat-webhook", 1)
+    return found
 
 
 @pytest.fixture

@@ -92,10 +92,6 @@ class Installation:
 @contextlib.contextmanager
 def installed(cluster: Cluster, scratch: Path) -> Iterator[Installation]:
     """Applied as docs/install.md says, and gone at the end, whatever has become of it."""
-    if cluster.kubectl("get", "namespace", NAMESPACE, "--ignore-not-found"):
-        raise AssertionError(
-            f"that cluster has a namespace {NAMESPACE} already: this test installs and uninstalls, and would delete it"
-        )
     image, _, tag = product.name().rpartition(":")
     name = {"name": "habitat-webhook", "newName": image, "newTag": tag}
     kustomization = {"resources": [os.path.relpath(DEPLOY, scratch.resolve())], "images": [name]}
