@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.contract.making import args, env, outcome_of, ready
-from tests.support.supervisor import RING_KEY, Image, World
+from tests.supervisor.startup import RING_KEY, Image, World
 from webhook.inject import Reason
 
 

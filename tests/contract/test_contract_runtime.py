@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from tests.contract.making import Injected, args, env, outcome_of, ready
-from tests.support.supervisor import Image, container_named, probe_passes
-from tests.support.supervisor.configuration import env_name, file_at, user_toml_path
-from tests.support.supervisor.filesystem import place_of
-from tests.support.supervisor.world import World
+from tests.supervisor.startup import Image, container_named, probe_passes
+from tests.supervisor.startup.configuration import env_name, file_at, user_toml_path
+from tests.supervisor.startup.filesystem import place_of
+from tests.supervisor.startup.world import World
 from webhook.inject import Reason
 
 PROBES = ("readinessProbe", "startupProbe", "livenessProbe")

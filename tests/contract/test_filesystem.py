@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from tests.contract.making import outcome_of, ready
+from tests.supervisor.startup import filesystem
 from tests.support.pod_parts import HARDENED
 from tests.support.pod_security import violations
-from tests.support.supervisor import filesystem
 from tests.unit.making import a_pod, env, injected, mounts, problems, with_redis
 from webhook.inject import apply
 

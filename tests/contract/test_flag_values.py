@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.contract.making import args, env, outcome_of
-from tests.support.supervisor import Exit, start
+from tests.supervisor.startup import Exit, start
 from webhook.annotations.commandline import FLAGS, Arity
 
 VALUES = (

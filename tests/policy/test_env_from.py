@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from tests.policy.making import decided, problems
-from tests.support.supervisor import Image, Ready, World, judge
-from tests.support.supervisor.expansion import environment
+from tests.supervisor.startup import Image, Ready, World, judge
+from tests.supervisor.startup.expansion import environment
 from tests.unit.making import a_pod, with_redis
 from webhook.inject import Reason, apply
 
@@ -43,7 +43,7 @@ def test_variable_of_env_from_does_not_get_around_a_rule(rule: str, hidden: list
 
 
 def test_kubelet_and_supervisor_take_a_hidden_variable_as_not_set() -> None:
-    """By the models of tests/support/supervisor."""
+    """By the model in tests/supervisor."""
     rule = (
         "- {name: a, deny: {builder-url: ['*'], gateway-auth-secret: ['*'], builder-auth-secret: ['*'], config: ['*']}}"
     )

@@ -10,11 +10,11 @@ from typing import Any
 from hypothesis import assume, given
 from jsonpath import JSONPatch
 
+from tests.supervisor.startup import Ready, container_named, judge
 from tests.support.pod_parts import TAME, Shape
 from tests.support.pod_security import violations
 from tests.support.pods import Case, Pod, cases, fill_in_defaults, valid_pods
 from tests.support.preservation import losses
-from tests.support.supervisor import Ready, container_named, judge
 from webhook.inject import Outcome, Reason, apply, inject, uninject
 from webhook.inject.patch import rehearse
 
@@ -123,7 +123,7 @@ def licensed(case: Case) -> Pod:
 
 @given(cases(ANY))
 def test_what_could_start_before_becomes_ready_after(case: Case) -> None:
-    """The model in tests/support/supervisor knows nothing of the product's flag table; this is where they meet."""
+    """The model in tests/supervisor knows nothing of the product's flag table; this is where they meet."""
     assume(isinstance(judge(licensed(case), case.target, case.image), Ready))
     outcome, after = result(case)
     verdict = judge(after, case.target, case.image)

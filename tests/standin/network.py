@@ -7,14 +7,14 @@ from collections.abc import Callable
 from random import Random
 from typing import Any
 
-from tests.controller.rings.model.clock import Clock
-from tests.controller.rings.model.cuts import Cuts
-from tests.controller.rings.model.supervisor import Supervisor
 from tests.kubelet.loop import Loop
+from tests.supervisor.running.clock import Clock
+from tests.supervisor.running.cuts import Cuts
+from tests.supervisor.running.supervisor import Supervisor
 
 
 class Network:
-    """Who hears whom (tests.controller.rings.model.gossip.Network). To use on the loop's thread."""
+    """Who hears whom (tests.supervisor.running.gossip.Network). To use on the loop's thread."""
 
     def __init__(self, loop: Loop) -> None:
         self.loop, self.clock, self.random = loop, WallClock(loop.loop), Random()

@@ -22,7 +22,7 @@ from tests.standin.addresses import LoopbackAddresses
 from tests.standin.network import Network
 from tests.standin.pod import SupervisorPod
 from tests.standin.process import Process
-from tests.support.supervisor import Exit, Foreign, Image, Running, World, probe_passes, start
+from tests.supervisor.startup import Exit, Foreign, Image, Running, World, probe_passes, start
 from webhook.annotations.options import PEERS
 
 SANDBOX_SECONDS = 0.5

@@ -9,12 +9,12 @@ from collections.abc import Callable
 from typing import Any
 from uuid import uuid4
 
-from tests.controller.rings.model.supervisor import START_SECONDS, Supervisor
 from tests.standin.network import Network
 from tests.standin.ports import DroppedPort, Port
 from tests.standin.zmtp import frames
-from tests.support.supervisor import Request, Running, answer
-from tests.support.supervisor.gateway import State
+from tests.supervisor.running.supervisor import START_SECONDS, Supervisor
+from tests.supervisor.startup import Request, Running, answer
+from tests.supervisor.startup.gateway import State
 
 GATEWAY, GOSSIP = 9631, 9638
 KILLED = 137

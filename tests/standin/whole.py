@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from tests.controller.rings.model.supervisor import Supervisor
 from tests.standin.pod import SupervisorPod
+from tests.supervisor.running.supervisor import Supervisor
 
 
 def problems(pods: Sequence[SupervisorPod]) -> list[str]:

@@ -14,6 +14,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
+from tests.supervisor.startup import Image
 from tests.support.annotation_sets import annotations_for
 from tests.support.pod_parts import (
     DNS_LABEL,
@@ -30,7 +31,6 @@ from tests.support.pod_parts import (
     probes,
     volumes,
 )
-from tests.support.supervisor import Image
 from tests.support.supervisor_args import SERVICES, plain_args, supervisor_args
 
 Pod = dict[str, Any]

@@ -6,7 +6,7 @@ import base64
 from collections.abc import Mapping
 from typing import Any
 
-from tests.support.supervisor import ring_key_name
+from tests.supervisor.startup import ring_key_name
 from webhook.controller.rings.keys import RingKey
 
 

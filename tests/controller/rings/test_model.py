@@ -1,6 +1,6 @@
 """Rings come together and stay whole, in a model of Supervisors, kubelets and controllers, whatever happens.
 
-The model's Supervisors are held to observations by test_observed_*.py. What the controllers do is the product's own
+The model's Supervisors are held to observations in tests/supervisor. What the controllers do is the product's own
 code: the lists come from `membership.plan`, the messages from `gossip`. One question or message in ten is
 lost. What is assumed of the world, and nothing else:
 

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from tests.controller.rings.model.apiserver import SHARED, ApiServer, Stored
-from tests.controller.rings.model.clock import Clock
 from tests.controller.rings.model.world import RINGS
+from tests.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.pods import member
 from webhook.controller.rings.staleness import match_api_server

@@ -9,8 +9,8 @@ import pytest
 
 from tests.controller.rings.gossip.supervisors import GROUP, Scripted, pod, reported
 from tests.controller.rings.members import NOW
-from tests.controller.rings.model.lab import STEP, A, B, C, D, Lab, leader
-from tests.controller.rings.model.supervisor import Supervisor
+from tests.supervisor.lab import STEP, A, B, C, D, Lab, leader
+from tests.supervisor.running.supervisor import Supervisor
 from webhook.controller.rings.gossip.answers import MOST_LINES
 from webhook.controller.rings.gossip.healer import Healer, HealResult
 from webhook.controller.rings.gossip.message import Rumor, frame

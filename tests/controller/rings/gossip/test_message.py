@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.controller.rings.model.election import Election, Status
-from tests.controller.rings.model.frames import read
-from tests.controller.rings.model.gossip import Known
+from tests.supervisor.running.election import Election, Status
+from tests.supervisor.running.frames import read
+from tests.supervisor.running.gossip import Known
 from webhook.controller.rings.gossip.message import ElectionRumor, Health, MemberRumor, frame
 
 KEYS = [None, bytes(range(32))]

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
-from tests.controller.rings.model.clock import Clock
+from tests.supervisor.running.clock import Clock
 from webhook.annotations.options import INJECTED, PEERS, PREFIX
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.leaders import LEADS, Claim, Mark, Write

@@ -8,9 +8,9 @@ from hashlib import sha256
 from random import Random
 
 from tests.controller.rings.model.apiserver import Addresses, ApiServer, Stored
-from tests.controller.rings.model.clock import Clock
-from tests.controller.rings.model.cuts import Cuts
-from tests.controller.rings.model.supervisor import Supervisor
+from tests.supervisor.running.clock import Clock
+from tests.supervisor.running.cuts import Cuts
+from tests.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
 
 REPORT_SECONDS = 1.5  # the longest until a change of a container is in the pod's status

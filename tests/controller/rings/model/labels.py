@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 from tests.controller.rings.model.apiserver import ApiServer
-from tests.controller.rings.model.clock import Clock
+from tests.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.standing import Standing
 from webhook.controller.rings.leaders import Read, Step, Write, label, unlabelled, waits, withdrawn

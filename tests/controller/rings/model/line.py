@@ -7,9 +7,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from random import Random
 
-from tests.controller.rings.model.gossip import ALIVE
 from tests.controller.rings.model.kubelet import Nodes
-from tests.controller.rings.model.supervisor import Supervisor
+from tests.supervisor.running.gossip import ALIVE
+from tests.supervisor.running.supervisor import Supervisor
 from webhook.controller.rings.gossip.message import ElectionRumor, Rumor, frame
 from webhook.controller.rings.gossip.reported import ReportedState, Speaker, reported_state, speaker
 from webhook.controller.rings.gossip.roster import ProbeError

@@ -8,11 +8,11 @@ from itertools import count
 from random import Random
 
 from tests.controller.rings.model.apiserver import ApiServer, Stored
-from tests.controller.rings.model.clock import Clock
 from tests.controller.rings.model.controllers import Controller, Policy
 from tests.controller.rings.model.kubelet import Nodes, Pod
 from tests.controller.rings.model.line import Line
-from tests.controller.rings.model.supervisor import Supervisor
+from tests.supervisor.running.clock import Clock
+from tests.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import membership
 

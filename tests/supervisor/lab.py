@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from random import Random
 
-from tests.controller.rings.model.clock import Clock
-from tests.controller.rings.model.cuts import Cuts
-from tests.controller.rings.model.gossip import ALIVE, ROUND_SECONDS
-from tests.controller.rings.model.supervisor import Supervisor
+from tests.supervisor.running.clock import Clock
+from tests.supervisor.running.cuts import Cuts
+from tests.supervisor.running.gossip import ALIVE, ROUND_SECONDS
+from tests.supervisor.running.supervisor import Supervisor
 from webhook.controller.rings.gossip.message import ElectionRumor, Health, MemberRumor, Rumor, frame
 
 A, B, C, D, E, F = ADDRESSES = [f"10.0.0.{n}" for n in range(1, 7)]

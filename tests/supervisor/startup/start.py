@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from tests.support.supervisor import clap
-from tests.support.supervisor.expansion import arguments, environment
-from tests.support.supervisor.verdict import Exit, Foreign, Start
-from tests.support.supervisor.world import Image, World
+from tests.supervisor.startup import clap
+from tests.supervisor.startup.expansion import arguments, environment
+from tests.supervisor.startup.verdict import Exit, Foreign, Start
+from tests.supervisor.startup.world import Image, World
 
 ASKS_FOR_HELP = ("-h", "--help", "help", "-V", "--version")
 OTHER_SUBCOMMANDS = ("bash", "depart", "restart", "secret", "sh", "status", "term")

@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-from tests.support.supervisor import values
-from tests.support.supervisor.values import Parser
+from tests.supervisor.startup import values
+from tests.supervisor.startup.values import Parser
 
 Arity = Literal["none", "one", "many", "any"]
 """none: a switch. one: exactly one value. many: one or more. any: none or more; the last two swallow what follows."""

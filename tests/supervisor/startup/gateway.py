@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from typing import Any, Literal
 from urllib.parse import urlsplit
 
-from tests.support.supervisor.verdict import Running
-from tests.support.supervisor.world import World
+from tests.supervisor.startup.verdict import Running
+from tests.supervisor.startup.world import World
 
 State = Literal["starting", "ok", "warning", "critical", "unknown", "not loaded"]
 """starting: the gateway does not listen yet. unknown: waiting for binds, quorum, the init hook or the first check."""

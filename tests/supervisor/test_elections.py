@@ -10,8 +10,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.controller.rings.model.gossip import ROUND_SECONDS
-from tests.controller.rings.model.lab import (
+from tests.supervisor.lab import (
     ADDRESSES,
     DEAD,
     A,
@@ -31,7 +30,8 @@ from tests.controller.rings.model.lab import (
     others,
     whole,
 )
-from tests.controller.rings.model.supervisor import Supervisor
+from tests.supervisor.running.gossip import ROUND_SECONDS
+from tests.supervisor.running.supervisor import Supervisor
 
 Act = Callable[[Lab, Supervisor, list[Supervisor]], None]
 

@@ -9,8 +9,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.controller.rings.model.gossip import ALIVE, DEPARTED
-from tests.controller.rings.model.lab import (
+from tests.supervisor.lab import (
     ADDRESSES,
     A,
     B,
@@ -30,7 +29,8 @@ from tests.controller.rings.model.lab import (
     strangers,
     whole,
 )
-from tests.controller.rings.model.supervisor import Supervisor
+from tests.supervisor.running.gossip import ALIVE, DEPARTED
+from tests.supervisor.running.supervisor import Supervisor
 from webhook.controller.rings.gossip.reported import Speaker, reported_state, speaker, speaker_alone
 
 KEY = b"1" * 32

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from tests.support.supervisor.world import World
+from tests.supervisor.startup.world import World
 
 
 def expand(text: str, values: Mapping[str, str]) -> str:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from tests.support.supervisor import configuration, filesystem
-from tests.support.supervisor.gateway import State, probe_passes
-from tests.support.supervisor.start import start
-from tests.support.supervisor.verdict import Exit, NeverReady, Ready, Running, Verdict
-from tests.support.supervisor.world import Image, World
+from tests.supervisor.startup import configuration, filesystem
+from tests.supervisor.startup.gateway import State, probe_passes
+from tests.supervisor.startup.start import start
+from tests.supervisor.startup.verdict import Exit, NeverReady, Ready, Running, Verdict
+from tests.supervisor.startup.world import Image, World
 
 
 def container_named(pod: Mapping[str, Any], name: str) -> Mapping[str, Any]:

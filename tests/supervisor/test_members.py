@@ -7,15 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.controller.rings.model.gossip import (
-    CONFIRM_SECONDS,
-    CONFIRMED,
-    DEPARTED,
-    EXPIRE_SECONDS,
-    ROUND_SECONDS,
-    SUSPECT,
-)
-from tests.controller.rings.model.lab import (
+from tests.supervisor.lab import (
     DEAD,
     A,
     B,
@@ -26,6 +18,14 @@ from tests.controller.rings.model.lab import (
     joined,
     labs,
     strangers,
+)
+from tests.supervisor.running.gossip import (
+    CONFIRM_SECONDS,
+    CONFIRMED,
+    DEPARTED,
+    EXPIRE_SECONDS,
+    ROUND_SECONDS,
+    SUSPECT,
 )
 
 WORST_JOIN = 5.2

@@ -15,9 +15,9 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import Protocol
 
-from tests.controller.rings.model.clock import Clock
-from tests.controller.rings.model.election import LAST_LEADER, Election, Electorate, Status, merge
-from tests.controller.rings.model.heat import ELECTION, MEMBER, SERVICE, Heat
+from tests.supervisor.running.clock import Clock
+from tests.supervisor.running.election import LAST_LEADER, Election, Electorate, Status, merge
+from tests.supervisor.running.heat import ELECTION, MEMBER, SERVICE, Heat
 
 PING_SECONDS = 1.0  # until an answer is given up
 PING_BY_OTHERS_SECONDS = 2.1

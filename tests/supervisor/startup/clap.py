@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from tests.support.supervisor.flags import BY_LONG, BY_SHORT, FLAGS, IDENT, Flag
-from tests.support.supervisor.values import BadValueError
-from tests.support.supervisor.verdict import Running
+from tests.supervisor.startup.flags import BY_LONG, BY_SHORT, FLAGS, IDENT, Flag
+from tests.supervisor.startup.values import BadValueError
+from tests.supervisor.startup.verdict import Running
 
 
 class UsageError(Exception):

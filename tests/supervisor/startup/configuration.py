@@ -8,9 +8,9 @@ import tomllib
 from collections.abc import Mapping
 from typing import Any
 
-from tests.support.supervisor.filesystem import Place
-from tests.support.supervisor.verdict import Running
-from tests.support.supervisor.world import World
+from tests.supervisor.startup.filesystem import Place
+from tests.supervisor.startup.verdict import Running
+from tests.supervisor.startup.world import World
 
 
 def user_toml_path(package: str) -> str:

@@ -7,9 +7,9 @@ from ipaddress import IPv4Address
 from nacl.exceptions import CryptoError
 from nacl.secret import SecretBox
 
-from tests.controller.rings.model.election import Election, Status
-from tests.controller.rings.model.gossip import Known
-from tests.controller.rings.model.peersfile import with_port
+from tests.supervisor.running.election import Election, Status
+from tests.supervisor.running.gossip import Known
+from tests.supervisor.running.peersfile import with_port
 
 MEMBER, ELECTION = 1, 3
 Fields = dict[int, list["int | bytes"]]

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from tests.controller.rings.model.election import Election, Status
-from tests.controller.rings.model.gossip import Known
-from tests.controller.rings.model.peersfile import GOSSIP_PORT
+from tests.supervisor.running.election import Election, Status
+from tests.supervisor.running.gossip import Known
+from tests.supervisor.running.peersfile import GOSSIP_PORT
 
 if TYPE_CHECKING:
-    from tests.controller.rings.model.supervisor import Supervisor
+    from tests.supervisor.running.supervisor import Supervisor
 
 HEALTH = ("Alive", "Suspect", "Confirmed", "Departed")
 STATUS = {Status.RUNNING: "Running", Status.NO_QUORUM: "NoQuorum", Status.FINISHED: "Finished"}

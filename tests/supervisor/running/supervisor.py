@@ -3,7 +3,7 @@
 What is in it, because a ring breaks on it: the peers file is read only while nobody is known; the addresses read are
 pinged until as many members are known as half the list and one more, then never again; a line that is no address
 ends the process; a restart forgets everything and is a new member; a service in leader topology starts when an election
-is over, and then runs on, whatever becomes of its ring. test_observed_*.py hold it to the observations.
+is over, and then runs on, whatever becomes of its ring.
 """
 
 from __future__ import annotations
@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from random import Random
 
-from tests.controller.rings.model import gateway
-from tests.controller.rings.model.clock import Clock
-from tests.controller.rings.model.election import Election
-from tests.controller.rings.model.frames import read
-from tests.controller.rings.model.gossip import ALIVE, PUSH_SECONDS, Gossip, Known, Network
-from tests.controller.rings.model.peersfile import parse
+from tests.supervisor.running import gateway
+from tests.supervisor.running.clock import Clock
+from tests.supervisor.running.election import Election
+from tests.supervisor.running.frames import read
+from tests.supervisor.running.gossip import ALIVE, PUSH_SECONDS, Gossip, Known, Network
+from tests.supervisor.running.peersfile import parse
 
 START_SECONDS = 1.0  # from exec until gossip listens and the file is read for the first time
 POLL_SECONDS = 1.0  # the file watcher's stat

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from tests.support.supervisor.verdict import Exit, NeverReady, Running
+from tests.supervisor.startup.verdict import Exit, NeverReady, Running
 
 FIVE = ("/hab/sup", "/hab/svc", "/hab/launcher", "/hab/cache", "/tmp")
 """What the Supervisor writes, even without a ring key."""

@@ -1,0 +1,1 @@
+"""A Supervisor that has started: its peers file, gossip and elections."""
