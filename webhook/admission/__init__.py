@@ -1,1 +1,1 @@
-"""What does the API server get back? Reviews pods and workloads, and knows the namespaces that they are in."""
+"""Review pods and workloads for the API server, and cache the namespaces that they are in."""

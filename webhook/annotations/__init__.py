@@ -1,1 +1,1 @@
-"""What can a user configure? Every `habitat.sh/*` annotation, declared once, and the resulting SupervisorSpec."""
+"""Declare each `habitat.sh/*` annotation once, and read them into a SupervisorSpec."""

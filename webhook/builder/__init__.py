@@ -1,1 +1,1 @@
-"""What does a Builder channel have? Asks Builder for its releases, and finds the workloads that follow a channel."""
+"""Query Builder and registries, and find the workloads that follow a channel."""

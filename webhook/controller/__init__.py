@@ -1,1 +1,1 @@
-"""What is kept up to date? The process `habitat-webhook controller`, its components, and its leader election."""
+"""Run `habitat-webhook controller`: its components and its leader election."""

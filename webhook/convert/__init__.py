@@ -1,4 +1,4 @@
-"""How do I leave the old operator? Converts its Habitat objects to plain workloads with annotations. No I/O."""
+"""Convert the archived operator's Habitat objects to plain workloads with annotations."""
 
 from webhook.convert.conversion import Conversion, convert
 from webhook.convert.fields import FIELDS, Fate, Field, ReportRow

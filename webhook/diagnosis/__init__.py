@@ -1,1 +1,1 @@
-"""What is wrong, and why? Examines installations, rings, pods and certificates, and explains injections."""
+"""Examine installations, rings, pods and certificates, and explain injections."""

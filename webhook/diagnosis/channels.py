@@ -1,4 +1,4 @@
-"""Which workloads follow a Builder channel, and how far behind are they? The controller has written it on them."""
+"""Report how far workloads are behind their Builder channel, as the controller has recorded it on them."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Who makes missing images? The process `habitat-webhook image-builder`, which the controller asks for them."""
+"""Run `habitat-webhook image-builder`, which makes missing images for the controller."""

@@ -1,1 +1,1 @@
-"""How does a package become a container image? Reads packages, makes their layers, and writes or pushes them."""
+"""Turn packages into image layers, and write or push the image."""

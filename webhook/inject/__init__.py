@@ -1,4 +1,4 @@
-"""What happens to my pod? Takes a pod as a plain dict and returns RFC 6902 operations. No I/O, no clock."""
+"""Take a pod as a plain dict, and return the RFC 6902 operations that inject it."""
 
 from webhook.annotations.situation import EngineSettings, Rules, Situation
 from webhook.inject.engine import inject

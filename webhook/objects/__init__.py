@@ -1,1 +1,1 @@
-"""What does a Kubernetes object say? Small readers for pods, workloads, namespaces and label selectors."""
+"""Read pods, workloads, namespaces and label selectors."""

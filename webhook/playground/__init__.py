@@ -1,1 +1,1 @@
-"""What does it look like? Web pages that show an injection while you edit the manifest, and the rings of a cluster."""
+"""Serve the web pages that preview an injection and show the rings of a cluster."""

@@ -1,1 +1,1 @@
-"""What does every process need? Logging, settings, metrics, and watching files for changes."""
+"""Provide logging, settings, metrics and file watching to every process."""

@@ -1,1 +1,1 @@
-"""How are reviews served? HTTPS for the API server, and health and metrics on a separate port."""
+"""Serve HTTPS for the API server, and health and metrics on a separate port."""

@@ -1,1 +1,1 @@
-"""How do certificates stay valid? Renews the CA and the webhook's certificate, and updates the caBundles."""
+"""Renew the CA and the webhook's certificate, and update the caBundles."""

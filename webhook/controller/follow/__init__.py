@@ -1,1 +1,1 @@
-"""Which release should a workload run? Updates images when a release is promoted to the channel that they follow."""
+"""Update the images of workloads when a release is promoted to the channel that they follow."""

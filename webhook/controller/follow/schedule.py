@@ -1,4 +1,4 @@
-"""When is something asked again? Questions that fail are asked less often, and no namespace has to wait for another."""
+"""Schedule queries. Those that fail back off, and no namespace has to wait for another."""
 
 from __future__ import annotations
 
