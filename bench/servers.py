@@ -18,6 +18,7 @@ from bench.errors import BenchError
 from bench.load import Endpoint
 from bench.reviews import Review
 from certs import dev
+from tests import ROOT
 from tests.controlplane.build import build_go
 from tests.controlplane.client import wait_for
 from tests.controlplane.cluster import ControlPlane
@@ -38,7 +39,6 @@ FIXED_LABEL = "bench.habitat.sh/fixed"
 """What the fixed patch of bare/main.go and flask_fixed.py adds to a pod."""
 
 _OURS_PROGRAM = ("env", *MALLOC, str(Path(sys.executable).with_name("habitat-webhook")))
-_REPOSITORY = Path(__file__).resolve().parents[1]
 _LOOPBACK = "127.0.0.1"
 _FLASK_THREADS = 8
 _KEEP_ALIVE_SECONDS = 120
@@ -98,7 +98,7 @@ class Starter:
     @contextlib.contextmanager
     def flask(self) -> Iterator[Server]:
         """As gunicorn's documentation has it: gthread, its parser and all else by default."""
-        command = [sys.executable, "-m", "gunicorn", f"--chdir={_REPOSITORY}", f"--bind={_LOOPBACK}:0"]
+        command = [sys.executable, "-m", "gunicorn", f"--chdir={ROOT}", f"--bind={_LOOPBACK}:0"]
         command += ["--worker-class=gthread", f"--threads={_FLASK_THREADS}", f"--keep-alive={_KEEP_ALIVE_SECONDS}"]
         command += [f"--certfile={self._certificate}", f"--keyfile={self._key}", "--no-control-socket"]
         command += ["bench.flask_fixed:app"]

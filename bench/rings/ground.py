@@ -13,13 +13,14 @@ from pathlib import Path
 from bench.rings import naive
 from bench.rings.observer import Sight
 from bench.rings.scale import NAMESPACE, Scale, deployment
+from tests import ROOT
 from tests.controller.rings.live.installation import ACCOUNT, USER
 from tests.controller.rings.live.installation import NAMESPACE as OURS_NAMESPACE
 from tests.controlplane.client import wait_for
 from tests.controlplane.cluster import ControlPlane, RunningControlPlane
 from tests.controlplane.processes import ProcessError, spawn, tail
 from tests.support import audit
-from tests.support.controller import ROOT, controller
+from tests.support.controller import controller
 from tests.support.controller_rights import PLAIN, shipped
 from tests.support.inpod import InPod
 from tests.support.manifests import as_text

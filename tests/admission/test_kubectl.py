@@ -17,7 +17,7 @@ import pytest
 
 from tests.admission.workloads import CASES, LEADER, MISTAKES, SERVICE, workload
 from tests.controlplane.client import Cluster
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import VALIDATING, registration
 from webhook.admission.cautions import CAUTIONS
 from webhook.annotations.problems import WARNING_LIMIT
@@ -58,9 +58,9 @@ def place(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterato
         cluster.namespace(labels={"run": run, label: "enabled"}) as enabled,
         cluster.namespace(labels={"run": run}) as unlabelled,
         cluster.namespace(labels={"run": run, label: "disabled"}) as disabled,
-        webhook_server(directory, f"--kubeconfig={cluster.kubeconfig}") as server,
+        WebhookServer(directory, f"--kubeconfig={cluster.kubeconfig}") as server,
     ):
-        cluster.wait("serve to be ready", lambda: server.get("/readyz")[0] == 200)
+        server.wait_ready()
         ca = server.files.ca.read_bytes()
         configuration = registration(server.url, ca, kind=VALIDATING, name=f"habitat-{run}")
         [webhook] = configuration["webhooks"]

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from tests.support.reviews import encoded, pod, review
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from webhook.admission import namespaces as module
 from webhook.admission.lookups import NamespaceError, NamespacePending
 from webhook.admission.namespaces import FAILED_SECONDS, KEPT_SECONDS, Namespaces
@@ -199,7 +199,7 @@ def test_labels_by_which_nobody_would_have_asked_are_looked_at_again(
 
 @pytest.fixture
 def faulty(tmp_path: Path) -> Iterator[WebhookServer]:
-    with webhook_server(tmp_path, faulty=True) as server:
+    with WebhookServer(tmp_path, faulty=True) as server:
         yield server
 
 

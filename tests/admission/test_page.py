@@ -6,15 +6,15 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
+from tests import ROOT
 from tests.admission.test_kubectl import TEXTS
 from webhook.admission.advice import CODES
 from webhook.admission.cautions import CAUTIONS
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "at-apply.md"
+PAGE = ROOT / "docs" / "at-apply.md"
 _BLOCK = re.compile(r"(<!-- (text: [\w ]+|cautions) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 

@@ -11,12 +11,11 @@ from typing import Any
 import pytest
 import yaml
 
+from tests import ROOT
 from tests.builder.standin import StandIn
 from tests.builder.test_outdated import BEFORE, LATEST, NEW, OLD, manifest
 
-WORKFLOW: dict[str, Any] = yaml.safe_load(
-    (Path(__file__).parents[2] / "deploy/workflows/follow-a-channel.yaml").read_text()
-)
+WORKFLOW: dict[str, Any] = yaml.safe_load((ROOT / "deploy/workflows/follow-a-channel.yaml").read_text())
 STEPS = {step["name"]: step for step in WORKFLOW["jobs"]["update"]["steps"] if "name" in step}
 UPDATE, REQUEST = "Update the tags", "Open a pull request, or update the open one"
 

@@ -15,12 +15,11 @@ from pathlib import Path
 
 import pytest
 
+from tests import ROOT
 from tests.cli.api import Api
 from tests.cli.running import run
 from tests.controlplane.client import wait_for
 from tests.support.controller import controller
-
-ROOT = Path(__file__).parents[2]
 
 
 def test_port_that_is_taken_is_named_with_what_to_do(api: Api) -> None:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import replace
-from pathlib import Path
 from typing import Any
 
 import pytest
 
+from tests import ROOT
 from tests.docs.page import DOCS
 from tests.support.ring_pods import NOW, a_member, labelled_pod, stored
 from webhook.annotations.rings import Ring
@@ -26,7 +26,7 @@ from webhook.diagnosis.rings.report import RingReport, Scope
 
 SEEN = View(3, {"redis.default": "cache-1"}, outside=Names(1, ("192.168.0.7",)))
 STYLE = Style(now=NOW.timestamp())
-PAGE = Path(__file__).parents[2] / "docs" / "diagnose.md"
+PAGE = ROOT / "docs" / "diagnose.md"
 
 
 def shop() -> RingReport:

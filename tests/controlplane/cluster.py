@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from tests import ROOT
 from tests.controlplane import config
 from tests.controlplane.client import Access, Cluster, WaitError, wait_for
 from tests.controlplane.pki import Authority, signing_key
@@ -26,7 +27,6 @@ if TYPE_CHECKING:
     from types import TracebackType
     from typing import TextIO
 
-REPOSITORY = Path(__file__).parents[2]
 START_SECONDS = 120
 
 
@@ -217,7 +217,7 @@ def _kubelet(directory: Path, url: str, authority: Authority, nodes: int) -> Pro
     client = authority.client("kubelet", user="simulated-kubelet", groups=["system:masters"])
     files = (authority.certificate, client.certificate, client.key)
     command = [sys.executable, "-m", "tests.kubelet", f"--nodes={nodes}", url, *map(str, files)]
-    environment = os.environ | {"PYTHONPATH": str(REPOSITORY)}
+    environment = os.environ | {"PYTHONPATH": str(ROOT)}
     return Process("kubelet", command, directory=directory, environment=environment)
 
 

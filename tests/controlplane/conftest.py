@@ -13,7 +13,7 @@ from tests.controlplane.admission import Installed, wait_until_called
 from tests.controlplane.cache import GUARD_VARIABLE, cache_root
 from tests.controlplane.client import Cluster
 from tests.controlplane.programs import ASSETS_VARIABLE, RELEASE_VARIABLE
-from tests.support.server import webhook_server
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
 
 
@@ -30,7 +30,7 @@ def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.fixture(scope="module")
 def installed(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
     run = f"r{uuid.uuid4().hex[:8]}"
-    with webhook_server(tmp_path_factory.mktemp("webhook")) as server:
+    with WebhookServer(tmp_path_factory.mktemp("webhook")) as server:
         configuration = registration(server.url, server.files.ca.read_bytes(), name=f"habitat-{run}")
         for entry in configuration["webhooks"]:
             entry["namespaceSelector"]["matchExpressions"].append({"key": "run", "operator": "In", "values": [run]})

@@ -15,6 +15,7 @@ import traceback
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tests import ROOT
 from tests.controlplane.client import Access, Cluster
 from tests.controlplane.cluster import ClusterError, ControlPlane
 from tests.controlplane.locks import FileLock, exclusive
@@ -26,7 +27,6 @@ from tests.controlplane.rundir import RunDirectory
 if TYPE_CHECKING:
     from typing import TextIO
 
-REPOSITORY = Path(__file__).parents[2]
 RUN_LOCK = "run.lock"
 HOLDER_LOCK = "holder.lock"
 START_LOCK = "start.lock"
@@ -84,7 +84,7 @@ def _start_holder(run: Path, stream: TextIO | None) -> None:
     with (run / LOG).open("ab") as log:
         subprocess.run(
             [sys.executable, "-m", "tests.controlplane.shared", str(run)],
-            cwd=REPOSITORY,
+            cwd=ROOT,
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,

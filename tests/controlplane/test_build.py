@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests import ROOT
 from tests.controlplane import build, pypi, toolchain
 from tests.controlplane.build import build_go
 from tests.controlplane.cache import ProgramError
@@ -18,8 +19,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from tests.controlplane.progress import Progress
-
-REPOSITORY = Path(__file__).parents[2]
 
 
 @pytest.fixture
@@ -63,7 +62,7 @@ def test_program_is_built_again_when_its_source_has_changed_and_only_then(cache:
 def test_two_runs_that_build_the_same_program_share_one_result(cache: Path, module: Path) -> None:
     imports = "import pathlib, sys; from tests.controlplane.build import build_go"
     command = [sys.executable, "-c", f"{imports}; print(build_go(pathlib.Path(sys.argv[1]), 'w'))", str(module)]
-    runs = [subprocess.Popen(command, cwd=REPOSITORY, stdout=subprocess.PIPE, text=True) for _ in range(2)]
+    runs = [subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) for _ in range(2)]
     results = {run.communicate()[0].strip() for run in runs}
     assert [run.returncode for run in runs] == [0, 0]
     assert len(results) == 1

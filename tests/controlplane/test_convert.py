@@ -12,13 +12,13 @@ from typing import Any
 import pytest
 import yaml
 
+from tests import ROOT
 from tests.cli.running import run, values
 from tests.controlplane.admission import Installed, injected, pods
 from tests.controlplane.client import Cluster
 from tests.convert.cases import Case, found
 from tests.docs.page import commands
 from tests.docs.shop import shell
-from tests.support.server import ROOT
 from webhook.objects.workloads import objects
 
 CASES = [case for case in found() if case.written() and case.name not in ("relatives", "kube-system")]

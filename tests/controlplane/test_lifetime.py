@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests import ROOT
 from tests.controlplane import rundir
 from tests.controlplane.client import Cluster, wait_for
 from tests.controlplane.cluster import ClusterError, ControlPlane
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
-REPOSITORY = Path(__file__).parents[2]
 OWNER_OF_A_PROGRAM = """
 import time
 from tests.controlplane.processes import spawn
@@ -41,7 +41,7 @@ time.sleep(600)
 
 @contextlib.contextmanager
 def owner(program: str) -> Iterator[subprocess.Popen[str]]:
-    process = subprocess.Popen([sys.executable, "-c", program], cwd=REPOSITORY, stdout=subprocess.PIPE, text=True)
+    process = subprocess.Popen([sys.executable, "-c", program], cwd=ROOT, stdout=subprocess.PIPE, text=True)
     with process:
         try:
             yield process
@@ -124,7 +124,7 @@ def test_program_that_does_not_exist_is_an_error(tmp_path: Path) -> None:
 
 
 def test_program_is_not_started_when_its_owner_is_gone_already(tmp_path: Path) -> None:
-    leash = REPOSITORY / "tests" / "controlplane" / "leash.py"
+    leash = ROOT / "tests" / "controlplane" / "leash.py"
     completed = subprocess.run([sys.executable, leash, "1", "/bin/echo", "hello"], capture_output=True, text=True)
     assert completed.returncode == 1
     assert completed.stderr == "leash: process 1 has ended already; /bin/echo is not started\n"

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests import ROOT
 from tests.controlplane import build, packages, toolchain
 from tests.controlplane.cache import GUARD_VARIABLE, ProgramError, cache_root, content_key
 from tests.controlplane.locks import FileLock
@@ -30,8 +31,6 @@ from tests.controlplane.progress import Progress
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-
-REPOSITORY = Path(__file__).parents[2]
 
 
 def empty_program(path: Path) -> None:
@@ -226,5 +225,5 @@ def test_install_only_prints_the_path_of_every_program(cache: Path, tmp_path: Pa
         empty_program(tmp_path / "assets" / program)
     environment[ASSETS_VARIABLE] = str(tmp_path / "assets")
     command = [sys.executable, "-m", "tests.controlplane", "--install-only"]
-    printed = subprocess.run(command, cwd=REPOSITORY, env=environment, capture_output=True, text=True, check=True)
+    printed = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True)
     assert printed.stdout.split()[::2] == list(PROGRAMS)

@@ -12,7 +12,7 @@ from tests.controlplane.client import Cluster
 from tests.controlplane.manifests import ANNOTATIONS, annotated_pod
 from tests.support.manifests import install, named
 from tests.support.relay import relay
-from tests.support.server import webhook_server
+from tests.support.server import WebhookServer
 
 LARGE = ANNOTATIONS | {"example.com/large": "x" * 100_000}
 HALF = 40_000
@@ -33,7 +33,7 @@ def test_pod_whose_review_is_half_sent_at_sigterm_is_created_and_injected(
 ) -> None:
     flags = [*shipped_flags(), *(["--shutdown-delay=0"] if draining else [])]
     with (
-        webhook_server(tmp_path, *flags) as server,
+        WebhookServer(tmp_path, *flags) as server,
         relay(server.port) as between,
         served_namespace(cluster, f"https://127.0.0.1:{between.port}", server.files.ca) as namespace,
         ThreadPoolExecutor(1) as client,

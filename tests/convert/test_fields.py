@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import shlex
-from pathlib import Path
 
 import pytest
 
+from tests import ROOT
 from tests.convert.cases import found
 from tests.unit.making import env
 from webhook.convert import FIELDS, Fate, convert
@@ -14,7 +14,7 @@ from webhook.convert.conversion import SECRETS
 from webhook.convert.fields import markdown
 from webhook.inject import apply, inject
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "migrate-from-the-operator.md"
+PAGE = ROOT / "docs" / "migrate-from-the-operator.md"
 
 
 def test_every_field_has_a_golden_in_which_it_has_the_declared_fate() -> None:

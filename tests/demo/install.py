@@ -13,7 +13,6 @@ import contextlib
 import json
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TextIO
 
@@ -22,9 +21,8 @@ from tests.controlplane.client import Cluster, KubectlError, WaitError, wait_for
 from tests.controlplane.cluster import ClusterError
 from tests.controlplane.processes import ProcessError
 from tests.controlplane.progress import Progress
-from tests.demo.control import Controller, token_kubeconfig
 from tests.demo.place import DEMO, SUPERVISORS, SYSTEM, Place, PlaceError
-from tests.demo.server import Webhook, development_certificates
+from tests.demo.roles import Roles, start_controller, start_webhook
 from tests.support.controller_rights import (
     ACCOUNT,
     CLUSTER_SCOPED,
@@ -42,6 +40,7 @@ from tests.support.controller_rights import (
 from tests.support.controller_rights import SERVE as SERVE_RIGHTS
 from tests.support.manifests import DEPLOY, Document, as_text, install, named
 from tests.support.mount import mounted
+from tests.support.tls import Files
 from tests.support.webhook_config import MUTATING, VALIDATING, by_url, registration
 from webhook.kube.errors import ConfigError
 
@@ -61,20 +60,6 @@ _READING = ("list", "watch")
 _WAIT_SECONDS = 120
 
 
-@dataclass(frozen=True, slots=True)
-class Roles:
-    """seconds: from the controller's start until the API server accepted the webhook's certificate."""
-
-    webhook: Webhook
-    controller: Controller
-    seconds: float
-
-    def check(self) -> None:
-        """Raise ProcessError if one of them has ended."""
-        self.webhook.process.check()
-        self.controller.check()
-
-
 def installed(place: Place, directory: Path, cleanup: contextlib.ExitStack, *, stream: TextIO | None = None) -> Roles:
     """Install it, with the namespace of the demo; `cleanup` stops and removes it.
 
@@ -92,48 +77,40 @@ def _as_shipped(place: Place, directory: Path, cleanup: contextlib.ExitStack, pr
     mount = cleanup.enter_context(mounted(cluster, NAMESPACE, _mounted_secret(), directory / "certificates"))
     # First, because `serve` starts with its token. The rest has to know where `serve` listens.
     own = granted(Installed(cluster, NAMESPACE, shipped(SERVE_RIGHTS), SERVE_ACCOUNT))
-    webhook = Webhook(
-        directory,
-        place.address,
-        *_arguments(SERVE),
-        _policy(directory),
-        _SHARED,
-        certificates=mount.directory,
-        kubeconfig=token_kubeconfig(own, directory / "webhook.kubeconfig"),
-    )
-    cleanup.callback(webhook.process.stop)  # at once: nobody will miss it in this cluster
-    webhook.start(progress.tick)
+    flags = (*_arguments(SERVE), _policy(directory), _SHARED)
+    webhook = start_webhook(own, directory, place.address, Files(mount.directory), *flags)
+    cleanup.callback(webhook.kill)  # at once: nobody will miss it in this cluster
     # Simulated Supervisors have loopback addresses, which the shipped admission policy refuses.
     made = granted(Installed(cluster, NAMESPACE, with_loopback(by_url(webhook.url))))
     began = time.monotonic()
     gossip = "--gossip=managed" if SUPERVISORS else "--gossip=none"
     flags = (_policy(directory), _SHARED, f"--tls-names={place.address}", gossip)
-    controller = Controller(made, directory, *_arguments(CONTROLLER), *flags)
-    cleanup.callback(controller.process.kill)
-    webhook.wait_ready(progress.tick)
+    controller = start_controller(made, directory, *_arguments(CONTROLLER), *flags)
+    cleanup.callback(controller.kill)
+    progress.tick()
+    webhook.wait_ready()
     _wait_called(cluster, progress)
     return Roles(webhook, controller, time.monotonic() - began)
 
 
 def _confined(place: Place, directory: Path, cleanup: contextlib.ExitStack, progress: Progress) -> Roles:
     cluster, name = place.cluster, "habitat-webhook-demo"
-    certificates = development_certificates(directory, place.address)
+    files = Files(directory / "certificates", (place.address,))
+    files.issue()
     cluster.kubectl("create", "namespace", SYSTEM)
     own = _confined_rights(cleanup, cluster, shipped(SERVE_RIGHTS), SERVE_ACCOUNT)
-    way = token_kubeconfig(own, directory / "webhook.kubeconfig")
-    webhook = Webhook(directory, place.address, certificates=certificates, kubeconfig=way)
-    cleanup.callback(webhook.stop)
-    webhook.start(progress.tick)
-    webhook.wait_ready(progress.tick)
+    webhook = cleanup.enter_context(start_webhook(own, directory, place.address, files))
+    webhook.wait_ready()
     made = _confined_rights(cleanup, cluster, shipped(RIGHTS, FENCE), ACCOUNT)
     began = time.monotonic()
-    controller = Controller(made, directory, "--certificates=none")
+    controller = start_controller(made, directory, "--certificates=none")
     cleanup.callback(controller.stop)
     for kind in (MUTATING, VALIDATING):
         cleanup.callback(cluster.kubectl, "delete", kind, name, "--ignore-not-found")
-        cluster.apply(json.dumps(registration(webhook.url, webhook.ca, kind=kind, name=name, namespaces=[DEMO])))
+        body = registration(webhook.url, files.ca.read_bytes(), kind=kind, name=name, namespaces=[DEMO])
+        cluster.apply(json.dumps(body))
     _wait_called(cluster, progress)
-    controller.wait_leading()
+    controller.wait_until("the controller to act", lambda: controller.leads)
     return Roles(webhook, controller, time.monotonic() - began)
 
 

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import os
 import sys
-from pathlib import Path
 
+from tests import ROOT
 from tests.demo.place import Place
 
-ROOT = Path(__file__).resolve().parents[2]
 WEBHOOK = (sys.executable, "-m", "webhook")
 """Runs `habitat-webhook` in `environment`."""
 

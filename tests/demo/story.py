@@ -11,10 +11,10 @@ from pathlib import Path
 import yaml
 
 from tests.controlplane.client import Cluster, WaitError, wait_for
-from tests.demo.install import Roles
 from tests.demo.place import DEMO, Place
 from tests.demo.programs import WEBHOOK, environment, export
 from tests.demo.rings import Member, members, problems
+from tests.demo.roles import Roles
 from tests.demo.terminal import command, heading, output, paint, paragraph, say, table
 from tests.support.manifests import DEPLOY, install
 
@@ -27,7 +27,7 @@ def tell(place: Place, roles: Roles) -> list[str]:
     wrong = _installed(place, roles) + _rings_form(place.cluster)
     if place.own:
         wrong += habitat(place.cluster, "status", "-n", DEMO, only="2 rings")
-    return wrong + roles.controller.complaints()
+    return wrong + roles.complaints()
 
 
 def _installed(place: Place, roles: Roles) -> list[str]:

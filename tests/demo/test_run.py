@@ -22,6 +22,7 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
+from tests import ROOT
 from tests.controlplane.client import Cluster, existing_cluster, wait_for
 from tests.controlplane.cluster import ControlPlane
 from tests.demo import story
@@ -30,7 +31,6 @@ from tests.support.controller_rights import ACCOUNT, NAMESPACE, SERVE_ACCOUNT, u
 from tests.support.manifests import DEPLOY, as_text, parse
 from webhook.controller.rings.pods import SELECTOR
 
-PROJECT = Path(__file__).resolve().parents[2]
 COMMAND = [sys.executable, "-m", "tests.demo"]
 SCREEN_LINES, SCREEN_COLUMNS = 45, 100
 VOLUME = {
@@ -55,7 +55,7 @@ class Run:
 def running(last: str, *command: str) -> Iterator[Run]:
     """One that stays up, as far as the first line that contains `last`."""
     settings = os.environ | {"COLUMNS": str(SCREEN_COLUMNS), "KUBECONFIG": "/nonexistent"}
-    with subprocess.Popen(command, cwd=PROJECT, stdout=subprocess.PIPE, text=True, env=settings) as process:
+    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, env=settings) as process:
         assert process.stdout is not None
         lines = []
         try:
@@ -103,7 +103,7 @@ def test_two_rings_form(run: Run) -> None:
 
 
 def assert_works(export: str, command: str) -> None:
-    done = subprocess.run(["sh", "-c", f"{export}\n{command}"], capture_output=True, text=True, cwd=PROJECT)
+    done = subprocess.run(["sh", "-c", f"{export}\n{command}"], capture_output=True, text=True, cwd=ROOT)
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
 
 
@@ -216,7 +216,7 @@ def assert_ends(run: Run, *, least: int) -> None:
 
 
 def once(*arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([*COMMAND, "--once", *arguments], cwd=PROJECT, capture_output=True, text=True)
+    return subprocess.run([*COMMAND, "--once", *arguments], cwd=ROOT, capture_output=True, text=True)
 
 
 def test_another_cluster_needs_an_address_and_is_not_touched_without(tmp_path: Path) -> None:

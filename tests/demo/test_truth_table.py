@@ -14,7 +14,7 @@ import pytest
 
 from tests.controlplane.client import Cluster, wait_for
 from tests.policy.making import policy, text_of
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration, unannotated_too
 from webhook.inject import Reason, Situation, inject
 
@@ -126,8 +126,8 @@ def test_the_api_server_decides_as_the_table_says(cluster: Cluster, tmp_path: Pa
     (tmp_path / "policy.yaml").write_text(text_of(POLICY))
     flags = (f"--policy={tmp_path}/policy.yaml", f"--kubeconfig={cluster.kubeconfig}")
     with contextlib.ExitStack() as stack:
-        webhook = stack.enter_context(webhook_server(tmp_path, *flags))
-        cluster.wait("serve to be ready", lambda: webhook.get("/readyz")[0] == 200)
+        webhook = stack.enter_context(WebhookServer(tmp_path, *flags))
+        webhook.wait_ready()
         places = {
             (label, ruled): stack.enter_context(cluster.namespace(labels=LABELS[label]))
             for label in LABELS

@@ -30,7 +30,6 @@ from webhook.cli.serve import serve
 from webhook.controller.settings import ControllerSettings
 from webhook.server.settings import ServeSettings
 
-ROOT = CHART.parents[1]
 KEYLESS = "habitat-webhook-keyless-rings"
 COMMANDS = {"serve": serve, "controller": controller, "image-builder": image_builder}
 

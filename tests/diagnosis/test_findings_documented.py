@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
+from tests import ROOT
 from webhook.annotations.situation import DOCS_URL
 from webhook.controller.rings.findings import BY_CONTROLLER, Code
 from webhook.diagnosis.certificates import CertificateCode
@@ -16,7 +16,7 @@ from webhook.diagnosis.doctor.findings import DoctorCode
 from webhook.diagnosis.rings.causes import Cause
 from webhook.runtime.findings import FindingKind, Severity
 
-DOCS = Path(__file__).parents[2] / "docs"
+DOCS = ROOT / "docs"
 TABLES = {
     "Pods that are not ready": ("troubleshooting.md", Cause),
     "Rings": ("troubleshooting.md", Code),

@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-DOCS = Path(__file__).resolve().parents[2] / "docs"
+from tests import ROOT
+
+DOCS = ROOT / "docs"
 
 _HEADING = re.compile(r"^#+ (.*)$", re.MULTILINE)
 _SECTION = re.compile(r"^#+ (?P<title>.+)\n(?P<text>(?:(?!#+ ).*\n)*)", re.MULTILINE)

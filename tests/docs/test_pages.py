@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from tests import ROOT
 from tests.docs.page import anchors
 from webhook.inject.reasons import Reason
 
-PROJECT = Path(__file__).resolve().parents[2]
-PAGES = [*sorted((PROJECT / "docs").rglob("*.md")), *sorted(PROJECT.glob("*.md"))]
+PAGES = [*sorted((ROOT / "docs").rglob("*.md")), *sorted(ROOT.glob("*.md"))]
 _LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)\s]*))?\)")
 
 
@@ -27,23 +27,23 @@ def test_every_link_inside_the_project_leads_somewhere(page: Path) -> None:
 
 @pytest.mark.parametrize("reason", Reason, ids=lambda r: r.code)
 def test_every_reason_code_has_its_place_in_troubleshooting(reason: Reason) -> None:
-    assert reason.code.lower() in anchors(PROJECT / "docs" / "troubleshooting.md")
+    assert reason.code.lower() in anchors(ROOT / "docs" / "troubleshooting.md")
 
 
 def test_the_order_of_decisions_is_the_one_that_the_code_documents() -> None:
-    page = (PROJECT / "docs" / "troubleshooting.md").read_text()
+    page = (ROOT / "docs" / "troubleshooting.md").read_text()
     order = re.findall(r"^\| <a id=.*?</a>(\w+) \|", page, re.MULTILINE)
-    code = (PROJECT / "webhook" / "inject" / "decide.py").read_text()
+    code = (ROOT / "webhook" / "inject" / "decide.py").read_text()
     assert order == re.findall(r"^\| .* \| ([A-Z]\w+) \|$", code[: code.index('"""', 3)], re.MULTILINE)
 
 
 def test_every_page_can_be_reached_from_the_index() -> None:
     """The index names the pages that readers look for; those lead to the others. Moved pages only lead on."""
-    reached, found = set(), [PROJECT / "docs" / "README.md"]
+    reached, found = set(), [ROOT / "docs" / "README.md"]
     while found:
         page = found.pop().resolve()
         if page.suffix == ".md" and page not in reached:
             reached.add(page)
             found += [page.parent / target for target, _ in _LINK.findall(page.read_text()) if "://" not in target]
-    others = set((PROJECT / "docs").rglob("*.md")) - reached
+    others = set((ROOT / "docs").rglob("*.md")) - reached
     assert [page.name for page in others if "This is now part of" not in page.read_text()] == []

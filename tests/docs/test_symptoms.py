@@ -17,7 +17,7 @@ from tests.controlplane.client import Cluster
 from tests.docs.page import DOCS
 from tests.docs.shop import refusal, register
 from tests.support.relay import relay
-from tests.support.server import webhook_server
+from tests.support.server import WebhookServer
 from tests.support.tls import Files
 
 TABLE = (DOCS / "runbook.md").read_text().partition("## Symptoms")[2].partition("\n## ")[0]
@@ -111,15 +111,15 @@ def test_the_webhook_cannot_ask_for_a_namespace(down: Cluster, tmp_path: Path) -
     with contextlib.ExitStack() as stack:
         with relay(int(port)) as between:
             kubeconfig.write_text(down.kubeconfig.read_text().replace(f":{port}", f":{between.port}"))
-            server = stack.enter_context(webhook_server(tmp_path, f"--kubeconfig={kubeconfig}"))
-            down.wait("serve to know the namespaces", lambda: server.get("/readyz")[0] == 200)
+            server = stack.enter_context(WebhookServer(tmp_path, f"--kubeconfig={kubeconfig}"))
+            server.wait_ready()
         down.kubectl("label", "namespace", "shop", "habitat.sh/injection=enabled")
         register(down, server.url, server.files.ca.read_bytes())
         said(down, "failed calling webhook", "or its label is new, and reading it from the API server failed")
 
 
 def test_the_user_makes_a_mistake(down: Cluster, tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server:
+    with WebhookServer(tmp_path) as server:
         register(down, server.url, server.files.ca.read_bytes())
         words = 'admission webhook "inject.habitat.sh" denied the request'
         assert any(words in row for row in SYMPTOMS)

@@ -16,7 +16,7 @@ from jsonpath import JSONPatch
 from tests.cli.running import jsons
 from tests.golden.cases import RESULTS, SHARED_RINGS, Case, found
 from tests.support.pod_security import violations
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from webhook.annotations.rings import shared_rings
 from webhook.inject import EngineSettings, Situation, apply, inject, uninject
 from webhook.objects.workloads import KubeObject, objects
@@ -29,7 +29,7 @@ SERVED = replace(SETTINGS, commit=commit())
 
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
-    with webhook_server(tmp_path_factory.mktemp("golden"), "--shared-rings", SHARED_RINGS) as running:
+    with WebhookServer(tmp_path_factory.mktemp("golden"), "--shared-rings", SHARED_RINGS) as running:
         yield running
 
 

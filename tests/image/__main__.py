@@ -5,8 +5,9 @@ from __future__ import annotations
 import sys
 
 from deploy.image import dockerfile
+from tests import ROOT
 from tests.image import base, jail, sizes
-from tests.image.build import DOCKERFILE, PROJECT, StepError, build, store
+from tests.image.build import DOCKERFILE, StepError, build, store
 
 
 def main() -> int:
@@ -21,7 +22,7 @@ def main() -> int:
         return 1
     done = image.jail().run(*image.entrypoint, "version", unprivileged=True)
     layer = image.application()
-    print(sizes.text(sizes.rows(sizes.site_packages(layer), PROJECT / "requirements.lock")))
+    print(sizes.text(sizes.rows(sizes.site_packages(layer), ROOT / "requirements.lock")))
     print(f"Their files, beside the base image's own, are below {layer}.")
     print(f"{' '.join(image.entrypoint)} version: {done.stdout.strip() or done.stderr.strip()}")
     return done.returncode

@@ -19,14 +19,14 @@ from pathlib import Path, PurePosixPath
 from deploy.image import context
 from deploy.image.dockerfile import Dockerfile, Instruction
 from deploy.image.settings import Settings
+from tests import ROOT
 from tests.controlplane.cache import KEY_DIGITS, cache_root
 from tests.controlplane.locks import exclusive
 from tests.controlplane.progress import Progress
 from tests.image.base import Base, network, network_files
 from tests.image.jail import Bind, Jail
 
-PROJECT = Path(__file__).resolve().parents[2]
-DOCKERFILE = PROJECT / "Dockerfile"
+DOCKERFILE = ROOT / "Dockerfile"
 UNUSED_SECONDS = 7 * 24 * 3600.0
 
 
@@ -69,7 +69,7 @@ def store() -> Path:
     return folder
 
 
-def build(dockerfile: Dockerfile, bases: Mapping[str, Base], *, directory: Path = PROJECT, **arguments: str) -> Image:
+def build(dockerfile: Dockerfile, bases: Mapping[str, Base], *, directory: Path = ROOT, **arguments: str) -> Image:
     """The last stage.
 
     bases: what each FROM begins with, by its text. arguments: as --build-arg. Raises StepError, and ValueError where

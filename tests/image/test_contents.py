@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from tests import ROOT
 from tests.image import sizes
-from tests.image.build import PROJECT, Image
+from tests.image.build import Image
 from tests.image.conftest import REVISION
 from webhook.runtime.build import FILE
 
@@ -34,7 +35,7 @@ def test_files_are_added_to_the_base_in_one_folder_alone(image: Image) -> None:
 
 
 def test_exactly_the_locked_packages_are_installed(site: Path) -> None:
-    locked = re.findall(r"^(\S+)==(\S+)", (PROJECT / "requirements.lock").read_text(), re.MULTILINE)
+    locked = re.findall(r"^(\S+)==(\S+)", (ROOT / "requirements.lock").read_text(), re.MULTILINE)
     found = {(sizes.normal(d.name), d.version) for d in distributions(path=[str(site)])}
     own = {version for name, version in found if name == sizes.PROJECT}
     assert len(own) == 1
@@ -53,15 +54,15 @@ def test_no_tests_no_caches_and_no_repository_came_along(layer: Path) -> None:
 
 def test_our_own_package_is_whole(site: Path) -> None:
     for name in ("webhook", "certs"):
-        folder = PROJECT / name
+        folder = ROOT / name
         files = {path for kind in ("*.py", "*.json", "py.typed", "*.yaml", "static/*") for path in folder.rglob(kind)}
-        wanted = {path.relative_to(PROJECT) for path in (*files, *([FILE] if name == "webhook" else []))}
+        wanted = {path.relative_to(ROOT) for path in (*files, *([FILE] if name == "webhook" else []))}
         assert {p.relative_to(site) for p in (site / name).rglob("*") if p.suffix != ".pyc" and p.is_file()} == wanted
 
 
 def test_our_licence_is_there(site: Path) -> None:
     (copy,) = site.glob("habitat_webhook-*.dist-info/licenses/LICENSE")
-    assert copy.read_bytes() == (PROJECT / "LICENSE").read_bytes()
+    assert copy.read_bytes() == (ROOT / "LICENSE").read_bytes()
 
 
 def test_every_module_is_compiled_and_nothing_compares_it_with_its_source(site: Path) -> None:
@@ -93,14 +94,14 @@ def test_the_labels_say_what_it_is(image: Image) -> None:
 
 
 def test_the_table_of_sizes_counts_every_file_once(layer: Path, site: Path) -> None:
-    rows = sizes.rows(site, PROJECT / "requirements.lock")
+    rows = sizes.rows(site, ROOT / "requirements.lock")
     assert len(rows) == len(list(distributions(path=[str(site)])))
     whole = sum(path.lstat().st_size for path in layer.rglob("*") if path.is_file() and not path.is_symlink())
     assert whole * 0.99 < sum(row.size for row in rows) <= whole
 
 
 def test_only_our_own_choices_can_be_saved(site: Path) -> None:
-    rows = {row.name: row for row in sizes.rows(site, PROJECT / "requirements.lock")}
+    rows = {row.name: row for row in sizes.rows(site, ROOT / "requirements.lock")}
     assert rows["click"].saved == 0  # flask brings it anyway
     assert rows["werkzeug"].saved is None
     flask = rows["flask"].saved

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from deploy.image import context, dockerfile
-from tests.image.build import DOCKERFILE, PROJECT
+from tests import ROOT
+from tests.image.build import DOCKERFILE
 from tests.image.jail import NOBODY
 
 FOUND = dockerfile.read(DOCKERFILE)
@@ -46,12 +47,10 @@ def test_nothing_is_added_from_elsewhere() -> None:
 
 
 def test_only_what_the_wheel_is_made_of_is_sent_to_the_builder() -> None:
-    sent = {str(path) for path in context.files(PROJECT)}
+    sent = {str(path) for path in context.files(ROOT)}
     folders = ("webhook", "certs", "deploy/examples")
-    files = (
-        path for name in folders for path in (PROJECT / name).rglob("*") if path.is_file() and path.suffix != ".pyc"
-    )
-    code = {str(path.relative_to(PROJECT)) for path in files}
+    files = (path for name in folders for path in (ROOT / name).rglob("*") if path.is_file() and path.suffix != ".pyc")
+    code = {str(path.relative_to(ROOT)) for path in files}
     locks = {"requirements.lock", "requirements-build.lock"}
     assert sent == code | locks | {"pyproject.toml", "setup.py", "README.md", "LICENSE"}
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.image.build import PROJECT
+from tests import ROOT
 
 NEEDED = ("sh", "dirname", "sed", "git", "rm")
 
@@ -33,7 +33,7 @@ def builder(programs: Path, name: str, *, works: bool = True) -> None:
 
 
 def make_image(programs: Path, **variables: str) -> subprocess.CompletedProcess[str]:
-    command = [PROJECT / ".ci" / "image"]
+    command = [ROOT / ".ci" / "image"]
     return subprocess.run(command, capture_output=True, text=True, env={"PATH": str(programs), **variables})
 
 

@@ -17,9 +17,9 @@ from deploy.image.base import PLATFORMS, read
 from deploy.image.build import DOCKERFILE
 from deploy.image.interpreter import Interpreter, unpack
 from deploy.image.stores import store
+from tests import ROOT
 from tests.image import jail
 from tests.image.archives import python_image
-from tests.image.build import PROJECT
 from tests.image.conftest import REVISION
 from tests.support.registry import docker_registry as registry_process
 from webhook import __version__
@@ -52,7 +52,7 @@ def image(base: Image, docker_registry: str, tmp_path_factory: pytest.TempPathFa
     push(base, f"{docker_registry}/python:3")
     command = [sys.executable, "-m", "deploy.image", f"{docker_registry}/habitat-webhook:test", "--push"]
     command += ["--version=0.0.0-test", f"--revision={REVISION}", f"--base={docker_registry}/python:3"]
-    done = subprocess.run([*command, f"--output={archive}"], capture_output=True, text=True, cwd=PROJECT)
+    done = subprocess.run([*command, f"--output={archive}"], capture_output=True, text=True, cwd=ROOT)
     assert done.returncode == 0, done.stderr
     return read(store(str(archive)), HERE, archive.parent)
 

@@ -14,8 +14,9 @@ from typing import Any
 
 import pytest
 
+from tests import ROOT
 from tests.controlplane.cache import GUARD_VARIABLE
-from tests.demo.test_run import PROJECT, Parts, Run, assert_ends, assert_works, follow, leader, running
+from tests.demo.test_run import Parts, Run, assert_ends, assert_works, follow, leader, running
 
 COMMAND = (sys.executable, "-m", "tests.live")
 PAGE = (*COMMAND, "--port=0", "--no-open")
@@ -71,7 +72,7 @@ def test_the_command_of_every_action_works_in_a_shell(run: Run) -> None:
 
 
 def test_a_manifest_is_applied_with_the_words_of_kubectl(run: Run) -> None:
-    manifest = (PROJECT / "deploy" / "examples" / "standalone.yaml").read_text()
+    manifest = (ROOT / "deploy" / "examples" / "standalone.yaml").read_text()
     applied = post(run, "apply", manifest=manifest)
     assert applied["ok"]
     assert [line for line in applied["said"] if line.startswith("deployment.apps/")]
@@ -91,7 +92,7 @@ def test_it_ends_with_everything_that_it_has_started(run: Run) -> None:
 
 @pytest.mark.usefixtures("programs")
 def test_once_tells_how_a_ring_forms_elects_and_heals() -> None:
-    done = subprocess.run([*COMMAND, "--once"], cwd=PROJECT, capture_output=True, text=True)
+    done = subprocess.run([*COMMAND, "--once"], cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     assert done.stdout.count("the ring is whole: 3 pods know each other") == 3
     assert len(set(re.findall(r"(…\w+) leads\n", done.stdout))) >= 2
@@ -102,14 +103,14 @@ WITHOUT = os.environ | {GUARD_VARIABLE: "none"}
 
 
 def test_once_without_the_programs_shows_scenes_and_what_is_missing() -> None:
-    done = subprocess.run([*COMMAND, "--once"], cwd=PROJECT, capture_output=True, text=True, env=WITHOUT)
+    done = subprocess.run([*COMMAND, "--once"], cwd=ROOT, capture_output=True, text=True, env=WITHOUT)
     assert (done.returncode, done.stderr) == (0, "")
     assert "Installing etcd" in done.stdout  # the reason
     assert "--topology=leader" in done.stdout
 
 
 def test_without_the_programs_the_page_is_there_and_says_why() -> None:
-    with subprocess.Popen(PAGE, cwd=PROJECT, stdout=subprocess.PIPE, text=True, env=WITHOUT) as process:
+    with subprocess.Popen(PAGE, cwd=ROOT, stdout=subprocess.PIPE, text=True, env=WITHOUT) as process:
         assert process.stdout is not None
         run = Run(process, process.stdout.readline())
         try:

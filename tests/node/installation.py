@@ -15,10 +15,11 @@ from typing import Any
 import yaml
 from cryptography import x509
 
+from tests import ROOT
 from tests.controlplane.client import Cluster, KubectlError
 from tests.deploy.documented import run as run_documented
 from tests.node import product, standin
-from tests.node.place import PROJECT, inside, namespace
+from tests.node.place import inside, namespace
 from tests.node.pods import Manifest, Pods
 from tests.support.manifests import DEPLOY
 
@@ -84,7 +85,7 @@ class Installation:
         """What `habitat-webhook certs` prints; it has to succeed."""
         command = [*inside(self.cluster), sys.executable, "-m", "webhook", "certs", *arguments]
         command.append(f"--kubeconfig={self.cluster.kubeconfig}")
-        done = subprocess.run(command, capture_output=True, text=True, cwd=PROJECT)
+        done = subprocess.run(command, capture_output=True, text=True, cwd=ROOT)
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
 

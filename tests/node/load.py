@@ -17,14 +17,13 @@ import time
 import urllib.parse
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
-from pathlib import Path
 from typing import Any
 
+from tests import ROOT
 from tests.controlplane.client import Cluster
 from tests.node.place import inside
 from tests.node.pods import Manifest
 
-PROJECT = Path(__file__).resolve().parents[2]
 THREADS, PER_SECOND = 4, 200
 TIMEOUT_SECONDS = 30.0
 
@@ -75,7 +74,7 @@ def load(cluster: Cluster, namespace: str, pod: Manifest) -> Iterator[Load]:
         cluster.wait("the load's rights", lambda: cluster.kubectl(*can, as_=account, check=False).strip() == "yes")
     task = Task(cluster.url, str(cluster.ca), cluster.token(namespace, "default"), namespace, pod)
     command = [*inside(cluster), sys.executable, "-m", "tests.node.load"]
-    process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=PROJECT)
+    process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT)
     try:
         assert process.stdin is not None
         process.stdin.write(json.dumps(asdict(task)) + "\n")

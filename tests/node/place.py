@@ -14,6 +14,7 @@ import subprocess
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+from tests import ROOT
 from tests.controlplane.cache import ProgramError
 from tests.controlplane.client import Cluster, existing_cluster
 from tests.controlplane.locks import FileLock
@@ -22,14 +23,13 @@ from tests.controlplane.toolchain import find_toolchain, required_version
 from tests.image.base import BaseError
 from tests.node import product, standin
 
-PROJECT = Path(__file__).resolve().parents[2]
-NODE = PROJECT.parent / "shared" / "node"
+NODE = ROOT.parent / "shared" / "node"
 MKIMAGE = NODE / "mkimage.py"
 BUILD_SECONDS, UP_SECONDS = 15 * 60, 5 * 60
 """For Kubernetes and containerd from their sources, ten minutes on two cores; and until the node is Ready, 15 s."""
 NETWORK = "habnode"
 IMAGES = (standin, product)
-ARCHIVES = PROJECT / "build"
+ARCHIVES = ROOT / "build"
 
 LOAD = """\
 {image} is not on that cluster's node. It is in {archive}; load it and run again:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 
 import flask
 from selenium.webdriver import Chrome
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import Select, WebDriverWait
 
+from tests import ROOT
 from tests.demo.test_run import running
 from tests.live.test_run import PAGE, address
 from tests.playground.browser import browser, missing, resize
@@ -21,7 +21,7 @@ from webhook.playground.feed import Feed
 from webhook.playground.page import page
 from webhook.playground.server import computing, listening, serving
 
-DOCS = Path(__file__).parents[2] / "docs"
+DOCS = ROOT / "docs"
 SIZE = 1200, 720
 LINE = By.XPATH, "//button[contains(., '--topology=leader') and not(contains(., 'injected'))]"
 """An injected line that the picture explains."""

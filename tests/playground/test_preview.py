@@ -5,19 +5,19 @@ from __future__ import annotations
 import json
 import random
 import re
-import time
 from pathlib import Path
 
 import pytest
 
+from tests import ROOT
 from tests.admission.workloads import CASES as APPLIED
 from tests.cli.running import values
 from tests.docs.page import anchors
 from tests.golden.cases import GOLDEN
+from tests.support.work import steps
 from webhook.playground.preview import Preview, PreviewRequest, preview
 from webhook.playground.server import WebhookClient
 
-ROOT = Path(__file__).parents[2]
 TEXTS = ROOT / "tests/admission/texts"
 EXAMPLES = sorted(path for path in GOLDEN.glob("example-*") if (path / "out.yaml").exists())
 DEPLOYMENT = """\
@@ -36,7 +36,6 @@ spec:
         - name: redis
           image: core/redis
 """
-SECONDS = 5
 
 
 def source(folder: Path) -> str:
@@ -263,19 +262,21 @@ def test_values_that_kubernetes_does_not_know_are_answered(webhook: WebhookClien
 
 
 @pytest.mark.parametrize(
-    "text",
+    ("start", "repeated"),
     [
-        "",
-        "\n# nothing\n",
-        "[" * 100_000,
-        "a: &a [x]\n" + "b: [*a, *a]\n" * 10_000,
-        "kind: Pod\nspec:\n  containers:\n" + "  - {name: a}\n" * 10_000,
-        DEPLOYMENT + "          args:\n" + "          - --bind=a\n" * 10_000,
-        DEPLOYMENT + "---\nkind: Deployment\n" * 5_000,
+        ("", ""),
+        ("", "\n# nothing\n"),
+        ("", "[" * 100),
+        ("a: &a [x]\n", "b: [*a, *a]\n"),
+        ("kind: Pod\nspec:\n  containers:\n", "  - {name: a}\n"),
+        (DEPLOYMENT + "          args:\n", "          - --bind=a\n"),
+        (DEPLOYMENT, "---\nkind: Deployment\n"),
     ],
     ids=["empty", "comment", "deep", "aliases", "containers", "args", "documents"],
 )
-def test_hostile_text_is_answered_in_time(webhook: WebhookClient, text: str) -> None:
-    began = time.process_time()
-    preview(PreviewRequest(text), webhook.ask)
-    assert time.process_time() - began < SECONDS
+def test_preview_work_is_linear_in_the_text(webhook: WebhookClient, start: str, repeated: str) -> None:
+    def work(count: int) -> int:
+        return steps(lambda: preview(PreviewRequest(start + repeated * count), webhook.ask))
+
+    work(1)  # imports and caches
+    assert work(1000) <= 11 * work(100)

@@ -6,7 +6,7 @@ import pytest
 
 from tests.controlplane.cluster import ControlPlane
 from tests.server.audited import Audited, flags
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 @pytest.fixture(scope="module")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
     """One server for a module's tests that leave it as they found it."""
-    with webhook_server(tmp_path_factory.mktemp("server")) as running:
+    with WebhookServer(tmp_path_factory.mktemp("server")) as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def faulty(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
     """One with the engine of tests/support/serve.py, for a module's tests that leave it as they found it."""
-    with webhook_server(tmp_path_factory.mktemp("faulty"), faulty=True) as running:
+    with WebhookServer(tmp_path_factory.mktemp("faulty"), faulty=True) as running:
         yield running
 
 

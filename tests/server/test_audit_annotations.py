@@ -9,7 +9,7 @@ from tests.controller.rings.live.installation import deployment
 from tests.controlplane.admission import served_namespace
 from tests.server.audited import Audited
 from tests.support import audit
-from tests.support.server import webhook_server
+from tests.support.server import WebhookServer
 
 
 def decisions(directory: Path, namespace: str) -> list[dict[str, str]]:
@@ -26,7 +26,7 @@ def decisions(directory: Path, namespace: str) -> list[dict[str, str]]:
 def test_audit_log_says_why_and_holds_no_value(audited: Audited, tmp_path: Path) -> None:
     cluster = audited.cluster
     cases = {"good": {}, "surprising": {"topologie": "leader"}, "wrong": {"topology": "hunter2"}}
-    with webhook_server(tmp_path) as server, served_namespace(cluster, server.url, server.files.ca) as namespace:
+    with WebhookServer(tmp_path) as server, served_namespace(cluster, server.url, server.files.ca) as namespace:
         for name, annotations in cases.items():
             cluster.apply(json.dumps(deployment(namespace, name, 1, **annotations)))
         kept = cluster.wait(

@@ -11,8 +11,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.controlplane.client import wait_for
 from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer, wait_for, webhook_server
+from tests.support.server import WebhookServer
 from tests.support.tls import Files, serial
 
 
@@ -22,7 +23,7 @@ def served(server: WebhookServer) -> int:
 
 
 def test_swaps_under_load_cost_no_request_and_no_connection(tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server:
+    with WebhookServer(tmp_path) as server:
         enough, failures, answered, connected = threading.Event(), [], [], []
 
         def keep_posting() -> None:
@@ -44,12 +45,12 @@ def test_swaps_under_load_cost_no_request_and_no_connection(tmp_path: Path) -> N
         for client in clients:
             client.start()
         # A handshake between the writes of the two files would meet half a pair, which is refused, and rightly.
-        wait_for("all connections", lambda: 1 if len(connected) == len(clients) or failures else None)
+        wait_for("all connections", lambda: len(connected) == len(clients) or failures)
         for _ in range(10):
             expected = server.files.issue()
             assert served(server) == expected
             count = len(answered)
-            wait_for("answers after the swap", lambda c=count: 1 if len(answered) > c + 8 or failures else None)
+            wait_for("answers after the swap", lambda c=count: len(answered) > c + 8 or failures)
         enough.set()
         for client in clients:
             client.join()
@@ -96,7 +97,7 @@ def _encrypted_key() -> bytes:
 
 
 def test_unusable_pair_is_ignored_counted_and_logged_once(tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server:
+    with WebhookServer(tmp_path) as server:
         for number, (what, spoil) in enumerate(SPOILED.items(), start=1):
             good = served(server)
             spoil(server.files)
@@ -125,7 +126,7 @@ def test_pair_behind_turned_symlinks_is_read_again(tmp_path: Path) -> None:
     (volume / "..data").symlink_to(tmp_path / "one")
     for name in ("tls.crt", "tls.key", "ca.crt"):
         (volume / name).symlink_to(Path("..data") / name)
-    with webhook_server(tmp_path, files=Files(volume)) as server:
+    with WebhookServer(tmp_path, files=Files(volume)) as server:
         first = served(server)
         (volume / "..new").symlink_to(tmp_path / "two")
         (volume / "..new").rename(volume / "..data")
@@ -134,7 +135,7 @@ def test_pair_behind_turned_symlinks_is_read_again(tmp_path: Path) -> None:
 
 def test_server_without_certificate_starts_and_becomes_ready_with_it(tmp_path: Path) -> None:
     files = Files(tmp_path)
-    with webhook_server(tmp_path, files=files) as server:
+    with WebhookServer(tmp_path, files=files) as server:
         status, text = server.get("/readyz")
         assert status == 503
         assert "certificate" in text
@@ -153,7 +154,7 @@ def test_server_without_certificate_starts_and_becomes_ready_with_it(tmp_path: P
 def test_time_until_expiry_is_a_metric(tmp_path: Path, age: timedelta, valid: bool) -> None:
     files = Files(tmp_path)
     files.issue(days=30, ago=age)
-    with webhook_server(tmp_path, files=files) as server:
+    with WebhookServer(tmp_path, files=files) as server:
         seconds = server.metric("certificate_expires_in_seconds")
         assert (seconds > 0) == valid
         assert abs(seconds - (timedelta(days=30) - age).total_seconds()) < 3600

@@ -11,7 +11,7 @@ from tests.controlplane.admission import served_namespace
 from tests.controlplane.pki import Authority, Pair
 from tests.server.audited import Audited
 from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 
 
 def ask(server: WebhookServer, pair: Pair | None) -> int:
@@ -25,7 +25,7 @@ def ask(server: WebhookServer, pair: Pair | None) -> int:
 def test_a_client_without_the_right_certificate_is_not_answered(tmp_path_factory: pytest.TempPathFactory) -> None:
     ours, other = (Authority(tmp_path_factory.mktemp("ca")) for _ in range(2))
     known, stranger = (ca.client("client", user="api-server") for ca in (ours, other))
-    with webhook_server(tmp_path_factory.mktemp("server"), f"--client-ca={ours.certificate}") as server:
+    with WebhookServer(tmp_path_factory.mktemp("server"), f"--client-ca={ours.certificate}") as server:
         assert ask(server, known) == 200
         for certificate in (None, stranger):
             with pytest.raises((ssl.SSLError, ConnectionError)):
@@ -36,14 +36,14 @@ def test_a_client_without_the_right_certificate_is_not_answered(tmp_path_factory
 
 def test_a_client_ca_that_is_none_is_said_and_no_client_is_served(tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text("nothing")
-    with webhook_server(tmp_path, "--client-ca", str(tmp_path / "ca.pem")) as server:
+    with WebhookServer(tmp_path, "--client-ca", str(tmp_path / "ca.pem")) as server:
         assert "ca.pem has no CA certificate" in server.wait_for_line("certificate not loaded")["message"]
         assert server.get("/readyz")[0] == 503
 
 
 def test_client_ca_admits_a_real_api_server(audited: Audited, tmp_path: Path) -> None:
     with (
-        webhook_server(tmp_path, f"--client-ca={audited.directory}/ca.crt") as server,
+        WebhookServer(tmp_path, f"--client-ca={audited.directory}/ca.crt") as server,
         served_namespace(audited.cluster, server.url, server.files.ca),
     ):
         assert server.reviews_seen() > 0

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer, read_response, request_bytes, webhook_server
+from tests.support.server import WebhookServer, read_response, request_bytes
 
 MOST = 40
 POD = "127.0.0.2"
@@ -19,7 +19,7 @@ POD = "127.0.0.2"
 
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[WebhookServer]:
-    with webhook_server(tmp_path, "--max-connections", str(MOST), "--client-timeout", "300") as running:
+    with WebhookServer(tmp_path, "--max-connections", str(MOST), "--client-timeout", "300") as running:
         yield running
 
 

@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.controlplane.client import wait_for
 from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer, read_response, request_bytes, wait_for, webhook_server
+from tests.support.server import WebhookServer, read_response, request_bytes
 
 
 def switch(server: WebhookServer, pid: int) -> str:
@@ -29,7 +30,7 @@ def logged(server: WebhookServer) -> list[str]:
 
 @pytest.mark.parametrize("whom", ["arbiter", "worker"])
 def test_sighup_brings_all_lines_and_takes_them_away_again_and_no_connection_ends(tmp_path: Path, whom: str) -> None:
-    with webhook_server(tmp_path, "--log-level", "warning") as server, server.connect() as connection:
+    with WebhookServer(tmp_path, "--log-level", "warning") as server, server.connect() as connection:
         pid = server.process.pid if whom == "arbiter" else server.worker
 
         def post(uid: str) -> None:
@@ -47,14 +48,13 @@ def test_sighup_brings_all_lines_and_takes_them_away_again_and_no_connection_end
 
 
 def test_worker_that_comes_later_has_the_level_too(tmp_path: Path) -> None:
-    with webhook_server(tmp_path, "--log-level", "error") as server:
+    with WebhookServer(tmp_path, "--log-level", "error") as server:
         assert switch(server, server.process.pid) == "debug"
         os.kill(server.worker, signal.SIGKILL)
         second = wait_for(
             "another worker",
-            lambda: (
-                next((x["pid"] for x in server.lines() if x["message"] == "serving" and x["pid"] != server.worker), 0)
-                or None
+            lambda: next(
+                (x["pid"] for x in server.lines() if x["message"] == "serving" and x["pid"] != server.worker), 0
             ),
         )
         server.worker = second

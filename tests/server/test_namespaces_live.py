@@ -19,7 +19,7 @@ from tests.support import audit
 from tests.support.controller_rights import NAMESPACE, SERVE, SERVE_ACCOUNT, Installed, installed_as_shipped
 from tests.support.inpod import InPod
 from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
 from webhook.admission.events import POLICY_REFUSED, WARNED
 from webhook.objects import keyless
@@ -63,7 +63,7 @@ class Place:
 @contextlib.contextmanager
 def as_in_pod(directory: Path, pod: InPod, *flags: str) -> Iterator[WebhookServer]:
     always = ("--namespaces=watch", "--events", f"--own-namespace={NAMESPACE}", f"--keyless-rings={KEYLESS}")
-    with webhook_server(directory, *always, *flags, program=pod.command) as server:
+    with WebhookServer(directory, *always, *flags, program=pod.command) as server:
         yield server
 
 
@@ -83,7 +83,7 @@ def place(audited: Audited) -> Iterator[Place]:
         (directory / "webhook").mkdir()
         server = stack.enter_context(as_in_pod(directory / "webhook", in_pod))
         made = Place(cluster, rights, in_pod, server, directory)
-        cluster.wait("serve to be ready", lambda: server.get("/readyz")[0] == 200)
+        server.wait_ready()
         stack.enter_context(cluster.temporary(registration(server.url, server.files.ca.read_bytes())))
         first = made.namespace("first")
         cluster.wait("the webhook to be called", lambda: injected(created(made, first)[1]))
@@ -209,7 +209,7 @@ def test_new_server_waits_for_the_list_of_rings_without_a_key_and_keeps_it(place
         reason = "[-] keyless rings: the controller has not listed the rings without a key in the ConfigMap"
         place.cluster.wait("nothing else to be missing", lambda: server.get("/readyz")[1].startswith(reason))
         list_keyless(place.cluster, f"default.{namespace}")
-        place.cluster.wait("it to be ready", lambda: server.get("/readyz")[0] == 200)
+        server.wait_ready()
         assert not keyed(server, namespace)
         assert reads(server) == 0, "it begins with all namespaces"
         assert keyed(server, place.namespace("with-keys"))
@@ -261,7 +261,7 @@ def test_what_is_said_again_counts_up_and_is_written_at_the_end_of_serve(place: 
         {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "1", "controller": True}
     ]
     with place.another("again") as server:
-        place.cluster.wait("it to be ready", lambda: server.get("/readyz")[0] == 200)
+        server.wait_ready()
         server.review(body, namespace=namespace)
         place.cluster.wait("the event", lambda: events(place, namespace, WARNED))
         for _ in range(4):

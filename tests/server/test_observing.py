@@ -12,9 +12,10 @@ from pathlib import Path
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from tests.controlplane.client import wait_for
 from tests.support.reviews import SERVICE, encoded, pod, review
 from tests.support.serve import SLOW_SECONDS
-from tests.support.server import WebhookServer, request_bytes, wait_for, webhook_server
+from tests.support.server import WebhookServer, request_bytes
 from webhook.runtime.metrics import PREFIX
 from webhook.server.metrics import ServeMetrics
 
@@ -90,7 +91,7 @@ def test_log_holds_no_value_of_variables_or_annotations(server: WebhookServer) -
 
 
 def test_log_level_warning_drops_decisions_and_keeps_refusals(tmp_path: Path) -> None:
-    with webhook_server(tmp_path, "--log-level", "warning") as server:
+    with WebhookServer(tmp_path, "--log-level", "warning") as server:
         server.post(encoded(review()))
         server.post(b"nonsense")
         assert server.wait_for_line("the body is not JSON")["level"] == "warning"
@@ -129,7 +130,7 @@ def test_client_that_leaves_before_its_answer_does_no_harm(faulty: WebhookServer
             obj = pod(SERVICE | {"example.com/large": "x" * size})
             connection.sendall(request_bytes(encoded(review(obj, uid=f"slow-{size}"))))
         faulty.wait_for_line("review", uid=f"slow-{size}")
-    wait_for("the connections' end", lambda: 1 if faulty.metric("connections") == 1 else None)
+    wait_for("the connections' end", lambda: faulty.metric("connections") == 1)
     assert faulty.post(encoded(review()))[0] == 200
     assert faulty.errors("internal") == errors
 
@@ -140,7 +141,7 @@ def resident_kib(pid: int) -> int:
 
 
 def test_memory_stays_flat_over_many_reviews(tmp_path: Path) -> None:
-    with webhook_server(tmp_path) as server, contextlib.closing(server.client()) as client:
+    with WebhookServer(tmp_path) as server, contextlib.closing(server.client()) as client:
         bodies = [encoded(review(pod(SERVICE | {"example.com/padding": "x" * size}))) for size in (10, 5_000, 40_000)]
 
         def post(times: int) -> int:
@@ -155,7 +156,7 @@ def test_memory_stays_flat_over_many_reviews(tmp_path: Path) -> None:
 
 def test_server_answers_on_ipv6_addresses(tmp_path: Path) -> None:
     """As with `listenAddress="[::]"` of the chart."""
-    with webhook_server(tmp_path, "--listen=[::1]:0", "--metrics-listen=[::1]:0") as server:
+    with WebhookServer(tmp_path, "--listen=[::1]:0", "--metrics-listen=[::1]:0") as server:
         said = server.wait_for_line("serving", listen=f"[::1]:{server.port}")
         with contextlib.closing(http.client.HTTPConnection(said["metrics_listen"], timeout=10)) as client:
             client.request("GET", "/livez")

@@ -9,10 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from tests.admission.workloads import workload
+from tests.controlplane.client import wait_for
 from tests.policy.making import text_of
 from tests.policy.test_loaded import BAD, Mounted
 from tests.support.reviews import encoded, review
-from tests.support.server import wait_for, webhook_server
+from tests.support.server import WebhookServer
 from tests.unit.making import a_pod, with_redis
 
 
@@ -44,7 +45,7 @@ def test_everything_a_policy_does_is_in_the_answer(tmp_path: Path) -> None:
             - {name: denied, match: {namespaces: [strict]}, require: [license]}
         """)
     )
-    with webhook_server(tmp_path, "--policy", str(file)) as server:
+    with WebhookServer(tmp_path, "--policy", str(file)) as server:
         answer = server.review(a_pod(with_redis(channel="unstable", org="swordfish")), namespace="shop")
         assert answer["allowed"]
         assert (
@@ -80,7 +81,7 @@ def test_workload_that_comes_under_a_rule_by_its_change_is_refused_and_recorded(
     lab, production = workload(), workload()
     production["spec"]["template"]["metadata"]["labels"]["tier"] = "production"
     labelled = production | {"metadata": {"name": "web", "labels": {"more": "yes"}}}
-    with webhook_server(tmp_path, "--policy", str(file)) as server:
+    with WebhookServer(tmp_path, "--policy", str(file)) as server:
 
         def changed(before: dict[str, Any], after: dict[str, Any]) -> dict[str, Any]:
             body = encoded(review(after, operation="UPDATE", oldObject=before))
@@ -100,7 +101,7 @@ def test_workload_that_comes_under_a_rule_by_its_change_is_refused_and_recorded(
 def test_server_that_has_no_good_policy_yet_is_not_ready_and_decides_nothing(tmp_path: Path) -> None:
     file = tmp_path / "policy.yaml"
     file.write_text(BAD)
-    with webhook_server(tmp_path, "--policy", str(file)) as server:
+    with WebhookServer(tmp_path, "--policy", str(file)) as server:
         status, text = server.get("/readyz")
         assert status == 503
         assert f'[-] policy: {file}:4:15: a rule has no key "forse"' in text
@@ -108,7 +109,7 @@ def test_server_that_has_no_good_policy_yet_is_not_ready_and_decides_nothing(tmp
         assert server.post(encoded(review(a_pod(), namespace="shop")))[0] == 500
         assert (server.metric("policy_generation"), server.metric("policy_last_error")) == (0, 1)
         file.write_text(generation("alpha"))
-        wait_for("the policy", lambda: server.get("/readyz")[0] == 200 or None)
+        server.wait_ready()
         assert server.review(a_pod(), namespace="shop")["allowed"]
         assert (server.metric("policy_generation"), server.metric("policy_last_error")) == (1, 0)
         assert server.metric("policy_rules") == 3
@@ -118,7 +119,7 @@ def test_reload_under_load_mixes_no_generations_and_an_invalid_one_changes_nothi
     mounted = Mounted(tmp_path)
     names = ("alpha", "bravo", "cecil")
     mounted.show(generation("alpha"))
-    with webhook_server(tmp_path, "--policy", str(mounted.file)) as server:
+    with WebhookServer(tmp_path, "--policy", str(mounted.file)) as server:
         over, failures, answers = threading.Event(), [], []
 
         def ask() -> None:
@@ -134,15 +135,13 @@ def test_reload_under_load_mixes_no_generations_and_an_invalid_one_changes_nothi
         for count, name in enumerate(names[1:], start=2):
             refusals = server.metric("policy_loads_total", result="refused")
             mounted.show(BAD)
-            wait_for(
-                "the refusal", lambda n=refusals: server.metric("policy_loads_total", result="refused") > n or None
-            )
+            wait_for("the refusal", lambda n=refusals: server.metric("policy_loads_total", result="refused") > n)
             assert server.metric("policy_last_error") == 1
             assert server.get("/readyz")[0] == 200
             mounted.show(generation(name))
-            wait_for("the reload", lambda n=count: server.metric("policy_generation") == n or None)
+            wait_for("the reload", lambda n=count: server.metric("policy_generation") == n)
             before = len(answers)
-            wait_for("answers", lambda n=before: len(answers) > n + 6 or bool(failures) or None)
+            wait_for("answers", lambda n=before: len(answers) > n + 6 or bool(failures))
         over.set()
         for client in clients:
             client.join()

@@ -15,7 +15,7 @@ import pytest
 
 from tests.controlplane.client import Cluster
 from tests.support.controller_rights import SERVE, SERVE_ACCOUNT, installed
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
 from webhook.inject.reasons import Reason
 from webhook.server.metrics import ServeMetrics
@@ -49,14 +49,14 @@ def place(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterato
             f"--own-namespace={OWN}",
             f"--policy={directory}/policy.yaml",
         )
-        server = stack.enter_context(webhook_server(directory, *flags))
+        server = stack.enter_context(WebhookServer(directory, *flags))
         for name, label in {SHOP: "enabled", PLAIN: "", OFF: "disabled", OWN: "enabled"}.items():
             metadata = {"name": name, "labels": {"habitat.sh/injection": label} if label else {}}
             stack.enter_context(cluster.temporary({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}))
             for made in ("serviceaccounts/default", "configmaps/kube-root-ca.crt"):
                 path = f"/api/v1/namespaces/{name}/{made}"
                 cluster.wait(path, lambda path=path: cluster.request("GET", path)[0] == 200)
-        cluster.wait("serve to be ready", lambda: server.get("/readyz")[0] == 200)
+        server.wait_ready()
         configuration = registration(server.url, server.files.ca.read_bytes(), name="reasons")
         stack.enter_context(cluster.temporary(everything(configuration)))
         cluster.wait("the webhook to be called", lambda: asked(cluster, pod()) and server.reviews_seen())

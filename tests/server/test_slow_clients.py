@@ -12,8 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.controlplane.client import wait_for
 from tests.support.reviews import encoded, pod, review
-from tests.support.server import WebhookServer, read_response, request_bytes, wait_for, webhook_server
+from tests.support.server import WebhookServer, read_response, request_bytes
 from webhook.server.bodies import MAX_BODY, MAX_WAITING_BYTES, Bodies
 from webhook.server.errors import RequestError
 
@@ -24,13 +25,13 @@ CROWD = 40
 @pytest.fixture(scope="module")
 def patient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
     """A server that gives its clients longer than any test lasts."""
-    with webhook_server(tmp_path_factory.mktemp("patient"), "--client-timeout", "300", "--threads", "1") as running:
+    with WebhookServer(tmp_path_factory.mktemp("patient"), "--client-timeout", "300", "--threads", "1") as running:
         yield running
 
 
 @pytest.fixture(scope="module")
 def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
-    with webhook_server(tmp_path_factory.mktemp("strict"), "--client-timeout", "0.2", "--keep-alive", "300") as running:
+    with WebhookServer(tmp_path_factory.mktemp("strict"), "--client-timeout", "0.2", "--keep-alive", "300") as running:
         yield running
 
 
@@ -133,7 +134,7 @@ def test_idle_connection_outlives_the_time_a_request_may_take(strict: WebhookSer
 
 
 def test_idle_connection_is_closed_when_its_time_is_over(tmp_path: Path) -> None:
-    with webhook_server(tmp_path, "--keep-alive", "1") as server, server.connect() as connection:
+    with WebhookServer(tmp_path, "--keep-alive", "1") as server, server.connect() as connection:
         connection.sendall(request_bytes(encoded(review())))
         assert read_response(connection)[0] == 200
         assert connection.recv(1) == b""
@@ -161,7 +162,7 @@ def test_client_that_does_not_read_its_answers_holds_up_nobody(strict: WebhookSe
             for _ in range(100):
                 connection.sendall(body)
         assert strict.post(encoded(review()))[0] == 200
-        wait_for("the server to give up", lambda: 1 if strict.errors("timeout") > before else None)
+        wait_for("the server to give up", lambda: strict.errors("timeout") > before)
     assert strict.errors("timeout") == before + 1
 
 
@@ -173,7 +174,7 @@ def test_answer_larger_than_the_socket_holds_arrives_whole(patient: WebhookServe
     before = patient.metric("reviews_total", reason="Injected")
     with narrow(patient) as connection:
         connection.sendall(request_bytes(encoded(review(made, uid="large"))))
-        wait_for("the answer", lambda: 1 if patient.metric("reviews_total", reason="Injected") > before else None)
+        wait_for("the answer", lambda: patient.metric("reviews_total", reason="Injected") > before)
         status, _, body = read_response(connection)
     assert status == 200
     assert len(body) > 2_000_000
@@ -181,7 +182,7 @@ def test_answer_larger_than_the_socket_holds_arrives_whole(patient: WebhookServe
 
 
 def test_longest_idle_connection_makes_room_for_a_new_one(tmp_path: Path) -> None:
-    with webhook_server(tmp_path, "--max-connections", "10") as server, contextlib.ExitStack() as crowd:
+    with WebhookServer(tmp_path, "--max-connections", "10") as server, contextlib.ExitStack() as crowd:
         idle_ones: list[socket.socket] = []
         for _ in range(10):
             idle_ones.append(crowd.enter_context(server.connect()))
@@ -196,7 +197,7 @@ def test_longest_idle_connection_makes_room_for_a_new_one(tmp_path: Path) -> Non
 
 def test_server_out_of_file_descriptors_goes_on_answering(tmp_path: Path) -> None:
     command = ("sh", "-c", 'ulimit -n 40; exec "$0" -m webhook "$@"', sys.executable)
-    with webhook_server(tmp_path, program=command) as server, contextlib.ExitStack() as flood:
+    with WebhookServer(tmp_path, program=command) as server, contextlib.ExitStack() as flood:
         for _ in range(100):
             flood.enter_context(silent(server))
         for number in range(5):
@@ -210,7 +211,7 @@ def test_large_bodies_together_are_bounded_and_slow_ones_give_way(patient: Webho
         for length in (MAX_BODY, MAX_BODY, MAX_BODY, MAX_WAITING_BYTES - 3 * MAX_BODY):
             slow.append(crowd.enter_context(patient.connect()))
             slow[-1].sendall(request_bytes(b"{", length=length))
-            wait_for("it to arrive", lambda: 1 if patient.metric("in_flight_requests") == len(slow) else None)
+            wait_for("it to arrive", lambda: patient.metric("in_flight_requests") == len(slow))
         assert patient.post(encoded(review()))[0] == 200, "small ones do not count"
         assert patient.errors("overloaded") == before
         assert patient.post(encoded(large_review()))[0] == 200
@@ -249,7 +250,7 @@ def test_port_checks_that_only_connect_are_neither_logged_nor_counted(server: We
     before = server.lines(), server.errors("tls"), server.errors("timeout")
     for _ in range(5):
         server.connect_plain().close()
-    wait_for("the checks to be over", lambda: 1 if server.metric("connections") <= 1 else None)
+    wait_for("the checks to be over", lambda: server.metric("connections") <= 1)
     assert before == (server.lines(), server.errors("tls"), server.errors("timeout"))
 
 

@@ -12,8 +12,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.controlplane.client import wait_for
 from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer, wait_for, webhook_server
+from tests.support.server import WebhookServer
 from webhook.server import settings
 from webhook.server.settings import ServeSettings
 
@@ -34,7 +35,7 @@ def asleep(pid: int) -> Iterator[None]:
 
 
 def test_metrics_are_those_of_all_workers_and_outlive_them(tmp_path: Path) -> None:
-    with webhook_server(tmp_path, "--workers=2") as server:
+    with WebhookServer(tmp_path, "--workers=2") as server:
         one, other = wait_for("two workers", lambda: found if len(found := workers(server)) == 2 else None)
         for sleeper, reviews in ((one, 2), (other, 3)):
             with asleep(sleeper):
@@ -78,8 +79,8 @@ def test_workers_do_not_mix_up_the_reviews_that_they_receive(tmp_path: Path) -> 
                 answered.append(json.loads(client.getresponse().read()).get("response", {}).get("uid", ""))
         return [uid for uid, got in zip(asked, answered, strict=True) if uid != got]
 
-    with webhook_server(tmp_path, "--workers=2") as server:
-        wait_for("two workers", lambda: 1 if len(workers(server)) == 2 else None)
+    with WebhookServer(tmp_path, "--workers=2") as server:
+        wait_for("two workers", lambda: len(workers(server)) == 2)
         with ThreadPoolExecutor(12) as clients:
             assert not [uid for wrong in clients.map(ask, range(12)) for uid in wrong]
         assert server.errors("bad_request") == 0

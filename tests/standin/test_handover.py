@@ -20,7 +20,7 @@ def test_leader_that_dies_while_its_controller_is_suspended_is_replaced_by_the_n
 ) -> None:
     rings = ring.rings
     with rings.controller("second", "--gossip=managed") as second:
-        rings.wait("the second to be ready", lambda: second.get("/readyz")[0] == 200)
+        second.wait_ready()
         assert ring.start(3, topology="leader").well
         assert messages(second) == 0, "the one that stands by says nothing"
         led = f"{LEADER_LABEL}=true"

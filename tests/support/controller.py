@@ -9,7 +9,6 @@ from tests.support.inpod import InPod
 from tests.support.role import RoleProcess
 from webhook.cli.main import main
 
-ROOT = Path(__file__).resolve().parents[2]
 QUICK = ("--lease-duration=3", "--lease-renew=2", "--lease-retry=0.3")
 """Hand-overs in seconds; everything else as shipped."""
 

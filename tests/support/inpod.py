@@ -6,13 +6,12 @@ import sys
 from pathlib import Path
 
 from deploy.image import dockerfile
+from tests import ROOT
 from tests.controlplane.client import Cluster
-
-_PROJECT = Path(__file__).resolve().parents[2]
 
 MALLOC = tuple(
     f"{name}={value}"
-    for setting in dockerfile.read(_PROJECT / "Dockerfile").stages[-1].all("ENV")
+    for setting in dockerfile.read(ROOT / "Dockerfile").stages[-1].all("ENV")
     for name, value in setting.pairs({}).items()
     if name.startswith("MALLOC_")
 )
@@ -28,7 +27,7 @@ class InPod:
     def __init__(self, directory: Path, cluster: Cluster, namespace: str, account: str) -> None:
         host, _, port = cluster.url.removeprefix("https://").rpartition(":")
         variables = {"KUBERNETES_SERVICE_HOST": host, "KUBERNETES_SERVICE_PORT": port}
-        variables["PYTHONPATH"] = str(_PROJECT)
+        variables["PYTHONPATH"] = str(ROOT)
         program = (sys.executable, "-m", "tests.support.podprocess", str(directory))
         self.command = ("env", *MALLOC, *(f"{name}={value}" for name, value in variables.items()), *program)
         directory.mkdir(parents=True)

@@ -14,7 +14,9 @@ from typing import Any
 
 import yaml
 
-DEPLOY = Path(__file__).resolve().parents[2] / "deploy"
+from tests import ROOT
+
+DEPLOY = ROOT / "deploy"
 INSTALL = DEPLOY / "install.yaml"
 RENDERS = Path(__file__).resolve().parents[1] / "deploy" / "renders"
 

@@ -12,8 +12,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Self
 
-from tests.controlplane.client import wait_for
-from tests.controlplane.processes import tail
+from tests import ROOT
+from tests.controlplane.client import WaitError, wait_for
+from tests.controlplane.processes import ProcessError, tail
 from tests.support.forked import started
 
 PATIENCE = 20.0
@@ -30,15 +31,17 @@ class RoleProcess:
         self, program: Callable[[], None] | Sequence[str], *arguments: str, output: Path, first: str, **variables: str
     ) -> None:
         output.parent.mkdir(parents=True, exist_ok=True)
-        self.output = output
+        self.role, self.output = arguments[0], output
         environment = {k: v for k, v in os.environ.items() if not k.startswith("HABITAT_WEBHOOK_")}
-        environment |= {"PYTHONPATH": str(Path(__file__).resolve().parents[2]), **variables}
+        environment |= {"PYTHONPATH": str(ROOT), **variables}
         self.process = started(program, *arguments, log=output, environment=environment, cwd=output.parent)
         try:
             self.first_line = wait_for(f"the line {first!r}", lambda: self.line(first))
-        except AssertionError:
+        except BaseException as error:
             self.kill()
-            raise AssertionError(f"habitat-webhook {arguments[0]} did not start:\n{tail(output)}") from None
+            if isinstance(error, WaitError | json.JSONDecodeError):
+                raise ProcessError(f"habitat-webhook {self.role} did not start:\n{tail(output)}") from None
+            raise
         self.metrics_port = int(self.first_line["metrics_listen"].rpartition(":")[2])
 
     def __enter__(self) -> Self:
@@ -51,6 +54,25 @@ class RoleProcess:
     def pid(self) -> int:
         return self.process.pid
 
+    def check(self) -> None:
+        """Raise ProcessError, with the end of the log, if the process has ended."""
+        if (code := self.process.poll()) is not None:
+            raise ProcessError(f"habitat-webhook {self.role} ended with exit code {code}:\n{tail(self.output)}")
+
+    def wait_until(self, what: str, holds: Callable[[], bool]) -> None:
+        """Wait for what the health port says. Raises WaitError, or ProcessError if the process ends."""
+
+        def attempt() -> bool:
+            self.check()
+            with contextlib.suppress(OSError):  # it has just ended, as the next check says
+                return holds()
+            return False
+
+        wait_for(what, attempt)
+
+    def wait_ready(self) -> None:
+        self.wait_until(f"/readyz of habitat-webhook {self.role}", lambda: self.get("/readyz")[0] == 200)
+
     def lines(self) -> list[dict[str, Any]]:
         """The log so far; fails when a line is not one JSON object."""
         whole = self.output.read_text().rpartition("\n")[0] if self.output.exists() else ""
@@ -58,8 +80,7 @@ class RoleProcess:
 
     def line(self, message: str) -> dict[str, Any] | None:
         """The first line that begins so."""
-        if self.process.poll() is not None:
-            raise AssertionError(f"the process has ended: {tail(self.output)}")
+        self.check()
         return next((line for line in self.lines() if line["message"].startswith(message)), None)
 
     def get(self, path: str) -> tuple[int, str]:

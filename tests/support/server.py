@@ -9,36 +9,23 @@ import os
 import signal
 import socket
 import ssl
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
+from tests.controlplane.client import wait_for
 from tests.support.reviews import encoded, review
 from tests.support.role import PATIENCE, RoleProcess
 from tests.support.serve import misbehaving
 from tests.support.tls import Files
 from webhook.cli.main import main
 
-ROOT = Path(__file__).resolve().parents[2]
-T = TypeVar("T")
-
-
-def wait_for(what: str, find: Callable[[], T | None]) -> T:
-    """The first result that is not None, asked for again and again."""
-    end = time.monotonic() + PATIENCE
-    while (found := find()) is None:
-        if time.monotonic() > end:
-            raise AssertionError(f"waited {PATIENCE:g} s in vain for {what}")
-        time.sleep(0.02)
-    return found
-
 
 class WebhookServer(RoleProcess):
     """Starts `serve`. It calls an API server only when a flag names a kubeconfig.
 
     faulty: with the engine of tests/support/serve.py. program: a command that runs `habitat-webhook`,
-    instead of a fork.
+    instead of a fork. address: in `url`.
     """
 
     def __init__(
@@ -48,6 +35,7 @@ class WebhookServer(RoleProcess):
         files: Files | None = None,
         faulty: bool = False,
         program: Sequence[str] = (),
+        address: str = "127.0.0.1",
     ) -> None:
         self.files = files or Files(directory)
         if files is None:
@@ -59,6 +47,7 @@ class WebhookServer(RoleProcess):
         run = program or (misbehaving if faulty else main)
         super().__init__(run, "serve", *listen, *where, *flags, output=directory / "log", first="serving")
         self.port = int(self.first_line["listen"].rpartition(":")[2])
+        self.url = f"https://{address}:{self.port}"
         self.worker = int(self.first_line["pid"])
         self.trust = self.files.client() if self.files.ca.exists() else None
 
@@ -103,10 +92,6 @@ class WebhookServer(RoleProcess):
             response = client.getresponse()
             return response.status, json.loads(response.read())
 
-    @property
-    def url(self) -> str:
-        return f"https://127.0.0.1:{self.port}"
-
     def review(self, pod: dict[str, Any], *, namespace: str) -> dict[str, Any]:
         """The `response` to the review of a pod that is being created."""
         asked = review(pod, namespace=namespace)
@@ -121,9 +106,6 @@ class WebhookServer(RoleProcess):
 
     def errors(self, kind: str) -> float:
         return self.metric("errors_total", kind=kind)
-
-
-webhook_server = WebhookServer
 
 
 def request_bytes(body: bytes, *, length: int | None = None, extra: str = "") -> bytes:

@@ -17,8 +17,9 @@ NAMES = ("localhost", "127.0.0.1")
 class Files:
     """A directory with ca.crt, tls.crt and tls.key, and the CA to sign further leaves with."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, names: tuple[str, ...] = NAMES) -> None:
         self.directory = directory
+        self.names = names
         self.authority: Authority | None = None
         self.certificate = directory / dev.CERTIFICATE
         self.key = directory / dev.KEY
@@ -26,7 +27,7 @@ class Files:
 
     def issue(self, *, days: int = 30, ago: timedelta = timedelta(0)) -> int:
         """Write a new leaf of the same CA, begun `ago`; returns its serial number."""
-        bundle = dev.issue(NAMES, now=datetime.now(UTC) - ago, ca=self.authority, days=days)
+        bundle = dev.issue(self.names, now=datetime.now(UTC) - ago, ca=self.authority, days=days)
         self.authority = bundle.authority
         dev.write(bundle, self.directory)
         return x509.load_pem_x509_certificate(bundle.certificate).serial_number

@@ -5,12 +5,10 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
-from pathlib import Path
 
 from bench.reviews import SIZES, reviews
+from tests import ROOT
 from tests.support.reviews import answered
-
-ROOT = Path(__file__).resolve().parents[2]
 
 
 def test_reviews_have_the_size_they_claim_and_are_injected() -> None:

@@ -6,11 +6,11 @@ import json
 import re
 from dataclasses import replace
 from datetime import timedelta
-from pathlib import Path
 
 import pytest
 
 from certs.stores import Stored
+from tests import ROOT
 from tests.certs.making import DAY, NAMES, authority, serving
 from tests.controller.certificates.world import CA, TLS, Kept, World
 from webhook.diagnosis.certificates import CertificateCode, CertificateReport, Found, as_json, as_text, report
@@ -152,7 +152,7 @@ def test_what_time_does_is_said(world: World, later: timedelta, expected: list[s
 
 
 def test_every_finding_is_explained_on_the_page_about_certificates() -> None:
-    page = (Path(__file__).parents[3] / "docs/certificates.md").read_text()
+    page = (ROOT / "docs/certificates.md").read_text()
     explained = re.findall(r"`([A-Za-z]+)`", "".join(re.findall(r"^\| (`[A-Z].*?) \|", page, re.MULTILINE)))
     assert set(explained) == {kind.code for kind in CertificateCode}
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 from pathlib import Path
 from typing import Any
 
@@ -79,17 +78,11 @@ def test_control_characters_and_long_names_are_not_repeated() -> None:
     assert found.what.endswith(" " + "x" * 64)
 
 
-def test_megabytes_of_hostile_lines_are_read_in_no_time() -> None:
-    beginnings = [
-        "error: invalid value ",
-        "Can't create directory ",
-        "Failed to load hook: TemplateError ",
-        "The group '",
-    ]
-    lines = [beginning + "Failed to resolve a" * 50_000 for beginning in beginnings] * 12
-    begun = time.process_time()
-    read(lines)
-    assert time.process_time() - begun < 1
+def test_read_takes_only_the_start_of_a_long_line() -> None:
+    """Patterns would take quadratic time for all of it."""
+    color = "\x1b[31m"
+    assert read([color * 100 + "Invalid bind(s), database"]) is not None
+    assert read([color * 1000 + "Invalid bind(s), database"]) is None
 
 
 def test_what_was_waited_for_and_has_come_is_no_reason() -> None:

@@ -17,8 +17,9 @@ from click.testing import Result
 from tests.cli.running import DEPLOYMENT, run
 from tests.controlplane.client import Cluster, wait_for
 from tests.controlplane.cluster import ControlPlane
-from tests.demo.install import Roles, installed
+from tests.demo.install import installed
 from tests.demo.place import LOOPBACK, Place
+from tests.demo.roles import Roles
 from tests.support.controller_rights import NAMESPACE
 from webhook import __version__
 from webhook.diagnosis.check import before

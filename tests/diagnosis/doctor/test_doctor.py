@@ -15,9 +15,9 @@ from tests.cli.api import Api
 from tests.cli.running import by_engine, failure, run, template, workload
 from tests.cli.test_status_unready import crashing
 from tests.controlplane.client import Cluster, wait_for
-from tests.demo.server import Webhook, development_certificates
 from tests.diagnosis.doctor.test_examine import earlier
 from tests.support.ring_pods import injected_pod, stored
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration, shipped
 from webhook.annotations.options import INJECTED
 from webhook.diagnosis.check import trial
@@ -41,13 +41,13 @@ def test_doctor_fix_replaces_pods_that_slipped_through(cluster: Cluster, tmp_pat
             made = workload(template(name, discovery="none"), kind)
             made["spec"] |= {"replicas": 2, "selector": {"matchLabels": {"app": name}}}
             cluster.apply(json.dumps(made | {"metadata": {"name": name, "namespace": namespace}}))
-        certificates = development_certificates(tmp_path, "127.0.0.1")
-        webhook = Webhook(tmp_path, "127.0.0.1", certificates=certificates, kubeconfig=cluster.kubeconfig)
-        cleanup.callback(webhook.stop)
-        webhook.start(lambda: None)
-        webhook.wait_ready(lambda: None)
+        flags = f"--kubeconfig={cluster.kubeconfig}", "--shutdown-delay=0"
+        webhook = cleanup.enter_context(WebhookServer(tmp_path, *flags))
+        webhook.wait_ready()
         wait_for("the pods", lambda: injected() == [False] * 4)
-        cluster.apply(json.dumps(registration(webhook.url, webhook.ca, name=namespace, namespaces=[namespace])))
+        cluster.apply(
+            json.dumps(registration(webhook.url, webhook.files.ca.read_bytes(), name=namespace, namespaces=[namespace]))
+        )
         cleanup.callback(cluster.kubectl, "delete", "mutatingwebhookconfiguration", namespace)
         wait_for("the webhook to be called", lambda: doctor().stdout.count("Restart the workload") == 2)
         result = doctor()

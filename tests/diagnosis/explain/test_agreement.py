@@ -16,7 +16,7 @@ import pytest
 
 from tests.cli.running import run
 from tests.controlplane.client import Cluster, wait_for
-from tests.demo.server import Webhook, development_certificates
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
 from webhook.diagnosis.explain.parts import PARTS, parts
 from webhook.inject import record
@@ -203,16 +203,14 @@ def namespaces(cluster: Cluster, directory: Path) -> Iterator[dict[tuple[str, st
             said = [f"default.habitat.sh/{text}" for text in DEFAULTS.get(labels, ())]
             if said:
                 cluster.kubectl("annotate", "namespace", name, *said)
-        certificates = development_certificates(directory, "127.0.0.1")
-        flags = f"--policy={directory / 'policy.yaml'}", "--shared-rings="
-        kubeconfig = cluster.kubeconfig
-        webhook = Webhook(directory, "127.0.0.1", *flags, certificates=certificates, kubeconfig=kubeconfig)
-        stack.callback(webhook.stop)
-        webhook.start(lambda: None)
-        webhook.wait_ready(lambda: None)
+        flags = f"--policy={directory / 'policy.yaml'}", "--shared-rings=", "--shutdown-delay=0"
+        webhook = stack.enter_context(WebhookServer(directory, *flags, f"--kubeconfig={cluster.kubeconfig}"))
+        webhook.wait_ready()
         for name, changed in CONFIGURATIONS.items():
             own = [namespace for (_, where), namespace in made.items() if where == name]
-            body = registration(webhook.url, webhook.ca, name=f"agreement-{name}-{own[0]}", namespaces=own)
+            body = registration(
+                webhook.url, webhook.files.ca.read_bytes(), name=f"agreement-{name}-{own[0]}", namespaces=own
+            )
             body["webhooks"] = [entry | changed for entry in body["webhooks"]]
             stack.callback(cluster.kubectl, "delete", "mutatingwebhookconfiguration", body["metadata"]["name"])
             cluster.apply(json.dumps(body))

@@ -15,7 +15,7 @@ from tests.controlplane.cluster import ControlPlane
 from tests.policy.making import text_of
 from tests.support import audit
 from tests.support.manifests import named, rendered
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import VALIDATING, registration, unannotated_too
 
 RULES = """
@@ -93,7 +93,7 @@ def place(programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -
     file.write_text(text_of(RULES))
     with (
         ControlPlane(nodes=1, apiserver_flags=audit.flags(directory, ADMINISTRATOR)) as cluster,
-        webhook_server(directory, "--policy", str(file), f"--kubeconfig={cluster.kubeconfig}") as server,
+        WebhookServer(directory, "--policy", str(file), f"--kubeconfig={cluster.kubeconfig}") as server,
         cluster.namespace(labels={"habitat.sh/injection": "enabled"}) as namespace,
     ):
         configuration = registration(server.url, server.files.ca.read_bytes())

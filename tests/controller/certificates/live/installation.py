@@ -36,7 +36,7 @@ from tests.support.controller_rights import (
     user_name,
 )
 from tests.support.mount import Mount, mounted
-from tests.support.server import WebhookServer, webhook_server
+from tests.support.server import WebhookServer
 from tests.support.tls import Files
 from tests.support.webhook_config import registration
 from webhook.controller.certificates.configurations import LABEL, MANAGED
@@ -259,7 +259,7 @@ def installed(directory: Path) -> Iterator[Installation]:
         rights = installed_as_shipped(cluster, RIGHTS, CERTIFICATES, FENCE)
         mount = stack.enter_context(mounted(cluster, NAMESPACE, TLS, directory / "mount"))
         (directory / "webhook").mkdir()
-        server = stack.enter_context(webhook_server(directory / "webhook", files=Files(mount.directory)))
+        server = stack.enter_context(WebhookServer(directory / "webhook", files=Files(mount.directory)))
         for name in (NAME, FOREIGN):
             mutating = registration(server.url, b"", name=name, namespaces=() if name == NAME else ("nowhere",))
             mutating["metadata"]["labels"][LABEL] = MANAGED if name == NAME else "by-hand"

@@ -213,9 +213,8 @@ def test_large_answers_of_one_namespace_that_do_not_end_keep_no_other_waiting(mo
             stack.callback(thread.join)
         stack.callback(ended.set)
         time.sleep(0.5)  # until they have received enough
-        asked = time.monotonic()
         assert network.fetch_state(large) == ReportedState({}, {})
-        assert time.monotonic() - asked < 4.0
+        assert all(thread.is_alive() for thread in asking)
 
 
 def test_small_answer_does_not_wait_until_a_large_one_is_decoded(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -275,15 +274,16 @@ def test_a_message_that_cannot_be_delivered_says_why() -> None:
 
 def test_a_pod_that_takes_a_message_and_answers_without_an_end_holds_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(line, "CONNECT_SECONDS", 0.5)
+    finished = threading.Event()
 
     def endless(connection: socket.socket) -> None:
         connection.sendall(b"\xff" + bytes(63) + b"\x04\x00")
         for _ in range(100):
             connection.sendall(b"a")
             time.sleep(0.05)
+        finished.set()
 
     with answering(endless) as there:
-        begun = time.monotonic()
         gossip = pod(1, address=f"127.0.0.1:{there.http_port}")
         assert NETWORK.send(gossip, MemberRumor("id2", "127.0.0.1", 0, Health.ALIVE)) is ProbeError.UNREACHABLE
-        assert time.monotonic() - begun < 2.0
+        assert not finished.is_set()

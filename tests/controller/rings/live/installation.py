@@ -19,7 +19,7 @@ from tests.support import audit
 from tests.support.controller import ControllerProcess, controller
 from tests.support.controller_rights import FENCE, RIGHTS, SERVE, SERVE_ACCOUNT, WATCH_SECRETS, shipped
 from tests.support.manifests import as_text
-from tests.support.server import webhook_server
+from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.membership import WHOLE, K
@@ -241,7 +241,7 @@ def installed(directory: Path, *, nodes: int = 3) -> Iterator[Installation]:
         cluster.apply(as_text(shipped(SERVE)))
         flags = ("--namespaces=watch", f"--own-namespace={NAMESPACE}", "--keyless-rings=habitat-webhook-keyless-rings")
         token = f"--kubeconfig={cluster.kubeconfig_for(NAMESPACE, SERVE_ACCOUNT)}"
-        server = stack.enter_context(webhook_server(directory / "webhook", f"--shared-rings={SHARED}", token, *flags))
+        server = stack.enter_context(WebhookServer(directory / "webhook", f"--shared-rings={SHARED}", token, *flags))
         home = {"name": Ring.of(SHARED, "").namespace, "labels": ENABLED}
         cluster.apply(json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": home}))
         cluster.apply(as_text(shipped(*PARTS)))

@@ -31,7 +31,7 @@ def test_standby_writes_nothing_and_takes_over_at_once_when_the_leader_stops(
     rings: Installation, namespace: str
 ) -> None:
     with leading(rings, *SLOW) as first, rings.controller("second", *SLOW) as second:
-        rings.wait("the second to be ready", lambda: second.get("/readyz")[0] == 200)
+        second.wait_ready()
         rings.deploy(namespace, "redis", 3)
         rings.ring(namespace, 3)
         assert (second.leads, second.metric("writes_total"), second.get("/livez")[0]) == (False, 0, 200)
