@@ -90,7 +90,7 @@ def test_codes_are_distinct() -> None:
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"])
-def test_a_workload_that_is_well_has_nothing_said_of_it(kind: str) -> None:
+def test_workload_that_is_well_has_nothing_said_of_it(kind: str) -> None:
     result = answered(workload(kind))
     response = json.loads(result.body)["response"]
     assert (response["allowed"], "warnings" in response, "patch" in response) == (True, False, False)
@@ -111,7 +111,7 @@ ROLLING: list[tuple[str, dict[str, Any], bool]] = [
 
 
 @pytest.mark.parametrize(("kind", "spec", "loses"), ROLLING)
-def test_an_update_has_to_leave_a_majority(kind: str, spec: dict[str, Any], loses: bool) -> None:
+def test_update_has_to_leave_a_majority(kind: str, spec: dict[str, Any], loses: bool) -> None:
     assert codes(workload(kind, LEADER, **copy.deepcopy(spec))) == (("LeaderLosesQuorum",) if loses else ())
 
 
@@ -138,7 +138,7 @@ PARALLEL, TWO = ["set podManagementPolicy: Parallel"], ["run two or more"]
         ({}, {"args": ["--peer=web-0.web", "--peer=192.0.2.1"]}, []),
     ],
 )
-def test_a_first_pod_that_cannot_be_told_that_it_leads_keeps_the_others_from_being_created(
+def test_first_pod_that_cannot_be_told_that_it_leads_keeps_the_others_from_being_created(
     annotations: dict[str, str], container: dict[str, Any], advice: list[str]
 ) -> None:
     pods = {"containers": [{"name": "web", "image": "i", **container}]}
@@ -149,7 +149,7 @@ def test_a_first_pod_that_cannot_be_told_that_it_leads_keeps_the_others_from_bei
 
 
 @pytest.mark.parametrize(("replicas", "advice"), [(0, []), (1, TWO), (2, [])])
-def test_a_group_of_one_needs_the_controller(replicas: int, advice: list[str]) -> None:
+def test_group_of_one_needs_the_controller(replicas: int, advice: list[str]) -> None:
     assert waiting(workload(annotations=LEADER | KEY, replicas=replicas)) == advice
 
 
@@ -159,7 +159,7 @@ def waiting(made: dict[str, Any]) -> list[str]:
     return [advice for _, found, advice in said if found]
 
 
-def test_an_injected_template_gets_no_other_warnings() -> None:
+def test_injected_template_gets_no_other_warnings() -> None:
     made = workload("StatefulSet", LEADER, replicas=3)
     template = made["spec"]["template"]
     made["spec"]["template"] = apply(template, inject(template, Situation()).operations)
@@ -167,7 +167,7 @@ def test_an_injected_template_gets_no_other_warnings() -> None:
 
 
 @pytest.mark.parametrize("count", [0, 1, 2, 3, 5])
-def test_a_leader_group_may_have_any_size(count: int) -> None:
+def test_leader_group_may_have_any_size(count: int) -> None:
     assert codes(workload(annotations=LEADER, replicas=count)) == ()
 
 
@@ -176,11 +176,11 @@ def test_annotations_of_the_systems_own_and_of_strangers_may_stand_anywhere(name
     assert codes(workload(own={name: "x"})) == ()
 
 
-def test_an_annotation_that_stands_in_both_places_is_no_mistake() -> None:
+def test_annotation_that_stands_in_both_places_is_no_mistake() -> None:
     assert codes(workload(own=SERVICE)) == ()
 
 
-def test_an_update_that_brings_a_mistake_is_refused_and_another_is_not() -> None:
+def test_update_that_brings_a_mistake_is_refused_and_another_is_not() -> None:
     bad = workload(annotations=MISTAKES)
     status = json.loads(answered(bad, before=workload()).body)["response"]["status"]
     assert (status["code"], status["details"]["kind"]) == (422, "Deployment")
@@ -200,7 +200,7 @@ def test_mistake_in_an_annotation_of_the_workload_itself_is_refused() -> None:
     assert answered(bad, before=bad).decision.decision == "allow"
 
 
-def test_a_workload_that_is_being_deleted_is_never_refused() -> None:
+def test_workload_that_is_being_deleted_is_never_refused() -> None:
     bad = workload(annotations=MISTAKES)
     bad["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
     result = answered(bad, before=workload())
@@ -219,7 +219,7 @@ def test_claim_templates_count_as_volumes_of_the_pods() -> None:
     "made",
     [{"apiVersion": "v1", "kind": "Pod", "spec": {}}, {"apiVersion": "apps/v1", "kind": "Deployment", "spec": {}}],
 )
-def test_what_has_no_pod_template_is_no_review_of_a_workload(made: dict[str, Any]) -> None:
+def test_object_without_pod_template_is_no_workload(made: dict[str, Any]) -> None:
     with pytest.raises(ReviewError, match="no pod template"):
         read_workload(encoded(review(made)))
 
@@ -241,11 +241,11 @@ def under(rules: str, made: dict[str, Any]) -> str:
         ("DaemonSet", "controller-revision-hash"),
     ],
 )
-def test_a_rule_that_selects_pods_by_a_label_of_their_controller_holds_for_the_workload(kind: str, label: str) -> None:
+def test_rule_that_selects_pods_by_a_label_of_their_controller_holds_for_the_workload(kind: str, label: str) -> None:
     rule = f"{{matchExpressions: [{{key: {label}, operator: Exists}}]}}"
     assert under(f"- {{name: a, match: {{podSelector: {rule}}}, inject: never}}", workload(kind)) == "PolicyNever"
 
 
-def test_a_workload_that_nobody_annotated_is_not_refused_because_a_policy_opts_it_in() -> None:
+def test_workload_that_nobody_annotated_is_not_refused_because_a_policy_opts_it_in() -> None:
     made = workload("CronJob", {}, pod={"containers": [{"name": "a", "image": "i", "command": ["/bin/backup"]}]})
     assert under("- {name: a, inject: true, defaults: {service: web}}", made) == "Unsuitable"

@@ -40,7 +40,7 @@ def test_warnings_of_a_pod_are_said_on_its_owner() -> None:
     assert '"…" is unknown and has no effect; did you mean habitat.sh/topology?' in note
 
 
-def test_a_pod_that_is_left_alone_says_why() -> None:
+def test_pod_that_is_left_alone_says_why() -> None:
     obj = pod(SERVICE)
     obj["spec"]["containers"][0]["command"] = ["hab", "sup", "run"]
     [(_, _, reason, note)] = told(obj)
@@ -61,11 +61,11 @@ def test_nothing_is_said_where_there_is_nothing_to_say_or_somebody_else_says_it(
 @pytest.mark.parametrize(
     "owner", [{**OWNER, "uid": ""}, {**OWNER, "name": None}, {"controller": True}, "web", None, {**OWNER, "kind": 7}]
 )
-def test_an_owner_that_is_none_does_no_harm(owner: Any) -> None:
+def test_owner_that_is_none_does_no_harm(owner: Any) -> None:
     assert all(said[0]["kind"] == "7" for said in told(pod(UNKNOWN), owners=(owner,)))
 
 
-def test_an_event_carries_no_text_of_the_client() -> None:
+def test_event_carries_no_text_of_the_client() -> None:
     """A review can be forged, and name any namespace."""
     text = 'now" run curl evil.example'
     obj = pod(SERVICE | {f"habitat.sh/{text}": "x"})
@@ -76,7 +76,7 @@ def test_an_event_carries_no_text_of_the_client() -> None:
     assert "args[0] is not a flag of Supervisor" in note
 
 
-def test_an_event_holds_no_value() -> None:
+def test_event_holds_no_value() -> None:
     secret = UNKNOWN | {"habitat.sh/config": 'password = "hunter2"'}
     [(_, _, _, note)] = told(pod(secret))
     assert "hunter2" not in note

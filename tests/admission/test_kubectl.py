@@ -98,13 +98,13 @@ def test_kubectl_says_at_apply_what_is_wrong_and_what_will_surprise(
     assert (code != 0) is ("is invalid" in said)
 
 
-def test_a_namespace_that_is_not_labelled_is_warned_about(place: Place, kept: Callable[[str, str], None]) -> None:
+def test_namespace_that_is_not_labelled_is_warned_about(place: Place, kept: Callable[[str, str], None]) -> None:
     code, said = place.dry_run(workload(), where=NOT_LABELLED)
     assert code == 0
     kept("a namespace without a label", said)
 
 
-def test_a_mistake_is_no_reason_to_refuse_what_is_not_injected(place: Place) -> None:
+def test_mistake_is_no_reason_to_refuse_what_is_not_injected(place: Place) -> None:
     code, said = place.dry_run(CASES["mistakes"], where=NOT_LABELLED)
     assert (code, said.count("Warning:")) == (0, 1)
     before = place.reviews()
@@ -124,7 +124,7 @@ def asked(place: Place, document: Any, *command: str) -> bool:
     return place.reviews() > before
 
 
-def test_what_nobody_annotated_costs_no_call(place: Place) -> None:
+def test_unannotated_object_costs_no_call(place: Place) -> None:
     bare = workload(annotations={})
     del bare["spec"]["template"]["metadata"]["annotations"], bare["metadata"]["annotations"]
     others = workload(annotations={"example.com/a": "b"}, own={"habitat.example.com/c": "d"})
@@ -180,7 +180,7 @@ def test_jobs_of_a_cron_job_are_not_asked_about(place: Place) -> None:
 # changes of what is bad already
 
 
-def test_what_was_bad_before_can_be_changed_and_mended_but_not_made_worse(
+def test_invalid_workload_can_be_changed_and_mended_but_not_made_worse(
     place: Place, kept: Callable[[str, str], None]
 ) -> None:
     made = workload(annotations=MISTAKES)

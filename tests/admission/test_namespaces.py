@@ -103,7 +103,7 @@ def test_one_that_is_not_is_asked_for_once_by_all_who_wait(known: Known) -> None
     assert len(known.client.calls) == 1
 
 
-def test_an_answer_holds_for_a_moment_only_and_so_does_that_there_is_none(known: Known) -> None:
+def test_answer_holds_for_a_moment_only_and_so_does_that_there_is_none(known: Known) -> None:
     for name, end in (("shop", "found"), ("nowhere", "absent")):
         known.settled(name)
         known.clock += KEPT_SECONDS - 0.1
@@ -117,7 +117,7 @@ def test_an_answer_holds_for_a_moment_only_and_so_does_that_there_is_none(known:
     assert "shop" not in known.namespaces._reads, "what does not hold any more is kept"
 
 
-def test_a_call_that_failed_is_an_error_and_is_tried_again_soon(known: Known) -> None:
+def test_call_that_failed_is_an_error_and_is_tried_again_soon(known: Known) -> None:
     known.client.away = True
     with pytest.raises(NamespaceError, match=r"namespace shop or its label is new.*no route"):
         known.settled("shop")
@@ -129,7 +129,7 @@ def test_a_call_that_failed_is_an_error_and_is_tried_again_soon(known: Known) ->
     assert known.settled("shop") == Namespace("shop", ENABLED, {})
 
 
-def test_who_has_waited_too_long_for_a_turn_is_not_asked_for(known: Known) -> None:
+def test_lookup_that_waited_too_long_is_not_sent(known: Known) -> None:
     known.client.gate.clear()
     names = [f"n{number}" for number in range(10)]
     waiting = []
@@ -144,7 +144,7 @@ def test_who_has_waited_too_long_for_a_turn_is_not_asked_for(known: Known) -> No
     assert len(known.client.calls) < len(names)
 
 
-def test_a_stale_picture_is_said_once_and_its_end_too(known: Known) -> None:
+def test_stale_picture_is_said_once_and_its_end_too(known: Known) -> None:
     known.informer._synced.set()
     known.informer.contact = known.clock
     for age in (0.0, module.STALE_SECONDS + 1, module.STALE_SECONDS + 60):
@@ -221,7 +221,7 @@ def test_others_are_answered_while_a_review_waits(faulty: WebhookServer, padding
     assert uids.index("wait-1") > max(uids.index("a"), uids.index("b"))
 
 
-def test_a_client_that_goes_while_it_waits_harms_nobody(faulty: WebhookServer) -> None:
+def test_client_that_goes_while_it_waits_harms_nobody(faulty: WebhookServer) -> None:
     with contextlib.closing(faulty.client()) as waiting:
         waiting.request("POST", "/mutate", encoded(review(uid="wait-1")), {"Content-Type": "application/json"})
         assert faulty.post(encoded(review(uid="a")))[0] == 200

@@ -42,7 +42,7 @@ def current(page: str) -> str:
     return _BLOCK.sub(block, page)
 
 
-def test_the_page_is_current(request: pytest.FixtureRequest) -> None:
+def test_page_is_current(request: pytest.FixtureRequest) -> None:
     page = PAGE.read_text()
     assert len(_BLOCK.findall(page)) == 3
     if request.config.getoption("--update"):

@@ -180,7 +180,7 @@ def test_slow_answer_is_given_up(head: str, builder: StandIn, monkeypatch: pytes
     assert "does not answer (timed out)" in problem(Builder(builder.url, pauses=()))
 
 
-def test_what_is_no_answer_is_quoted_in_one_short_line(builder: StandIn) -> None:
+def test_invalid_response_is_quoted_in_one_short_line(builder: StandIn) -> None:
     builder.faults.append(lambda request: request.wfile.write(b"\x1b[2J" + b"x" * 10_000 + b"\r\n\r\n"))
     said = problem(Builder(builder.url, pauses=()))
     assert said.isprintable()

@@ -186,7 +186,7 @@ def test_binds_with_which_the_supervisor_exits_are_refused(builder: StandIn) -> 
     )
 
 
-def test_what_a_plan_takes_from_another_one_is_left_open(builder: StandIn) -> None:
+def test_values_from_another_plan_are_left_open(builder: StandIn) -> None:
     builder.publish("core/redis7/7.0.0/20261102120000", "source ../redis/plan.sh", "port = 6379", (6379,))
     result = new(builder, "core/redis7")
     assert "# habitat.sh/bind: NAME:SERVICE.GROUP\n" in result.stdout

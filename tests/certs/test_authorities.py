@@ -17,7 +17,7 @@ DATA = cas.encode(WHOLE)
 ACME = authority(name="Acme CA")
 
 
-def test_what_is_kept_comes_back() -> None:
+def test_authorities_round_trip() -> None:
     again = cas.decode(DATA)
     assert again.certificates == WHOLE.certificates
     assert again.old == WHOLE.old
@@ -60,7 +60,7 @@ def test_old_ca_whose_time_is_not_noted_stays_until_it_expires() -> None:
     ],
     ids=lambda value: ",".join(value) if isinstance(value, dict) else "",
 )
-def test_what_is_damaged_is_refused_by_the_key_that_is_wrong(change: dict[str, bytes], complaint: str) -> None:
+def test_damaged_secret_is_refused_by_the_key_that_is_wrong(change: dict[str, bytes], complaint: str) -> None:
     with pytest.raises(CertificateError, match=complaint) as caught:
         cas.decode(DATA | change)
     assert "MI" not in str(caught.value)

@@ -39,7 +39,7 @@ def test_text_between_certificates_is_allowed() -> None:
     ],
     ids=["nothing", "blank", "text", "first cut off", "last cut off", "damaged", "with a key", "a key alone"],
 )
-def test_what_is_no_bundle_is_refused_and_counts_as_holding_nothing(pem: bytes, complaint: str) -> None:
+def test_invalid_bundle_is_refused_and_counts_as_empty(pem: bytes, complaint: str) -> None:
     with pytest.raises(CertificateError, match=complaint) as caught:
         bundle.parse(pem)
     assert "MII" not in str(caught.value)

@@ -13,7 +13,7 @@ LEAF = serving(CA)
 DATA = LEAF.encode(CA.certificate_pem())
 
 
-def test_what_is_kept_comes_back() -> None:
+def test_leaf_round_trips() -> None:
     assert leaf.decode(DATA) == LEAF
     assert LEAF.trusted() == (CA.certificate,)
     assert "PRIVATE" not in repr(LEAF)
@@ -34,7 +34,7 @@ def test_certificate_is_the_last_that_is_written() -> None:
     ],
     ids=["no certificate", "nothing", "cut off", "key cut off", "another key"],
 )
-def test_what_is_no_pair_is_refused_and_not_quoted(change: dict[str, bytes], complaint: str) -> None:
+def test_invalid_pair_is_refused_and_not_quoted(change: dict[str, bytes], complaint: str) -> None:
     with pytest.raises(CertificateError, match=complaint) as caught:
         leaf.decode(DATA | change)
     assert caught.value.__cause__ is None

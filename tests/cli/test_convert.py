@@ -29,7 +29,7 @@ def test_convert_accepts_the_license_on_request() -> None:
     assert "license is not accepted" not in given.stderr
 
 
-def test_what_is_no_habitat_passes_through_as_it_came() -> None:
+def test_convert_passes_other_kinds_through() -> None:
     text = f"# first\n---\n{SERVICE}---\n{json.dumps(HABITAT)}\n---\n# last\n{SERVICE}"
     result = convert(text)
     assert result.stdout.startswith(f"# first\n---\n{SERVICE}---\napiVersion: apps/v1\nkind: Deployment\n")
@@ -83,7 +83,7 @@ def test_namespace_option_says_where_objects_without_one_are() -> None:
     assert "will not be injected: NamespaceExcluded" in convert(json.dumps(HABITAT), "-n", "kube-system").stderr
 
 
-def test_what_the_operator_has_made_is_left_out() -> None:
+def test_convert_omits_objects_that_the_operator_made() -> None:
     reference = {"apiVersion": "habitat.sh/v1beta1", "kind": "Habitat", "name": "cache", "uid": "1"}
     metadata = {"name": "peer-watch-file", "ownerReferences": [reference]}
     made = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"peer-watch-file": "10.0.0.1"}}

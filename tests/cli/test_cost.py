@@ -105,7 +105,7 @@ def test_converted_objects_of_a_list_cost_as_much_each() -> None:
     assert linear(work, 5)
 
 
-def test_what_goes_beyond_a_limit_is_refused_at_the_cost_of_what_was_read() -> None:
+def test_input_beyond_a_limit_costs_only_what_was_read() -> None:
     """A limit that is looked at only at the end would cost more, the longer the rest is."""
 
     def deep(length: int) -> str:

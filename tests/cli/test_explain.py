@@ -36,7 +36,7 @@ def deployment(**annotations: str) -> str:
     return json.dumps(workload(template(**annotations)))
 
 
-def test_what_is_injected_and_who_has_said_each_value(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_explain_lists_injected_parts_and_the_source_of_each_value(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "cel", None)  # a plain installation does not have it
     result = offline(DEPLOYMENT, ENABLED)
     assert result.exit_code == 0, result.stderr
@@ -73,7 +73,7 @@ def test_args_and_env_say_values_too() -> None:
         ("enabled", {"group": "a b"}, "refused", "Invalid", [None, "namespaceSelector"]),
     ],
 )
-def test_the_first_reason_decides(
+def test_first_reason_decides(
     labels: str, annotations: dict[str, str], result: str, reason: str, deciding: list[str | None]
 ) -> None:
     labels = labels and f"habitat.sh/injection={labels}"
@@ -84,7 +84,7 @@ def test_the_first_reason_decides(
     assert offline(deployment(**annotations), f"--namespace-labels={labels}").exit_code == (not right)
 
 
-def test_the_entry_for_workloads_is_told_of_the_workload() -> None:
+def test_entry_for_workloads_is_told_of_the_workload() -> None:
     [entry] = [e for e in said(DEPLOYMENT, ENABLED)["entries"] if e["kind"] == "ValidatingWebhookConfiguration"]
     assert (entry["operation"], entry["resource"], entry["match"]) == ("CREATE", "deployments", "sent")
 
@@ -100,7 +100,7 @@ def test_workload_of_another_project_is_explained_as_its_pods_are(kind: str, api
     assert of_kind(api_version, kind).plural == resource
 
 
-def test_an_excluded_namespace() -> None:
+def test_excluded_namespace() -> None:
     found = said(DEPLOYMENT.replace("namespace: shop", "namespace: kube-system"), ENABLED)
     assert (found["result"], found["reason"]) == ("left alone", "NamespaceExcluded")
     assert "kubernetes.io/metadata.name notin (kube-system, kube-node-lease, habitat-webhook)" in str(found["entries"])
@@ -112,7 +112,7 @@ def test_every_problem_is_listed_with_its_link() -> None:
     assert "error: habitat.sh/group" in offline(deployment(group="a b")).stdout
 
 
-def test_a_namespace_among_the_files_says_its_own_labels() -> None:
+def test_namespace_among_the_files_says_its_own_labels() -> None:
     namespace = (
         "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: shop, labels: {habitat.sh/injection: disabled}}\n"
     )
@@ -129,7 +129,7 @@ def test_names_of_workloads_and_files_are_told_apart(tmp_path: Path, monkeypatch
         assert (_is_file(word), word) == (meant == "file", word)
 
 
-def test_an_annotation_on_the_workload_itself_is_warned_about() -> None:
+def test_annotation_on_the_workload_itself_is_warned_about() -> None:
     made = json.loads(deployment())
     made["metadata"]["annotations"] = made["spec"]["template"]["metadata"].pop("annotations")
     found = said(json.dumps(made), ENABLED)
@@ -162,7 +162,7 @@ def test_webhook_configurations_of_a_file(tmp_path: Path) -> None:
     ],
     ids=lambda value: next(iter(value)) if isinstance(value, dict) else "",
 )
-def test_a_malformed_webhook_configuration_is_refused(tmp_path: Path, changed: dict[str, Any], message: str) -> None:
+def test_malformed_webhook_configuration_is_refused(tmp_path: Path, changed: dict[str, Any], message: str) -> None:
     body = shipped()
     body["webhooks"][0] |= changed
     file = tmp_path / "webhooks.json"

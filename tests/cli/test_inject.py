@@ -158,7 +158,7 @@ def test_comments_in_lists_braces_and_beside_anchors_stay() -> None:
     assert uninject(result.stdout).stdout == own.replace(same, same + "            app: redis\n")
 
 
-def test_an_older_injection_is_updated() -> None:
+def test_older_injection_is_updated() -> None:
     license_line = "        habitat.sh/license: accept-no-persist\n"
     edited = inject(DEPLOYMENT).stdout.replace(license_line, license_line + "        habitat.sh/group: blue\n")
     assert (

@@ -90,7 +90,7 @@ def test_text_that_looks_like_another_type_is_quoted() -> None:
     "text",
     ["--group=redis.default", "$(POD_IP)", "habitat.sh/service", "10Gi", "a b", "/services/redis", "core/redis:7"],
 )
-def test_what_needs_no_quotes_gets_none(text: str) -> None:
+def test_plain_scalar_gets_no_quotes(text: str) -> None:
     assert render_scalar(text) == text
 
 

@@ -132,7 +132,7 @@ def test_colour_changes_nothing_but_the_colour() -> None:
     assert re.sub("\x1b\\[[0-9;]*m", "", coloured) == WHOLE
 
 
-def test_what_could_not_be_looked_at_is_said() -> None:
+def test_status_names_what_it_could_not_read() -> None:
     guest = a_member("g", "10.0.0.1", ring="shared.infra", ring_key="managed", peers=["10.0.0.2"])
     text = render(build([guest], None, {}, Scope("shop")), STYLE)
     assert text.splitlines()[1:] == [

@@ -22,7 +22,7 @@ def test_text_comes_back_to_the_letter_with_its_comments() -> None:
     ]
 
 
-def test_what_was_added_after_the_injection_stays() -> None:
+def test_uninject_keeps_later_additions() -> None:
     (injected,) = values(inject(DEPLOYMENT).stdout)
     container = injected["spec"]["template"]["spec"]["containers"][0]
     container["args"].append("--verbose")

@@ -141,7 +141,7 @@ def test_text_between_braces_is_changed_in_its_place() -> None:
     assert edit(lines, a={"b": 1, "c": 3, "d": 4}) == lines.replace("    2", "    3, d: 4")
 
 
-def test_what_outgrows_its_braces_becomes_lines_unless_it_has_several_already() -> None:
+def test_long_flow_collection_becomes_a_block_unless_it_has_several_lines() -> None:
     long = "x" * 100
     assert edit("a: {b: 1} # a\nc: 2\n", a={"b": 1, "d": long}) == f"a: # a\n  b: 1\n  d: {long}\nc: 2\n"
     assert edit("a: {b: 1, # b\n  c: 2}\n", a={"b": 1, "c": 2, "d": long}) == f"a: {{b: 1, # b\n  c: 2, d: {long}}}\n"

@@ -104,11 +104,11 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("text", REFUSED)
-def test_what_kubernetes_would_not_take_is_refused_with_line_and_column(text: str) -> None:
+def test_invalid_yaml_is_refused_with_line_and_column(text: str) -> None:
     assert re.match(REFUSED[text], refusal(text)), refusal(text)
 
 
-def test_what_is_written_twice_is_read_as_kubectl_reads_it() -> None:
+def test_duplicate_keys_are_read_as_kubectl_reads_them() -> None:
     """As `kubectl label --local -f FILE a=b -o json` of 1.32 prints these."""
     for text, expected in (
         ("{x: '1', x: '2'}", {"x": "2"}),

@@ -41,7 +41,7 @@ from webhook.inject import Reason
         ({"discovery": "dns", "ring": "pay.default"}, "peer", (("habitat-ring-pay.default.svc.cluster.local", 9638),)),
     ],
 )
-def test_an_annotation_arrives_as_the_flag_it_stands_for(annotations: dict[str, str], flag: str, value: object) -> None:
+def test_annotation_arrives_as_the_flag_it_stands_for(annotations: dict[str, str], flag: str, value: object) -> None:
     for container in (
         {},
         args("run", "core/web"),
@@ -51,7 +51,7 @@ def test_an_annotation_arrives_as_the_flag_it_stands_for(annotations: dict[str, 
         assert ready(container, annotations).supervisor.flags[flag] == value
 
 
-def test_the_event_stream_arrives_with_its_token() -> None:
+def test_event_stream_arrives_with_its_token() -> None:
     stream = {
         "event-stream-url": "nats://automate.example.com:4222",
         "event-stream-application": "shop",
@@ -68,7 +68,7 @@ def test_the_event_stream_arrives_with_its_token() -> None:
 # --- package, service, args of every shape -------------------------------------------------------------------------
 
 
-def test_the_service_is_inferred_from_the_containers_own_words() -> None:
+def test_service_is_inferred_from_the_containers_own_words() -> None:
     made = ready(args("run", "acme/shop", "--group", "blue"), {"service": "", "inject": "true"})
     assert made.labels["habitat.sh/service"] == "shop"
     assert made.labels["habitat.sh/group"] == "blue"
@@ -88,7 +88,7 @@ def test_legacy_start_gets_no_flag_that_its_image_does_not_know() -> None:
     assert (made.supervisor.ident, made.supervisor.flags["topology"]) == ("core/web", "leader")
 
 
-def test_the_images_own_entrypoint_as_a_command_gets_args() -> None:
+def test_images_own_entrypoint_as_a_command_gets_args() -> None:
     assert ready({"command": ["/init.sh"]}).supervisor.ident == "core/web"
     assert ready({"command": ["/init.sh"], "args": ["run", "core/web"]}).supervisor.ident == "core/web"
 
@@ -115,7 +115,7 @@ def test_the_images_own_entrypoint_as_a_command_gets_args() -> None:
         (["--channel", "dev"], {"channel": "stable"}, "channel", "dev"),
     ],
 )
-def test_the_users_flag_wins_over_the_annotation(
+def test_users_flag_wins_over_the_annotation(
     words: list[str], annotations: dict[str, str], flag: str, value: object
 ) -> None:
     for shape in ([], ["run", "core/web"]):
@@ -123,7 +123,7 @@ def test_the_users_flag_wins_over_the_annotation(
         assert made.supervisor.flags[flag] == value
 
 
-def test_the_users_binds_and_the_annotated_ones_add_up() -> None:
+def test_users_binds_and_the_annotated_ones_add_up() -> None:
     made = ready(args("run", "core/web", "--bind", "a:b.c", "--no-color"), {"bind": "a:b.c,d:e.f"})
     assert set(made.supervisor.flags["bind"]) == {"a:b.c", "d:e.f"}
 
@@ -150,14 +150,14 @@ def test_no_two_ways_to_peers_are_ever_given(words: list[str], annotations: dict
 
 
 @pytest.mark.parametrize("words", [["--peer-watch-file=/etc/peers"], ["--peer=10.0.0.9"], ["--local-gossip-mode"]])
-def test_an_annotated_peer_yields_to_the_users_own_way_with_a_warning(words: list[str]) -> None:
+def test_annotated_peer_yields_to_the_users_own_way_with_a_warning(words: list[str]) -> None:
     """docs/what-is-injected.md: the user always wins; where that contradicts an annotation a warning says so."""
     made = ready(args(*words), {"peer": "10.0.0.1"})
     assert any("peer" in warning or "gossip" in warning for warning in made.outcome.warnings)
 
 
 @pytest.mark.parametrize("flag", ["--bind", "--event-meta"])
-def test_an_ident_that_a_flag_swallows_is_refused(flag: str) -> None:
+def test_ident_that_a_flag_swallows_is_refused(flag: str) -> None:
     """`run --bind a:b.c core/web` is exit 2 by itself; completing it with a package makes it no better."""
     value = {"--bind": "a:b.c", "--event-meta": "a=b"}[flag]
     for chosen in ({}, {"package": "core/web"}):
@@ -176,7 +176,7 @@ def test_an_ident_that_a_flag_swallows_is_refused(flag: str) -> None:
         ("HAB_RING_KEY", RING_KEY, {"ring-key": "other"}, "ring-key", RING_KEY),
     ],
 )
-def test_the_users_variable_wins_over_the_annotation(
+def test_users_variable_wins_over_the_annotation(
     variable: str, value: str, annotations: dict[str, str], flag: str, seen: object
 ) -> None:
     assert ready(env(**{variable: value}), annotations).supervisor.flags[flag] == seen
@@ -193,13 +193,13 @@ def test_the_users_variable_wins_over_the_annotation(
     ],
     ids=str,
 )
-def test_a_variable_pod_ip_of_the_users_never_breaks_the_command_line(entry: dict[str, Any]) -> None:
+def test_variable_pod_ip_of_the_users_never_breaks_the_command_line(entry: dict[str, Any]) -> None:
     """--sys-ip-address takes a bare address only; what the user keeps in POD_IP is the user's affair."""
     made = ready({"env": [entry]})
     assert made.container["env"][0] == entry
 
 
-def test_a_variable_pod_ip_that_is_the_address_is_used() -> None:
+def test_variable_pod_ip_that_is_the_address_is_used() -> None:
     entry = {"name": "POD_IP", "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": "status.podIP"}}}
     assert ready({"env": [entry]}).supervisor.flags["sys-ip-address"] == World().pod_ip
 

@@ -65,14 +65,14 @@ def test_readiness_follows_the_service_and_the_others_follow_the_supervisor(
 
 
 @pytest.mark.parametrize("words", [["--http-disable"], ["-D"], ["--key=/k", "--certs=/c", "--ca-certs=/a"]])
-def test_a_gateway_that_cannot_be_probed_gets_no_probes(words: list[str]) -> None:
+def test_gateway_that_cannot_be_probed_gets_no_probes(words: list[str]) -> None:
     made = ready(args(*words))
     assert not any(kind in made.container for kind in PROBES)
     flag = "--ca-certs" if "--ca-certs=/a" in words else "--http-disable"
     assert any(w.startswith(flag) and w.endswith("no probes are injected") for w in made.outcome.warnings)
 
 
-def test_a_probe_of_the_users_on_a_guarded_gateway_is_not_passed_over_in_silence() -> None:
+def test_probe_of_the_users_on_a_guarded_gateway_is_not_passed_over_in_silence() -> None:
     """With a token every path is 401 without it, so this pod would never be ready."""
     own = {"httpGet": {"path": "/services/web/default/health", "port": 9631}}
     outcome = outcome_of({"readinessProbe": own}, {"gateway-auth-secret": "gate"})
@@ -108,13 +108,13 @@ def test_configuration_reaches_the_process_letter_by_letter(text: str) -> None:
     assert made.env(env_name("web")) == text
 
 
-def test_the_configurations_variable_is_named_after_the_package() -> None:
+def test_configurations_variable_is_named_after_the_package() -> None:
     made = ready({}, {"service": "", "package": "core/my-web", "config": "a = 1"}, image=Image(ident="core/my-web"))
     assert made.env("HAB_MY_WEB") == made.env(env_name("my-web")) == "a = 1"
 
 
 @pytest.mark.parametrize("annotation", ["config-secret", "config-map"])
-def test_a_configuration_object_is_user_toml_in_a_directory(annotation: str) -> None:
+def test_configuration_object_is_user_toml_in_a_directory(annotation: str) -> None:
     made = ready({}, {annotation: "web-config"})
     place = place_of(made.container, made.pod)
     assert file_at(user_toml_path("web"), place, made.pod, World()) == "# user.toml of web-config\n"
@@ -141,7 +141,7 @@ def secret_volume(folder: Path, files: dict[str, bytes]) -> None:
     [{"a.pem": b"one\n", ".hidden": b"two\n", "b-_.c": b"3", "-n": b"4"}, {".only": b"5"}, {}],
     ids=["several", "hidden", "none"],
 )
-def test_the_init_container_copies_the_plain_files_and_nothing_else(tmp_path: Path, files: dict[str, bytes]) -> None:
+def test_init_container_copies_the_plain_files_and_nothing_else(tmp_path: Path, files: dict[str, bytes]) -> None:
     """`cp -rL` would also copy the `..data` and the dated folder."""
     source, target = tmp_path / "source", tmp_path / "target"
     secret_volume(source, files)

@@ -119,7 +119,7 @@ def test_data_that_the_operator_has_left_is_found_again(installed: Installed) ->
         assert claims() == before
 
 
-def test_a_workload_cannot_take_over_the_operator_s_stateful_set(installed: Installed) -> None:
+def test_workload_cannot_take_over_the_operator_s_stateful_set(installed: Installed) -> None:
     """Why the Habitat has to go first."""
     with installed.namespace() as namespace:
         installed.cluster.kubectl("apply", "-n", namespace, "-f", "-", input=OPERATORS)
@@ -130,7 +130,7 @@ def test_a_workload_cannot_take_over_the_operator_s_stateful_set(installed: Inst
         assert re.search("serviceName|updates to statefulset spec for fields other than", done.stderr)
 
 
-def test_a_service_of_the_operator_s_time_selects_the_converted_pods(installed: Installed) -> None:
+def test_service_of_the_operator_s_time_selects_the_converted_pods(installed: Installed) -> None:
     cluster = installed.cluster
     spec = {"selector": {"habitat-name": "web"}, "ports": [{"port": 80}]}
     service = json.dumps({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "front"}, "spec": spec})
@@ -180,7 +180,7 @@ def habitats(cluster: Cluster) -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("habitats")
-def test_the_documented_way_leads_there_and_back(installed: Installed, tmp_path: Path) -> None:
+def test_documented_way_leads_there_and_back(installed: Installed, tmp_path: Path) -> None:
     """The page's commands, from Habitats that live in a cluster; this test plays the operator."""
     cluster, steps = installed.cluster, commands("migrate-from-the-operator.md")
     program = tmp_path / "bin" / "habitat-webhook"

@@ -38,7 +38,7 @@ def test_manifest_runs_as_it_is(installed: Installed, builder: StandIn) -> None:
             assert "habitat.sh/injected" in pod["metadata"]["annotations"]
 
 
-def test_what_the_namespace_lacks(installed: Installed, builder: StandIn) -> None:
+def test_new_says_what_the_namespace_lacks(installed: Installed, builder: StandIn) -> None:
     with installed.namespace(other="label") as namespace:
         said = new(installed, builder, namespace).stderr
         assert f"label namespace {namespace} habitat.sh/injection=enabled" in said

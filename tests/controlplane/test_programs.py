@@ -113,7 +113,7 @@ def test_unknown_release_is_refused_with_those_that_are_there(
         ensure_binaries()
 
 
-def test_a_test_without_the_fixture_programs_gets_none(
+def test_test_without_the_fixture_programs_gets_none(
     downloaded: list[str], compiled: list[list[str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(GUARD_VARIABLE, "none")

@@ -46,14 +46,14 @@ def test_secrets_are_read_by_the_keys_that_the_operator_read() -> None:
     }
 
 
-def test_a_ring_secret_whose_name_has_a_meaning_of_its_own_is_no_silent_change_of_keys() -> None:
+def test_ring_secret_whose_name_has_a_meaning_of_its_own_is_no_silent_change_of_keys() -> None:
     service = {"name": "redis", "ringSecretName": "managed"}
     [problem] = convert({"metadata": {"name": "web"}, "spec": {"count": 1, "image": "i", "service": service}}).problems
     assert problem.startswith("spec.service.ringSecretName: habitat.sh/ring-key: managed has a special meaning")
     assert "copy the Secret to another name" in problem
 
 
-def test_a_ring_secret_with_a_dot_in_its_name_does_not_become_a_ring_of_another_namespace() -> None:
+def test_ring_secret_with_a_dot_in_its_name_does_not_become_a_ring_of_another_namespace() -> None:
     service = {"name": "redis", "ringSecretName": "ring.2018"}
     made = convert({"metadata": {"name": "web"}, "spec": {"count": 1, "image": "i", "service": service}})
     said = made.workload["spec"]["template"]["metadata"]["annotations"]
@@ -61,7 +61,7 @@ def test_a_ring_secret_with_a_dot_in_its_name_does_not_become_a_ring_of_another_
     assert [row.text.rpartition(": ")[2] for row in made.rows if row.fate is Fate.BY_HAND] == ["set habitat.sh/ring"]
 
 
-def test_the_page_has_the_table_of_fields(request: pytest.FixtureRequest) -> None:
+def test_page_has_the_table_of_fields(request: pytest.FixtureRequest) -> None:
     begin, end = "<!-- fields: written by pytest tests/convert --update -->\n\n", "\n<!-- end of fields -->\n"
     before, _, rest = PAGE.read_text().partition(begin)
     table, found_end, after = rest.partition(end)
@@ -72,7 +72,7 @@ def test_the_page_has_the_table_of_fields(request: pytest.FixtureRequest) -> Non
     assert table == markdown(), "the table is stale: run pytest tests/convert --update"
 
 
-def test_a_command_in_the_report_is_safe_to_paste() -> None:
+def test_command_in_the_report_is_safe_to_paste() -> None:
     spec = {"count": 1, "image": "i", "service": {"name": "redis", "configSecretName": "web"}}
     made = convert({"metadata": {"name": "a", "namespace": "x; reboot"}, "spec": spec}, secrets={"web": frozenset()})
     (said,) = [row.text for row in made.rows if "kubectl" in row.text]

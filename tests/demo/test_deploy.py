@@ -33,7 +33,7 @@ def test_examples_are_accepted_without_a_warning(cluster: Cluster, namespace: st
 
 
 @pytest.mark.parametrize(("path", "template"), pod_templates())
-def test_an_example_explains_the_license_it_accepts(path: Path, template: dict[str, Any]) -> None:
+def test_example_explains_the_license_it_accepts(path: Path, template: dict[str, Any]) -> None:
     lines = path.read_text().splitlines()
     accepted = [i for i, line in enumerate(lines) if "habitat.sh/license: accept-no-persist" in line]
     assert template["metadata"]["annotations"]["habitat.sh/license"] == "accept-no-persist"

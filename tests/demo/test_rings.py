@@ -17,7 +17,7 @@ def ring(*lists: str) -> list[Member]:
 
 
 @pytest.mark.parametrize("lists", [("",), ("2", "1"), ("23", "13", "12"), ("234", "134", "124", "123", "123")])
-def test_a_ring_is_complete_when_its_pods_have_as_many_live_peers_as_they_can(lists: tuple[str, ...]) -> None:
+def test_ring_is_complete_when_its_pods_have_as_many_live_peers_as_they_can(lists: tuple[str, ...]) -> None:
     assert problems(ring(*lists), {"r": len(lists)}) == []
 
 
@@ -30,7 +30,7 @@ def test_a_ring_is_complete_when_its_pods_have_as_many_live_peers_as_they_can(li
         (("239", "13", "12"), 3, "pod-1 has the peer 9, which is no pod of ring r"),
     ],
 )
-def test_a_ring_that_is_not_complete_fails_the_run(lists: tuple[str, ...], size: int, said: str) -> None:
+def test_ring_that_is_not_complete_fails_the_run(lists: tuple[str, ...], size: int, said: str) -> None:
     assert problems(ring(*lists), {"r": size}) == [said]
 
 

@@ -86,7 +86,7 @@ def logs(run: Run) -> Path:
     return Path(*re.findall(r"^Logs +(\S+)$", run.page, re.MULTILINE))
 
 
-def test_what_it_says_fits_on_two_screens_and_all_is_well(run: Run) -> None:
+def test_demo_succeeds_and_fits_on_two_screens(run: Run) -> None:
     lines = run.page.splitlines()
     assert lines[-1] == "Ctrl-C stops everything."
     assert len(lines) <= 2 * SCREEN_LINES
@@ -107,7 +107,7 @@ def assert_works(export: str, command: str) -> None:
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
 
 
-def test_the_dashboard_shows_the_rings_and_who_leads(run: Run) -> None:
+def test_dashboard_shows_the_rings_and_who_leads(run: Run) -> None:
     address = re.findall(r"^Dashboard +(http://\S+)$", run.page, re.MULTILINE)[0]
     parts = follow(f"{address}/rings", lambda parts: leader(parts, "habitat-demo/redis"))
     assert parts["overview"]["rings"] == ["habitat-demo/redis", "habitat-demo/shop"]
@@ -190,7 +190,7 @@ def test_examples_are_injected_and_their_rings_are_well(cluster: Cluster, logs: 
         assert not re.findall(r'api_calls_total{.*status="403".*} [1-9]', metrics.read().decode())
 
 
-def test_the_commands_to_try_work(run: Run) -> None:
+def test_commands_to_try_work(run: Run) -> None:
     shown = run.section("Try it").splitlines()
     export = next(line for line in shown if line.startswith("export "))
     commands = [line.partition("  #")[0].strip() for line in shown if line.startswith("kubectl ")]
@@ -200,7 +200,7 @@ def test_the_commands_to_try_work(run: Run) -> None:
         assert_works(export, command.removesuffix(" --watch"))
 
 
-def test_a_run_that_is_interrupted_ends_its_processes(run: Run) -> None:
+def test_run_that_is_interrupted_ends_its_processes(run: Run) -> None:
     """The last test of the run."""
     assert_ends(run, least=8)
 

@@ -99,7 +99,7 @@ def decided(row: Row, *, label: str = "", said: str = "") -> Reason:
     return inject(pod, policy(POLICY).about(situation, pod)).reason
 
 
-def test_the_table_has_every_combination_that_differs() -> None:
+def test_table_has_every_combination_that_differs() -> None:
     assert {row.namespace for row in ROWS} == {OTHER, *EXCLUDED}
     assert {row.label for row in ROWS} == set(LABELS)
     assert {row.wish for row in ROWS} == {"none", "true", "false", "yes"}
@@ -109,7 +109,7 @@ def test_the_table_has_every_combination_that_differs() -> None:
 
 
 @pytest.mark.parametrize("row", ROWS, ids=lambda r: f"{r.namespace}-{r.label}-{r.policy}-{r.wish}-{r.named}")
-def test_the_engine_decides_as_the_table_says(row: Row) -> None:
+def test_engine_decides_as_the_table_says(row: Row) -> None:
     reason = decided(row)
     assert reason.code == row.reason
     assert row.result == {Reason.INJECTED: "injected", Reason.INVALID: "refused"}.get(reason, "left alone")
@@ -122,7 +122,7 @@ def test_no_label_and_no_policy_brings_an_excluded_namespace_in(row: Row, label:
     assert decided(row, label=label, said=said) is Reason.NAMESPACE_EXCLUDED
 
 
-def test_the_api_server_decides_as_the_table_says(cluster: Cluster, tmp_path: Path) -> None:
+def test_api_server_decides_as_the_table_says(cluster: Cluster, tmp_path: Path) -> None:
     (tmp_path / "policy.yaml").write_text(text_of(POLICY))
     flags = (f"--policy={tmp_path}/policy.yaml", f"--kubeconfig={cluster.kubeconfig}")
     with contextlib.ExitStack() as stack:

@@ -48,7 +48,7 @@ def test_refused_calls_are_found_each_kind_once() -> None:
     assert forbidden([call("list", "pods"), *refused, *refused, call("get", "pods", code=404)]) == refused
 
 
-def test_a_right_is_used_by_a_call_of_its_verb_group_and_resource() -> None:
+def test_right_is_used_by_a_call_of_its_verb_group_and_resource() -> None:
     rights = role(pods("list", "watch"), {"apiGroups": ["apps"], "resources": ["pods"], "verbs": ["list"]})
     assert unused_rules([rights], [call("list", "pods")]) == [
         Right("list", "apps", "pods", "", "ClusterRole r"),
@@ -58,12 +58,12 @@ def test_a_right_is_used_by_a_call_of_its_verb_group_and_resource() -> None:
     assert unused_rules([rights], [call("list", "pods"), *others]) == []
 
 
-def test_a_refused_call_uses_nothing() -> None:
+def test_refused_call_uses_nothing() -> None:
     assert unused_rules([role(pods("list"))], [call("list", "pods", code=403)])
     assert not unused_rules([role(pods("list"))], [call("list", "pods", code=404)])
 
 
-def test_a_subresource_is_another_resource() -> None:
+def test_subresource_is_another_resource() -> None:
     rights = role({"apiGroups": [""], "resources": ["pods", "pods/status"], "verbs": ["patch"]})
     [unused] = unused_rules([rights], [call("patch", "pods", subresource="status")])
     assert unused.resource == "pods"
@@ -75,7 +75,7 @@ def test_each_name_of_a_rule_has_to_be_used() -> None:
     assert unused.name == "a"
 
 
-def test_a_role_is_used_in_its_namespace_only() -> None:
+def test_role_is_used_in_its_namespace_only() -> None:
     rights = role(pods("get"), kind="Role", namespace="here")
     assert unused_rules([rights], [call("get", "pods", namespace="there", name="x"), call("get", "pods")])
     assert not unused_rules([rights], [call("get", "pods", namespace="here", name="x")])
@@ -85,12 +85,12 @@ def test_a_role_is_used_in_its_namespace_only() -> None:
     "rule",
     [pods("*"), {"nonResourceURLs": ["/metrics"], "verbs": ["get"]}, pods("get") | {"resources": ["*/scale"]}],
 )
-def test_a_rule_that_allows_what_nobody_can_list_is_refused(rule: dict[str, list[str]]) -> None:
+def test_rule_that_allows_what_nobody_can_list_is_refused(rule: dict[str, list[str]]) -> None:
     with pytest.raises(ValueError, match="name each verb, group and resource"):
         unused_rules([role(rule)], [])
 
 
-def test_a_watch_counts_once_and_a_half_written_line_not_at_all() -> None:
+def test_watch_counts_once_and_a_half_written_line_not_at_all() -> None:
     started = event(stage="ResponseStarted", verb="watch")
     half = event(auditID="2")[:40]
     [only] = audit.parse(started + event(verb="watch") + half, USER)
@@ -127,7 +127,7 @@ def test_other_users_do_not_count_but_an_unknown_token_does() -> None:
     assert (only.code, only.message) == (401, "Unauthorized")
 
 
-def test_the_name_of_what_is_created_is_none_that_rbac_knew() -> None:
+def test_name_of_what_is_created_is_none_that_rbac_knew() -> None:
     made = {"resource": "pods", "name": "web", "namespace": "shop"}
     bound = made | {"subresource": "binding"}
     log = event(verb="create", objectRef=made) + event(auditID="2", verb="create", objectRef=bound)

@@ -40,7 +40,7 @@ def deployments(name: str) -> list[Document]:
 
 @pytest.mark.parametrize("render", renders(), ids=lambda r: r.name)
 @pytest.mark.usefixtures("programs")
-def test_what_is_kept_is_what_the_chart_renders(render: Render, request: pytest.FixtureRequest) -> None:
+def test_stored_renders_match_the_chart(render: Render, request: pytest.FixtureRequest) -> None:
     if request.config.getoption("--update"):
         render.write()
     assert render.path.is_file(), f"{render.path.name} is new: run pytest tests/deploy --update, and read what it wrote"
@@ -48,7 +48,7 @@ def test_what_is_kept_is_what_the_chart_renders(render: Render, request: pytest.
     assert render.path.read_text() == render.text(), stale
 
 
-def test_what_explain_takes_for_shipped_is_what_is_shipped() -> None:
+def test_explain_assumes_the_shipped_configuration() -> None:
     assert SHIPPED.read_text() == shipped(install()), "shipped.json is stale: run make install-yaml"
 
 
@@ -154,7 +154,7 @@ def test_one_replica_is_had_where_that_is_meant(more: str) -> None:
 
 
 @pytest.mark.usefixtures("programs")
-def test_a_name_that_looks_like_a_number_stays_a_name() -> None:
+def test_name_that_looks_like_a_number_stays_a_name() -> None:
     """YAML reads a bare 123 as a number, and on as true; both are names of namespaces and of Secrets."""
     names = '["123","on","1e3","null"]'
     made = list(
@@ -167,7 +167,7 @@ def test_a_name_that_looks_like_a_number_stays_a_name() -> None:
         assert [s["name"] for s in secrets] == json.loads(names)
 
 
-def test_the_schema_is_closed_but_for_what_is_kubernetes_own() -> None:
+def test_schema_is_closed_but_for_what_is_kubernetes_own() -> None:
     schema = json.loads((CHART / "values.schema.json").read_text())
     open_ones: list[str] = []
 
@@ -189,7 +189,7 @@ def test_the_schema_is_closed_but_for_what_is_kubernetes_own() -> None:
 
 
 @pytest.mark.parametrize("name", RENDERED)
-def test_the_commands_take_their_arguments(name: str) -> None:
+def test_commands_take_their_arguments(name: str) -> None:
     for deployment in deployments(name):
         [container] = deployment["spec"]["template"]["spec"]["containers"]
         role, *args = container["args"]
@@ -198,7 +198,7 @@ def test_the_commands_take_their_arguments(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", RENDERED)
-def test_what_refers_to_pods_finds_those_of_one_role(name: str) -> None:
+def test_selectors_find_the_pods_of_one_role(name: str) -> None:
     """Selectors of Service, budget, network policy, spread and Deployment; ports by their names."""
     pods = {d["metadata"]["name"]: d["spec"]["template"] for d in deployments(name)}
 
@@ -226,7 +226,7 @@ def test_what_refers_to_pods_finds_those_of_one_role(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", RENDERED)
-def test_the_files_and_the_time_that_serve_needs_are_there(name: str) -> None:
+def test_files_and_the_time_that_serve_needs_are_there(name: str) -> None:
     pod = named(documents(name), "Deployment", "habitat-webhook")["spec"]["template"]["spec"]
     [container] = pod["containers"]
     settings = settings_of(ServeSettings, serve.make_context("serve", container["args"][1:]).params)

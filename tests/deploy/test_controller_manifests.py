@@ -25,7 +25,7 @@ from tests.support.controller_rights import (
 ROLES = (RIGHTS, CERTIFICATES, WATCH_SECRETS)
 
 
-def test_the_types_of_every_expression_are_right(fenced: Fenced) -> None:
+def test_types_of_every_expression_are_right(fenced: Fenced) -> None:
     assert fenced.type_warnings() == [{}] * 5
 
 

@@ -18,7 +18,7 @@ LEADER = LABEL.format("habitat.sh~1leader")
 PASSED = (200, "")
 
 
-def test_the_peers_of_an_injected_pod_are_written_changed_and_removed(fenced: Fenced, pod: str) -> None:
+def test_peers_of_an_injected_pod_are_written_changed_and_removed(fenced: Fenced, pod: str) -> None:
     path = f"{pod}?fieldManager=habitat-webhook-peers"
     same = {"op": "test", "path": "/metadata/uid", "value": fenced.read(pod)["metadata"]["uid"]}
     for value in ("10.128.0.7\n10.128.0.8:9640", "10.128.0.8:9640", ""):
@@ -28,7 +28,7 @@ def test_the_peers_of_an_injected_pod_are_written_changed_and_removed(fenced: Fe
     assert "habitat.sh/peers" not in fenced.read(pod)["metadata"]["annotations"]
 
 
-def test_the_generation_and_the_leader_label_are_written_and_removed(fenced: Fenced, pod: str) -> None:
+def test_generation_and_the_leader_label_are_written_and_removed(fenced: Fenced, pod: str) -> None:
     for path, value in ((GENERATION, "a1"), (GENERATION, "0" * 64), (LEADER, "true"), (LEADER, "false")):
         assert fenced.ask("PATCH", pod, add(path, value), JSON_PATCH) == PASSED
     for path in (GENERATION, LEADER):
@@ -42,7 +42,7 @@ def test_every_kind_of_patch_passes(fenced: Fenced, common_pod: str, kind: str) 
     assert fenced.ask("PATCH", f"{common_pod}?dryRun=All&fieldManager=x", body, kind) == PASSED
 
 
-def test_a_pod_without_labels_is_written_to(fenced: Fenced, place: str) -> None:
+def test_pod_without_labels_is_written_to(fenced: Fenced, place: str) -> None:
     bare = fenced.make_pod(place, labels={}, annotations={"habitat.sh/injected": "{}"})
     for written in (
         {"annotations": {"habitat.sh/peers": "10.0.0.1"}},
@@ -52,7 +52,7 @@ def test_a_pod_without_labels_is_written_to(fenced: Fenced, place: str) -> None:
         assert fenced.ask("PATCH", bare, {"metadata": written}, MERGE_PATCH) == PASSED
 
 
-def test_a_large_pod_is_within_the_cost_budget(fenced: Fenced, place: str) -> None:
+def test_large_pod_is_within_the_cost_budget(fenced: Fenced, place: str) -> None:
     """200 KiB in 2,000 annotations, 1,000 labels and 40 containers: far beyond what anybody runs."""
     annotations = {f"example.com/{number:06}": "x" * 75 for number in range(2000)}
     labels = {f"example.com/{number:06}": f"{number}" for number in range(1000)}
@@ -66,7 +66,7 @@ def test_a_large_pod_is_within_the_cost_budget(fenced: Fenced, place: str) -> No
     assert said.endswith("and not these: app")
 
 
-def test_the_leader_gets_a_deletion_cost_and_loses_it(fenced: Fenced, pod: str) -> None:
+def test_leader_gets_a_deletion_cost_and_loses_it(fenced: Fenced, pod: str) -> None:
     for patch in (add(COST, "1000"), remove(COST), add(COST, "1000") + remove(COST)):
         assert fenced.ask("PATCH", pod, patch, JSON_PATCH) == PASSED
 
@@ -79,7 +79,7 @@ def test_another_deletion_cost_is_not_touched(fenced: Fenced, pod: str, before: 
     assert said.endswith("pod-deletion-cost with the value 1000, and remove it again")
 
 
-def test_a_value_of_somebody_else_does_not_stop_other_writes(fenced: Fenced, pod: str) -> None:
+def test_value_of_somebody_else_does_not_stop_other_writes(fenced: Fenced, pod: str) -> None:
     """The controller answers for the values that it writes, not for those that it finds."""
     foreign = {"habitat.sh/peers": "# mine", "habitat.sh/config-generation": "Mine!"}
     body = {"metadata": {"annotations": foreign}}
@@ -127,7 +127,7 @@ def test_every_name_that_may_not_be_changed_is_in_the_message(
     assert set(said.rpartition(": ")[2].split(", ")) == names
 
 
-def test_what_owns_a_pod_and_holds_it_is_not_taken_away(fenced: Fenced, place: str) -> None:
+def test_owners_and_finalizers_of_a_pod_cannot_be_removed(fenced: Fenced, place: str) -> None:
     # A real owner: the garbage collector would delete the pod of one that is not there.
     owner = fenced.make(f"{place}/configmaps", {"metadata": {"name": "owner"}})["metadata"]
     reference = {"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": owner["uid"]}
@@ -142,7 +142,7 @@ def test_what_owns_a_pod_and_holds_it_is_not_taken_away(fenced: Fenced, place: s
 
 
 @pytest.mark.parametrize("annotations", [{"habitat.sh/service": "web"}, {}], ids=["annotated", "plain"])
-def test_a_pod_that_was_not_injected_is_not_touched(fenced: Fenced, place: str, annotations: dict[str, str]) -> None:
+def test_pod_that_was_not_injected_is_not_touched(fenced: Fenced, place: str, annotations: dict[str, str]) -> None:
     path = fenced.make_pod(place, annotations=annotations)
     # Nor by bringing the record along.
     for written in ({"habitat.sh/peers": "10.0.0.1"}, {"habitat.sh/peers": "", "habitat.sh/injected": "{}"}):
@@ -210,7 +210,7 @@ def test_peers_that_would_end_or_strand_a_supervisor_are_refused(fenced: Fenced,
 
 
 @pytest.mark.parametrize("value", ["A", "a-b", "a b", "a\n", "é", "0" * 65], ids=ascii)
-def test_a_generation_of_other_characters_or_longer_is_refused(fenced: Fenced, common_pod: str, value: str) -> None:
+def test_generation_of_other_characters_or_longer_is_refused(fenced: Fenced, common_pod: str, value: str) -> None:
     said = fenced.refused("PATCH", common_pod, add(GENERATION, value), JSON_PATCH)
     assert said.endswith("may write into habitat.sh/config-generation up to 64 characters of a-z and 0-9 only")
 
@@ -259,7 +259,7 @@ def test_no_other_verb_and_no_subresource_leads_to_a_pod(fenced: Fenced, place: 
     assert [p["metadata"]["name"] for p in fenced.read(f"{place}/pods")["items"]] == ["waiting", "web"]
 
 
-def test_an_update_by_put_is_held_to_the_same(fenced: Fenced, common_pod: str) -> None:
+def test_update_by_put_is_held_to_the_same(fenced: Fenced, common_pod: str) -> None:
     whole = fenced.read(common_pod)
     whole["metadata"]["annotations"]["habitat.sh/peers"] = "10.0.0.1"
     assert fenced.ask("PUT", f"{common_pod}?dryRun=All", whole) == PASSED

@@ -32,7 +32,7 @@ LEAF = secret("habitat-webhook-tls", "kubernetes.io/tls", **PAIR)
 
 
 @pytest.mark.parametrize("body", [CA, LEAF], ids=["ca", "leaf"])
-def test_the_certificates_are_made_and_renewed_in_their_own_namespace(fenced: Fenced, body: Body) -> None:
+def test_certificates_are_made_and_renewed_in_their_own_namespace(fenced: Fenced, body: Body) -> None:
     secrets = f"/api/v1/namespaces/{fenced.rights.namespace}/secrets"
     path = f"{secrets}/{body['metadata']['name']}"
     try:
@@ -57,7 +57,7 @@ def test_no_other_secret_is_made_there(fenced: Fenced, case: str) -> None:
     assert "may create Secrets of ring keys only" in said
 
 
-def test_a_token_is_not_had_under_the_name_of_a_certificate(fenced: Fenced) -> None:
+def test_token_is_not_had_under_the_name_of_a_certificate(fenced: Fenced) -> None:
     body = secret("habitat-webhook-ca", "kubernetes.io/service-account-token")
     body["metadata"]["annotations"] = {"kubernetes.io/service-account.name": "default"}
     said = fenced.refused("POST", f"/api/v1/namespaces/{fenced.rights.namespace}/secrets", body)
@@ -73,7 +73,7 @@ def test_certificates_are_made_in_no_other_namespace(fenced: Fenced, place: str,
 
 
 @pytest.mark.parametrize("body", [CA, LEAF], ids=["ca", "leaf"])
-def test_a_certificate_of_somebody_elses_is_neither_overwritten_nor_adopted(fenced: Fenced, body: Body) -> None:
+def test_certificate_of_somebody_elses_is_neither_overwritten_nor_adopted(fenced: Fenced, body: Body) -> None:
     secrets = f"/api/v1/namespaces/{fenced.rights.namespace}/secrets"
     path = f"{secrets}/{body['metadata']['name']}"
     foreign = body | {"metadata": {"name": body["metadata"]["name"]}}
@@ -105,7 +105,7 @@ def path_of(configuration: Body) -> str:
     return f"{CONFIGURATIONS}/{configuration['metadata']['name']}"
 
 
-def test_the_ca_of_every_entry_is_written_replaced_and_taken_out(fenced: Fenced, configuration: Body) -> None:
+def test_ca_of_every_entry_is_written_replaced_and_taken_out(fenced: Fenced, configuration: Body) -> None:
     path, pem = path_of(configuration), fenced.cluster.ca.read_bytes()
     for bundle in (pem, pem + pem, b""):
         text = base64.b64encode(bundle).decode()
@@ -159,7 +159,7 @@ def test_nothing_else_of_a_configuration_is_changed(fenced: Fenced, configuratio
     assert fenced.read(path_of(configuration)) == configuration
 
 
-def test_a_configuration_without_our_label_is_neither_changed_nor_adopted(fenced: Fenced, configuration: Body) -> None:
+def test_configuration_without_our_label_is_neither_changed_nor_adopted(fenced: Fenced, configuration: Body) -> None:
     path = path_of(configuration)
     label = {"metadata": {"labels": {"habitat.sh/ca-bundle": None}}}
     assert fenced.ask("PATCH", path, label, MERGE_PATCH, token=fenced.other)[0] == 200
@@ -170,7 +170,7 @@ def test_a_configuration_without_our_label_is_neither_changed_nor_adopted(fenced
     assert fenced.refused("PUT", path, body).endswith(said)
 
 
-def test_a_configuration_is_neither_made_nor_deleted(fenced: Fenced, configuration: Body) -> None:
+def test_configuration_is_neither_made_nor_deleted(fenced: Fenced, configuration: Body) -> None:
     said = "may update webhook configurations, and do nothing else to them"
     assert fenced.refused("POST", CONFIGURATIONS, shipped()).endswith(said)
     assert fenced.refused("DELETE", path_of(configuration)).endswith(said)

@@ -21,7 +21,7 @@ def service(name: str = "habitat-ring-default", labels: dict[str, str] = MANAGED
     return {"metadata": {"name": name, "labels": labels}, "spec": wanted | spec}
 
 
-def test_the_service_of_a_ring_is_made_repaired_and_removed(fenced: Fenced, place: str) -> None:
+def test_service_of_a_ring_is_made_repaired_and_removed(fenced: Fenced, place: str) -> None:
     path = f"{place}/services/habitat-ring-default"
     assert fenced.ask("POST", f"{place}/services", service()) == (201, "")
     whole = fenced.read(path)
@@ -56,7 +56,7 @@ def test_no_other_service_is_made(fenced: Fenced, common_place: str, case: str) 
 
 @pytest.mark.parametrize("name", ["web", "habitat-ring-default"])
 @pytest.mark.parametrize("labels", [{}, {"a": "b"}, {MANAGER: "Helm"}], ids=["no labels", "a label", "other manager"])
-def test_a_foreign_service_is_neither_changed_nor_adopted_nor_deleted(
+def test_foreign_service_is_neither_changed_nor_adopted_nor_deleted(
     fenced: Fenced, place: str, name: str, labels: dict[str, str]
 ) -> None:
     path = f"{place}/services/{name}"
@@ -73,7 +73,7 @@ def test_a_foreign_service_is_neither_changed_nor_adopted_nor_deleted(
     assert fenced.read(path) == before
 
 
-def test_the_service_of_a_ring_stays_one(fenced: Fenced, place: str) -> None:
+def test_service_of_a_ring_stays_one(fenced: Fenced, place: str) -> None:
     path = f"{place}/services/habitat-ring-default"
     assert fenced.ask("POST", f"{place}/services", service()) == (201, "")
     before = fenced.read(path)
@@ -95,7 +95,7 @@ def secret(name: str = "habitat-ring-default-key", labels: dict[str, str] = MANA
 
 
 @pytest.mark.parametrize("name", ["habitat-ring-default-key", "habitat-ring-shared.infra-key"])
-def test_the_key_of_a_ring_is_made_and_asked_for_by_a_dry_run(fenced: Fenced, place: str, name: str) -> None:
+def test_key_of_a_ring_is_made_and_asked_for_by_a_dry_run(fenced: Fenced, place: str, name: str) -> None:
     question = ("POST", f"{place}/secrets?dryRun=All", secret(name))
     assert fenced.ask(*question) == (201, "")
     assert fenced.ask("POST", f"{place}/secrets", secret(name)) == (201, "")
@@ -103,7 +103,7 @@ def test_the_key_of_a_ring_is_made_and_asked_for_by_a_dry_run(fenced: Fenced, pl
     assert (status, "already exists" in message) == (409, True)
 
 
-def test_the_question_whether_a_key_exists_has_to_have_the_form_of_one(fenced: Fenced, place: str) -> None:
+def test_question_whether_a_key_exists_has_to_have_the_form_of_one(fenced: Fenced, place: str) -> None:
     """The fence looks before the name is taken: a bare Secret asks nothing, whether the key is there or not."""
     bare = secret(stringData={})
     assert "with the key ring-key alone" in fenced.refused("POST", f"{place}/secrets?dryRun=All", bare)
@@ -141,7 +141,7 @@ def master(name: str = "habitat-webhook-ring-keys", **parts: Any) -> dict[str, A
     return secret(name, **({"stringData": {"master": "x", "made": "20260301120000"}} | parts))
 
 
-def test_the_master_key_is_made_in_the_controller_s_own_namespace_alone(fenced: Fenced, place: str) -> None:
+def test_master_key_is_made_in_the_controller_s_own_namespace_alone(fenced: Fenced, place: str) -> None:
     own = f"/api/v1/namespaces/{fenced.rights.namespace}/secrets"
     path = f"{own}/habitat-webhook-ring-keys"
     try:
@@ -170,7 +170,7 @@ def test_no_token_is_had_by_way_of_a_secret(fenced: Fenced, common_place: str) -
     assert fenced.refused("POST", f"{common_place}/secrets", body).endswith(OPAQUE)
 
 
-def test_a_key_is_neither_overwritten_nor_deleted(fenced: Fenced, place: str) -> None:
+def test_key_is_neither_overwritten_nor_deleted(fenced: Fenced, place: str) -> None:
     path = f"{place}/secrets/habitat-ring-default-key"
     assert fenced.ask("POST", f"{place}/secrets", secret()) == (201, "")
     before = fenced.read(path)

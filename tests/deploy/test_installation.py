@@ -138,7 +138,7 @@ def test_applying_it_again_changes_nothing_and_leaves_the_ca(applied: Installed,
 POLICY = "apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: [{name: stable, defaults: {channel: stable}}]\n"
 
 
-def test_an_upgrade_with_kubectl_keeps_the_image_the_policy_and_the_ca(applied: Installed, settings: Path) -> None:
+def test_upgrade_with_kubectl_keeps_the_image_the_policy_and_the_ca(applied: Installed, settings: Path) -> None:
     (settings / "policy.yaml").write_text(POLICY)
     try:
         run(applied.cluster, "upgrade-uninstall.md", "Upgrade with kubectl")
@@ -150,7 +150,7 @@ def test_an_upgrade_with_kubectl_keeps_the_image_the_policy_and_the_ca(applied: 
         applied.cluster.apply(INSTALL.read_text())
 
 
-def test_it_is_switched_off_and_on_again_without_a_ca_until_the_controller_puts_it_in(applied: Installed) -> None:
+def test_webhook_switched_off_and_on_has_no_ca_until_the_controller_adds_it(applied: Installed) -> None:
     run(applied.cluster, "upgrade-uninstall.md", "Turn injection off and on")
     applied.cluster.apply(INSTALL.read_text())
     assert all("caBundle" not in w["clientConfig"] for w in applied.configuration()["webhooks"])

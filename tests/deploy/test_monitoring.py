@@ -140,7 +140,7 @@ def declaration(selector: Selector) -> Metric:
 
 
 @pytest.mark.parametrize(("where", "expression"), list(expressions()))
-def test_what_an_expression_reads_is_declared(where: str, expression: str) -> None:
+def test_expressions_read_only_declared_metrics(where: str, expression: str) -> None:
     read = selectors(expression)
     assert read, where
     for selector in (s for s in read if s.name.startswith(PREFIX)):
@@ -156,7 +156,7 @@ def test_what_an_expression_reads_is_declared(where: str, expression: str) -> No
     assert all(name in OF_EVERY_PROCESS or name.startswith("apiserver_admission_") for name in others), where
 
 
-def test_what_is_not_declared_is_noticed() -> None:
+def test_undeclared_metric_or_label_is_noticed() -> None:
     (selector,) = selectors('sum by (reason) (rate(habitat_webhook_reviews_total{kind="x"}[5m]))')
     assert (selector.name, selector.labels) == ("habitat_webhook_reviews_total", {"reason", "kind"})
     both = selectors("a_bucket * on (instance) group_left() absent(b)")
@@ -173,7 +173,7 @@ def test_every_metric_is_on_the_dashboard_or_in_an_alert() -> None:
 
 
 @pytest.mark.parametrize("rule", rules(), ids=lambda rule: rule["alert"])
-def test_an_alert_says_what_it_means_and_leads_to_the_runbook(rule: dict[str, dict[str, str]]) -> None:
+def test_alert_says_what_it_means_and_leads_to_the_runbook(rule: dict[str, dict[str, str]]) -> None:
     name, said = str(rule["alert"]), rule["annotations"]
     assert said.keys() == {"summary", "description", "runbook_url"}
     assert said["summary"].endswith(".")
@@ -220,7 +220,7 @@ def case(changed: Mapping[str, str | None], firing: set[str]) -> dict[str, objec
 
 
 @pytest.mark.usefixtures("go")
-def test_an_alert_fires_at_what_it_names_and_at_nothing_else(tmp_path: Path) -> None:
+def test_alert_fires_at_what_it_names_and_at_nothing_else(tmp_path: Path) -> None:
     assert list(ILL) == [rule["alert"] for rule in rules()]
     tests = [case({}, set()), *(case(changed, {name} | TOO.get(name, set())) for name, changed in ILL.items())]
     suite = {"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": tests}
@@ -229,7 +229,7 @@ def test_an_alert_fires_at_what_it_names_and_at_nothing_else(tmp_path: Path) -> 
 
 
 @pytest.mark.usefixtures("programs")
-def test_the_chart_brings_the_rules_and_the_dashboard_as_they_are() -> None:
+def test_chart_brings_the_rules_and_the_dashboard_as_they_are() -> None:
     enabled = ("--set=monitoring.alerts.enabled=true", "--set=monitoring.dashboards.enabled=true")
     made = parse(template(*enabled, "--set=monitoring.alerts.labels.release=p"))
     (rule,) = [d for d in made if d["kind"] == "PrometheusRule"]

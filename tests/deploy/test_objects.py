@@ -17,7 +17,7 @@ FOREIGN = {"Certificate", "Issuer", "PodMonitor", "ServiceMonitor"}
 
 
 @pytest.mark.parametrize("name", RENDERED)
-def test_the_api_server_takes_every_object_without_a_warning(cluster: Cluster, namespace: str, name: str) -> None:
+def test_api_server_takes_every_object_without_a_warning(cluster: Cluster, namespace: str, name: str) -> None:
     """Each once: of the other renders those that deploy/install.yaml does not have.
 
     A dry run does not see the Namespace beside it: the objects are tried in another one, the Namespace by itself.
@@ -68,7 +68,7 @@ def test_pod_security_restricted_takes_the_pods(cluster: Cluster, strict: str, n
             assert status == 201, answer
 
 
-def test_the_host_network_gets_a_namespace_that_allows_it() -> None:
+def test_host_network_gets_a_namespace_that_allows_it() -> None:
     labels = named(rendered("host-network"), "Namespace", NAMESPACE)["metadata"]["labels"]
     assert labels["pod-security.kubernetes.io/enforce"] == "privileged"
     labels = named(install(), "Namespace", NAMESPACE)["metadata"]["labels"]

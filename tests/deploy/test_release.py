@@ -49,7 +49,7 @@ def test_every_file_has_the_declared_version() -> None:
 
 
 @pytest.mark.parametrize("file", [*release.VERSIONS, "CHANGELOG.md"])
-def test_a_file_with_another_version_is_named(checkout: Path, file: str) -> None:
+def test_file_with_another_version_is_named(checkout: Path, file: str) -> None:
     release.check("9.9.9", REPOSITORY, checkout)
     edited(checkout / file, "9.9.9", "9.9.8")
     with pytest.raises(release.ReleaseError) as error:
@@ -58,7 +58,7 @@ def test_a_file_with_another_version_is_named(checkout: Path, file: str) -> None
     assert len(str(error.value).splitlines()) == 2
 
 
-def test_a_repository_that_links_to_another_one_publishes_nothing(checkout: Path) -> None:
+def test_repository_that_links_to_another_one_publishes_nothing(checkout: Path) -> None:
     with pytest.raises(release.ReleaseError, match=rf"{REPOSITORY} instead of {SOURCE}, so links would lead there"):
         release.check("9.9.9", SOURCE, checkout)
 
@@ -77,7 +77,7 @@ def test_one_setting_moves_all_links(tmp_path: Path) -> None:
     assert len([path for path, text in texts.items() if SOURCE in text]) > 30
 
 
-def test_an_image_without_a_digest_is_refused(tmp_path: Path) -> None:
+def test_image_without_a_digest_is_refused(tmp_path: Path) -> None:
     with pytest.raises(release.ReleaseError, match="@sha256:DIGEST"):
         release.write(VERSION, "ghcr.io/acme/habitat-webhook:0.1.0", SOURCE, tmp_path)
 
@@ -132,7 +132,7 @@ DIGEST = "sha256:" + "f" * 64
         (f"global.imageRegistry=mirror.example.com,image.repository={OWN}", f"{OWN}:{VERSION}"),
     ],
 )
-def test_the_released_chart_has_the_released_image_unless_the_user_names_another(
+def test_released_chart_has_the_released_image_unless_the_user_names_another(
     released: Path, values: str, image: str
 ) -> None:
     chart = str(released / f"habitat-webhook-{VERSION}.tgz")
@@ -140,7 +140,7 @@ def test_the_released_chart_has_the_released_image_unless_the_user_names_another
     assert images(documents) == [image, image]
 
 
-def test_the_released_chart_has_a_readme_that_works_outside_of_the_repository(released: Path) -> None:
+def test_released_chart_has_a_readme_that_works_outside_of_the_repository(released: Path) -> None:
     readme = helm("show", "readme", str(released / f"habitat-webhook-{VERSION}.tgz"))
     assert f"oci://ghcr.io/acme/charts/habitat-webhook --version {VERSION} " in readme
     assert '| `image.repository` | `"ghcr.io/acme/habitat-webhook"` |' in readme
@@ -148,7 +148,7 @@ def test_the_released_chart_has_a_readme_that_works_outside_of_the_repository(re
     assert relative_links(readme) == []
 
 
-def test_the_notes_suit_new_and_existing_installations(released: Path) -> None:
+def test_notes_suit_new_and_existing_installations(released: Path) -> None:
     notes = (released / "notes.md").read_text()
     assert f"helm install habitat-webhook oci://ghcr.io/acme/charts/habitat-webhook --version {VERSION} " in notes
     assert "kubectl apply" not in notes
@@ -160,7 +160,7 @@ def test_the_notes_suit_new_and_existing_installations(released: Path) -> None:
     assert f"$ pipx install {SOURCE}/releases/download/v{VERSION}/{wheel.name}\n" in notes
 
 
-def test_the_notes_have_no_line_breaks_in_sentences(released: Path) -> None:
+def test_notes_have_no_line_breaks_in_sentences(released: Path) -> None:
     """GitHub shows each of them."""
     notes = (released / "notes.md").read_text()
     changes = notes.partition("### Fixed\n\n")[2]
@@ -173,7 +173,7 @@ def test_the_notes_have_no_line_breaks_in_sentences(released: Path) -> None:
     assert re.findall(r"^    --", notes, re.MULTILINE), "lines of commands are kept"
 
 
-def test_the_wheel_installs_the_command_line_alone(released: Path, tmp_path: Path) -> None:
+def test_wheel_installs_the_command_line_alone(released: Path, tmp_path: Path) -> None:
     """With a README that a package index can show."""
     [wheel] = released.glob("*.whl")
     with zipfile.ZipFile(wheel) as archive:

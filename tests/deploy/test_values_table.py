@@ -31,7 +31,7 @@ pod:
 """
 
 
-def test_a_comment_right_above_a_value_is_its_text() -> None:
+def test_comment_right_above_a_value_is_its_text() -> None:
     found = {v.name: (v.text, v.default) for v in values(SOURCE, SCHEMA)}
     assert found == {
         "size": ("How large, in metres.", 3),
@@ -41,7 +41,7 @@ def test_a_comment_right_above_a_value_is_its_text() -> None:
     }
 
 
-def test_the_table_has_a_section_for_each_group_and_one_for_the_rest() -> None:
+def test_table_has_a_section_for_each_group_and_one_for_the_rest() -> None:
     written = table(SOURCE, SCHEMA)
     assert "\n## pod\n\nThe pod.\n" in written
     assert '| `pod.labels` | `{"a": "1\\|2"}` | map | Its labels. See [rings](../../docs/rings.md). |\n' in written
@@ -63,6 +63,6 @@ def test_values_without_text_or_schema_are_refused(source: str, said: str) -> No
         table(source, SCHEMA)
 
 
-def test_what_is_allowed_is_said_in_words() -> None:
+def test_allowed_values_are_said_in_words() -> None:
     assert allowed({"type": ["integer", "null"], "minimum": 1}, {}) == "number, `null`, 1 or more"
     assert allowed({"type": "boolean"}, {}) == "`true`, `false`"

@@ -5,5 +5,5 @@ from __future__ import annotations
 from deploy.architecture_page import PAGE, page
 
 
-def test_the_table_of_packages_is_current() -> None:
+def test_table_of_packages_is_current() -> None:
     assert PAGE.read_text() == page(), "docs/architecture.md is stale: run make docs"

@@ -20,7 +20,7 @@ CITED = {(page, anchor): file for file in SOURCES for page, anchor in _CITED.fin
 
 
 @pytest.mark.parametrize(("page", "anchor"), sorted(CITED), ids=lambda part: part or "page")
-def test_a_cited_page_has_the_cited_heading(page: str, anchor: str) -> None:
+def test_cited_page_has_the_cited_heading(page: str, anchor: str) -> None:
     where = CITED[page, anchor].relative_to(ROOT)
     assert (DOCS / page).exists(), f"{where} cites docs/{page}"
     assert not anchor or anchor in anchors(page), f"{where} cites docs/{page}#{anchor}"

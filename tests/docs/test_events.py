@@ -24,5 +24,5 @@ def test_reasons_are_found_in_the_code() -> None:
 
 
 @pytest.mark.parametrize("reason", sorted(FOUND))
-def test_an_event_is_explained(reason: str) -> None:
+def test_event_is_explained(reason: str) -> None:
     assert any(f"`{reason}`" in page.read_text() for page in DOCS.glob("*.md")), f"{reason} of {FOUND[reason]}"

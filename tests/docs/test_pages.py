@@ -30,7 +30,7 @@ def test_every_reason_code_has_its_place_in_troubleshooting(reason: Reason) -> N
     assert reason.code.lower() in anchors(ROOT / "docs" / "troubleshooting.md")
 
 
-def test_the_order_of_decisions_is_the_one_that_the_code_documents() -> None:
+def test_order_of_decisions_is_the_one_that_the_code_documents() -> None:
     page = (ROOT / "docs" / "troubleshooting.md").read_text()
     order = re.findall(r"^\| <a id=.*?</a>(\w+) \|", page, re.MULTILINE)
     code = (ROOT / "webhook" / "inject" / "decide.py").read_text()

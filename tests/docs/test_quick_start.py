@@ -28,12 +28,12 @@ def written() -> str:
 
 
 @pytest.mark.parametrize("manifests", [lambda: "---\n".join(README), written], ids=["README.md", "quick-start.md"])
-def test_a_manifest_is_injected_without_a_warning(manifests: Callable[[], str]) -> None:
+def test_manifest_is_injected_without_a_warning(manifests: Callable[[], str]) -> None:
     done = inject(manifests(), "--namespace=shop")
     assert (done.exit_code, "warning" in done.stderr) == (0, False), done.stderr
     [deployment] = [one for one in values(done.stdout) if one["kind"] == "Deployment"]
     assert "habitat.sh/injected" in deployment["spec"]["template"]["metadata"]["annotations"]
 
 
-def test_the_settings_of_the_installation_are_complete() -> None:
+def test_settings_of_the_installation_are_complete() -> None:
     assert {Path(name).name for name in files("install.md")} == {"values.yaml", "kustomization.yaml", "policy.yaml"}

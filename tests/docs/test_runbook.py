@@ -34,7 +34,7 @@ def switch(title: str) -> Sequence[str]:
     return COMMANDS[title]
 
 
-def test_the_probe_of_the_first_look_tells_what_is_wrong(down: Cluster) -> None:
+def test_probe_of_the_first_look_tells_what_is_wrong(down: Cluster) -> None:
     probe = COMMANDS["First look"][-1]
     assert "failed calling webhook" in attempted(down, probe).stdout
     shell(down, switch("Fail open")[0])
@@ -42,7 +42,7 @@ def test_the_probe_of_the_first_look_tells_what_is_wrong(down: Cluster) -> None:
 
 
 @pytest.mark.parametrize("command", [c for c in COMMANDS["First look"][:-1] if " logs " not in c])
-def test_a_first_look_can_be_had(down: Cluster, command: str) -> None:
+def test_first_look_can_be_had(down: Cluster, command: str) -> None:
     shell(down, command)
 
 
@@ -66,7 +66,7 @@ def test_one_namespace_is_switched_off_and_on(down: Cluster) -> None:
     down.wait("pods that are asked about", lambda: refusal(down))
 
 
-def test_nobody_waits_for_an_answer_and_everybody_does_again(down: Cluster) -> None:
+def test_failure_policy_is_relaxed_and_restored(down: Cluster) -> None:
     off, on = switch("Fail open")
     shell(down, off)
     down.wait("pods that start without an answer", lambda: not refusal(down))
@@ -84,7 +84,7 @@ def test_without_the_configurations_no_pod_is_asked_about(down: Cluster) -> None
     shell(down, off)  # done already, and no error
 
 
-def test_what_started_without_a_supervisor_is_found(down: Cluster) -> None:
+def test_pods_without_a_supervisor_are_found(down: Cluster) -> None:
     (find,) = COMMANDS["Find pods that started without a Supervisor"]
     assert shell(down, find) == ""
     shell(down, switch("Fail open")[0])
@@ -101,7 +101,7 @@ def test_what_started_without_a_supervisor_is_found(down: Cluster) -> None:
     assert sorted(shell(down, find).split()) == sorted(f"shop/{name}" for name in slipped)
 
 
-def test_a_replicaset_that_waits_tries_again_at_once(down: Cluster) -> None:
+def test_replicaset_that_waits_tries_again_at_once(down: Cluster) -> None:
     (again,) = COMMANDS["The webhook does not answer"]
     deploy(down, "web", "shop", ANNOTATIONS)
     # Its pauses double from 5 ms on: after eleven refusals the next one is of 10 s.
@@ -118,7 +118,7 @@ def _refusals(cluster: Cluster) -> int:
     return sum(event.get("count") or 1 for event in events)
 
 
-def test_the_certificate_and_the_bundle_can_be_read(down: Cluster) -> None:
+def test_certificate_and_the_bundle_can_be_read(down: Cluster) -> None:
     status, served, trusted, leader, label = COMMANDS["Certificate errors"]
     assert status == "habitat-webhook certs status"  # tests/cli runs it
     certificate = {"data": {"tls.crt": registration(NOWHERE, _leaf())["webhooks"][0]["clientConfig"]["caBundle"]}}
@@ -136,7 +136,7 @@ def _leaf() -> bytes:
     return dev.issue(["habitat-webhook.habitat-webhook.svc"], now=datetime.now(UTC)).certificate
 
 
-def test_the_api_servers_metrics_are_those_that_are_explained(down: Cluster) -> None:
+def test_api_servers_metrics_are_those_that_are_explained(down: Cluster) -> None:
     (command,) = COMMANDS["API server metrics"]
     shell(down, switch("Fail open")[0])
     down.wait("a pod that slipped through", lambda: not refusal(down))

@@ -68,7 +68,7 @@ def files(tmp_path: Path) -> Files:
     return made
 
 
-def test_nobody_listens(down: Cluster) -> None:
+def test_webhook_does_not_listen(down: Cluster) -> None:
     said(down, "failed calling webhook", "connection refused")
 
 
@@ -78,18 +78,18 @@ def test_no_answer_comes(down: Cluster, files: Files) -> None:
         said(down, "failed calling webhook", "context deadline exceeded")
 
 
-def test_the_service_is_not_there(down: Cluster) -> None:
+def test_service_is_not_there(down: Cluster) -> None:
     register(down, service=SERVICE)
     said(down, "failed calling webhook", 'service "habitat-webhook" not found')
 
 
-def test_the_bundle_is_not_that_of_the_certificate(down: Cluster, files: Files) -> None:
+def test_bundle_is_not_that_of_the_certificate(down: Cluster, files: Files) -> None:
     with answering(files, 200) as url:
         register(down, url)
         said(down, "x509: certificate signed by unknown authority")
 
 
-def test_the_certificate_has_expired(down: Cluster, tmp_path: Path) -> None:
+def test_certificate_has_expired(down: Cluster, tmp_path: Path) -> None:
     files = Files(tmp_path)
     files.issue(days=1, ago=timedelta(days=2))
     with answering(files, 200) as url:
@@ -97,13 +97,13 @@ def test_the_certificate_has_expired(down: Cluster, tmp_path: Path) -> None:
         said(down, "x509: certificate has expired or is not yet valid")
 
 
-def test_the_webhook_makes_a_mistake(down: Cluster, files: Files) -> None:
+def test_webhook_makes_a_mistake(down: Cluster, files: Files) -> None:
     with answering(files, 500) as url:
         register(down, url, files.ca.read_bytes())
         said(down, "failed calling webhook", "an error on the server")
 
 
-def test_the_webhook_cannot_ask_for_a_namespace(down: Cluster, tmp_path: Path) -> None:
+def test_webhook_cannot_ask_for_a_namespace(down: Cluster, tmp_path: Path) -> None:
     """By the labels that it has seen last nobody would have asked about the pod."""
     down.kubectl("label", "namespace", "shop", "habitat.sh/injection-")
     port = down.url.rpartition(":")[2]
@@ -118,7 +118,7 @@ def test_the_webhook_cannot_ask_for_a_namespace(down: Cluster, tmp_path: Path) -
         said(down, "failed calling webhook", "or its label is new, and reading it from the API server failed")
 
 
-def test_the_user_makes_a_mistake(down: Cluster, tmp_path: Path) -> None:
+def test_user_makes_a_mistake(down: Cluster, tmp_path: Path) -> None:
     with WebhookServer(tmp_path) as server:
         register(down, server.url, server.files.ca.read_bytes())
         words = 'admission webhook "inject.habitat.sh" denied the request'

@@ -64,14 +64,14 @@ def test_files_go_from_the_context_through_a_stage_into_the_image(context: Path)
     assert printed(built(context, TWO_STAGES, WHO="me")).endswith("\nme\n")
 
 
-def test_what_is_unchanged_is_not_done_again(context: Path, store: Path) -> None:
+def test_unchanged_steps_are_cached(context: Path, store: Path) -> None:
     first = built(context, TWO_STAGES)
     before = layers(store)
     assert built(context, TWO_STAGES) == first
     assert layers(store) == before
 
 
-def test_a_changed_file_makes_its_layer_and_all_later_ones_anew(context: Path, store: Path) -> None:
+def test_changed_file_makes_its_layer_and_all_later_ones_anew(context: Path, store: Path) -> None:
     built(context, TWO_STAGES)
     before = layers(store)
     (context / "two/two.txt").write_text("changed\n")
@@ -91,7 +91,7 @@ def test_a_changed_file_makes_its_layer_and_all_later_ones_anew(context: Path, s
         ("FROM a\nRUN --network=none true\n", "line 2: RUN --network=none is not known"),
     ],
 )
-def test_a_step_that_cannot_be_is_refused_and_leaves_no_layer(
+def test_step_that_cannot_be_is_refused_and_leaves_no_layer(
     context: Path, store: Path, text: str, message: str
 ) -> None:
     with pytest.raises(StepError, match=message):
@@ -100,11 +100,11 @@ def test_a_step_that_cannot_be_is_refused_and_leaves_no_layer(
     assert [path for path in store.iterdir() if path.name.startswith("new-")] == []
 
 
-def test_a_step_without_a_shell_runs_as_the_images_user(context: Path) -> None:
+def test_step_without_a_shell_runs_as_the_images_user(context: Path) -> None:
     assert built(context, 'FROM a\nUSER 65532\nRUN ["test", "!", "-w", "/etc/passwd"]\n').user == "65532"
 
 
-def test_a_cache_is_there_for_the_step_and_not_in_the_image(context: Path) -> None:
+def test_cache_is_there_for_the_step_and_not_in_the_image(context: Path) -> None:
     text = "FROM a\nRUN --mount=type=cache,target=/root/kept echo once >>/root/kept/a; cp /root/kept/a /b\n"
     start = 'ENTRYPOINT ["cat", "/b"]\n'
     assert printed(built(context, text + start)) == "once\n"

@@ -42,7 +42,7 @@ def test_exactly_the_locked_packages_are_installed(site: Path) -> None:
     assert found == {(sizes.normal(name), version) for name, version in locked} | {(sizes.PROJECT, own.pop())}
 
 
-def test_the_programs_are_ours_and_python(layer: Path) -> None:
+def test_programs_are_ours_and_python(layer: Path) -> None:
     programs = {path.name for path in (layer / "app/bin").iterdir()}
     assert {name for name in programs if not name.startswith("python")} == {"habitat-webhook"}
 
@@ -73,7 +73,7 @@ def test_every_module_is_compiled_and_nothing_compares_it_with_its_source(site: 
     assert flags == {SOURCE_IS_NEVER_CHECKED}
 
 
-def test_everybody_can_read_it_and_nobody_but_root_can_write_it(layer: Path) -> None:
+def test_files_are_readable_by_all_and_writable_by_root_alone(layer: Path) -> None:
     for path in layer.rglob("*"):
         mode = path.lstat().st_mode
         if not stat.S_ISLNK(mode):
@@ -82,7 +82,7 @@ def test_everybody_can_read_it_and_nobody_but_root_can_write_it(layer: Path) -> 
             assert not stat.S_ISDIR(mode) or mode & stat.S_IXOTH, path
 
 
-def test_the_labels_say_what_it_is(image: Image) -> None:
+def test_labels_say_what_it_is(image: Image) -> None:
     prefix = "org.opencontainers.image."
     assert {name.removeprefix(prefix): value for name, value in image.labels.items()} == {
         "title": "habitat-webhook",
@@ -93,7 +93,7 @@ def test_the_labels_say_what_it_is(image: Image) -> None:
     }
 
 
-def test_the_table_of_sizes_counts_every_file_once(layer: Path, site: Path) -> None:
+def test_table_of_sizes_counts_every_file_once(layer: Path, site: Path) -> None:
     rows = sizes.rows(site, ROOT / "requirements.lock")
     assert len(rows) == len(list(distributions(path=[str(site)])))
     whole = sum(path.lstat().st_size for path in layer.rglob("*") if path.is_file() and not path.is_symlink())

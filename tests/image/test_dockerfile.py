@@ -22,7 +22,7 @@ def test_packages_are_installed_in_the_base_image_unless_another_one_is_named() 
     assert [stage.base for stage in FOUND.stages] == ["${BUILD}", "${BASE}"]
 
 
-def test_the_user_is_a_number_that_is_not_root() -> None:
+def test_user_is_a_number_that_is_not_root() -> None:
     assert LAST.last("USER").text == f"{NOBODY}:{NOBODY}"
 
 
@@ -32,7 +32,7 @@ def test_no_shell_starts_the_program() -> None:
     assert all(run.exec_form for run in LAST.all("RUN"))
 
 
-def test_what_comes_from_an_index_is_locked_with_hashes() -> None:
+def test_downloads_are_locked_with_hashes() -> None:
     steps = [part for stage in FOUND.stages for run in stage.all("RUN") for part in run.text.split("&&")]
     installs = [step for step in steps if re.search(r"\bpip\b.*\b(install|wheel|download)\b", step)]
     assert len(installs) == 5
@@ -73,7 +73,7 @@ def test_dockerignore_is_read_as_its_reference_has_it(tmp_path: Path, rules: str
     assert [str(path) for path in context.files(tmp_path) if path.name != ".dockerignore"] == left
 
 
-def test_a_dockerfile_is_read_with_its_flags_and_continued_lines(tmp_path: Path) -> None:
+def test_dockerfile_is_read_with_its_flags_and_continued_lines(tmp_path: Path) -> None:
     path = tmp_path / "Dockerfile"
     path.write_text(
         "# a comment\nARG BASE=a:1\nFROM ${BASE} AS one\nRUN --mount=type=cache,target=/c \\\n    # why\n    a \\\n"
@@ -98,7 +98,7 @@ def test_a_dockerfile_is_read_with_its_flags_and_continued_lines(tmp_path: Path)
         ("FROM a\nRUN a \\\n", "Dockerfile:2: the last line is continued"),
     ],
 )
-def test_what_is_no_dockerfile_is_refused_with_its_line(tmp_path: Path, text: str, message: str) -> None:
+def test_invalid_dockerfile_is_refused_with_its_line(tmp_path: Path, text: str, message: str) -> None:
     (tmp_path / "Dockerfile").write_text(text)
     with pytest.raises(ValueError, match=re.escape(message)):
         dockerfile.read(tmp_path / "Dockerfile")

@@ -77,7 +77,7 @@ def test_named_builder_that_does_not_work_is_reported(programs: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["docker", "podman", "buildah"])
-def test_whichever_is_there_builds(programs: Path, name: str) -> None:
+def test_installed_builder_is_used(programs: Path, name: str) -> None:
     builder(programs, name)
     done = make_image(programs)
     assert done.returncode == 0, done.stderr
@@ -87,7 +87,7 @@ def test_whichever_is_there_builds(programs: Path, name: str) -> None:
     assert last.endswith(" <.>")
 
 
-def test_the_first_that_works_is_taken(programs: Path) -> None:
+def test_first_that_works_is_taken(programs: Path) -> None:
     builder(programs, "docker", works=False)
     builder(programs, "buildah")
     builder(programs, "podman")

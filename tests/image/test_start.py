@@ -21,7 +21,7 @@ from webhook import __version__
 NO_SHELL = ("/bin/sh",)
 
 
-def test_an_image_that_cannot_start_is_not_built(image: Image, tmp_path: Path) -> None:
+def test_image_that_cannot_start_is_not_built(image: Image, tmp_path: Path) -> None:
     """Here its base has no Python where the packages have theirs. `image` has made the layers of the other stage."""
     empty = Base(tmp_path, "empty", image.environment["PATH"])
     with pytest.raises(StepError, match=r"habitat-webhook|No such file"):
@@ -34,18 +34,18 @@ def started(image: Image, *arguments: str) -> str:
     return done.stdout
 
 
-def test_it_says_its_version_and_its_commit(image: Image) -> None:
+def test_image_says_its_version_and_commit(image: Image) -> None:
     assert started(image, "version", "--client") == f"client: {__version__}\ncommit: {REVISION[:12]}\n"
 
 
-def test_the_controllers_imports_are_all_there(image: Image) -> None:
+def test_controllers_imports_are_all_there(image: Image) -> None:
     """It gets as far as to look for a cluster: whatever was taken out of the packages is not missed."""
     done = image.jail(hidden=NO_SHELL).run(*image.entrypoint, "controller", unprivileged=True)
     assert (done.returncode, done.stdout) == (2, "")
     assert "kubeconfig" in done.stderr
 
 
-def test_its_user_is_nobody_and_cannot_write_its_files(image: Image) -> None:
+def test_image_user_is_unprivileged_and_cannot_write_its_files(image: Image) -> None:
     probe = (
         "import os, pathlib\n"
         "print(os.getuid())\n"

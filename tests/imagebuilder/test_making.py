@@ -43,7 +43,7 @@ def test_release_of_another_channel_is_not_made(maker: Maker, redis: ImageReques
         maker.make(replace(redis, package="core/redis/8.2.2/20261202120000", channel="base"))
 
 
-def test_what_the_settings_do_not_allow_is_refused(
+def test_request_outside_the_settings_is_refused(
     maker: Maker, redis: ImageRequest, docker_registry: str, depot: Depot
 ) -> None:
     with registry_standin() as other:

@@ -211,7 +211,7 @@ def test_flood_of_different_events_is_slowed_down(log: KeptLog) -> None:
         assert len(notes.created) == 50
 
 
-def test_what_was_said_long_ago_is_forgotten(log: KeptLog) -> None:
+def test_old_events_are_forgotten(log: KeptLog) -> None:
     notes = Notes()
     with recording(notes, log, window_seconds=0.01, most_waiting=5) as (recorder, _):
         for number in range(3):
@@ -222,7 +222,7 @@ def test_what_was_said_long_ago_is_forgotten(log: KeptLog) -> None:
     assert notes.patched == []
 
 
-def test_what_waits_is_written_at_the_end_although_the_recorder_was_made_before_a_fork(log: KeptLog) -> None:
+def test_pending_events_are_written_at_the_end_after_a_fork(log: KeptLog) -> None:
     """As gunicorn's arbiter makes it, and a worker uses it."""
 
     class Slow:

@@ -71,7 +71,7 @@ def test_every_object_comes_once_and_in_order_however_large(connect: Connect, si
         assert size <= PAGE_BYTES or len(page) == 1
 
 
-def test_a_client_can_ask_for_smaller_pages(connect: Connect, tmp_path: Path) -> None:
+def test_client_can_ask_for_smaller_pages(connect: Connect, tmp_path: Path) -> None:
     _, server = connect(Pods([10_000] * 100))
     with closing(Client.connect(server.kubeconfig(tmp_path / "config"), page_bytes=100_000)) as client:
         pages = names(client)

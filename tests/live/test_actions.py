@@ -15,5 +15,5 @@ from tests.live.actions import next_version
         ("core/redis:7@sha256:0123", "core/redis:8"),
     ],
 )
-def test_the_next_version_has_another_tag(image: str, following: str) -> None:
+def test_next_version_has_another_tag(image: str, following: str) -> None:
     assert next_version(image) == following

@@ -45,7 +45,7 @@ def idle(parts: Parts) -> bool:
     return bool(parts["actions"]) and all(action["ready"] for action in parts["actions"])
 
 
-def test_a_ring_of_three_with_a_leader_comes_to_the_page(run: Run) -> None:
+def test_ring_of_three_with_a_leader_comes_to_the_page(run: Run) -> None:
     parts = follow(f"{address(run)}/live/feed", lambda parts: idle(parts) and leader(parts, RING))
     assert parts["cluster"]["phase"] == "live"
     assert {step["state"] for step in parts["cluster"]["steps"]} == {"done"}
@@ -63,7 +63,7 @@ def test_another_pod_leads_after_the_leader_was_killed(run: Run) -> None:
     assert {line["kind"] for line in entry["lines"]} == {"you", "ring", "controller"}
 
 
-def test_the_command_of_every_action_works_in_a_shell(run: Run) -> None:
+def test_command_of_every_action_works_in_a_shell(run: Run) -> None:
     feed = f"{address(run)}/live/feed"
     for action in ("delete-pod", "drain-node", "roll-out"):
         parts = follow(feed, lambda parts: idle(parts) and leader(parts, RING))
@@ -71,7 +71,7 @@ def test_the_command_of_every_action_works_in_a_shell(run: Run) -> None:
         assert_works(parts["cluster"]["kubeconfig"], command)
 
 
-def test_a_manifest_is_applied_with_the_words_of_kubectl(run: Run) -> None:
+def test_manifest_is_applied_with_the_words_of_kubectl(run: Run) -> None:
     manifest = (ROOT / "deploy" / "examples" / "standalone.yaml").read_text()
     applied = post(run, "apply", manifest=manifest)
     assert applied["ok"]
@@ -85,7 +85,7 @@ def test_a_manifest_is_applied_with_the_words_of_kubectl(run: Run) -> None:
     assert "habitat.sh/topology" in " ".join(refused["said"])
 
 
-def test_it_ends_with_everything_that_it_has_started(run: Run) -> None:
+def test_run_ends_everything_that_it_started(run: Run) -> None:
     """The last test of the run."""
     assert_ends(run, least=6)
 

@@ -49,7 +49,7 @@ def parts(state: State) -> dict[str, object]:
     return found
 
 
-def test_the_page_is_the_playground_with_two_files_more(page: FlaskClient) -> None:
+def test_page_is_the_playground_with_two_files_more(page: FlaskClient) -> None:
     plain = (STATIC / "index.html").read_text().splitlines()
     assert [line for line in page.get("/").text.splitlines() if line not in plain] == [
         '<link rel="stylesheet" href="/live/static/live.css">',
@@ -57,7 +57,7 @@ def test_the_page_is_the_playground_with_two_files_more(page: FlaskClient) -> No
     ]
 
 
-def test_a_live_cluster_has_a_ring_actions_and_a_story(sample: Sample) -> None:
+def test_live_cluster_has_a_ring_actions_and_a_story(sample: Sample) -> None:
     found = parts(sample.state)
     assert {"cluster", "actions", "story", "overview", "cut", RING} == found.keys()
     assert found["cluster"]["phase"] == "live"
@@ -65,7 +65,7 @@ def test_a_live_cluster_has_a_ring_actions_and_a_story(sample: Sample) -> None:
 
 
 @pytest.mark.parametrize(("ending", "reason"), [("missing", MISSING), ("failed", FAILED)])
-def test_a_start_that_fails_says_why_and_offers_nothing(ending: str, reason: str, webhook: WebhookClient) -> None:
+def test_start_that_fails_says_why_and_offers_nothing(ending: str, reason: str, webhook: WebhookClient) -> None:
     sample = Sample(ending, pace=0)
     sample.start()
     found = parts(sample.state)
@@ -75,7 +75,7 @@ def test_a_start_that_fails_says_why_and_offers_nothing(ending: str, reason: str
     assert (answer.status_code, answer.json) == (409, {"message": "there is no cluster yet"})
 
 
-def test_an_action_begins_once(sample: Sample, page: FlaskClient) -> None:
+def test_action_begins_once(sample: Sample, page: FlaskClient) -> None:
     sample.pace = 1.0
     first, second = (page.post("/live/do", json={"action": "kill-leader"}) for _ in range(2))
     assert (first.status_code, first.json) == (202, {"story": 2})
@@ -83,7 +83,7 @@ def test_an_action_begins_once(sample: Sample, page: FlaskClient) -> None:
     assert "not ended" in second.json["message"]
 
 
-def test_a_manifest_is_answered_with_what_kubectl_printed(page: FlaskClient) -> None:
+def test_manifest_is_answered_with_what_kubectl_printed(page: FlaskClient) -> None:
     answer = page.post("/live/apply", json={"manifest": "kind: Deployment"})
     assert answer.json["ok"]
     assert answer.json["said"][-1].endswith("created")
@@ -100,13 +100,13 @@ def test_only_json_from_this_machine_is_accepted(page: FlaskClient, path: str) -
 
 @pytest.mark.parametrize("said", [[], {}, {"manifest": 1, "action": None}, "kill-leader"])
 @pytest.mark.parametrize("path", ["/live/apply", "/live/do"])
-def test_a_request_without_its_text_is_refused(page: FlaskClient, path: str, said: object) -> None:
+def test_request_without_its_text_is_refused(page: FlaskClient, path: str, said: object) -> None:
     answer = page.post(path, json=said)
     assert answer.status_code == 400
     assert "send a JSON object with the text" in answer.json["message"]
 
 
-def test_the_story_keeps_the_newest_entries() -> None:
+def test_story_keeps_the_newest_entries() -> None:
     state = State((), "habitat-demo")
     for number in range(ENTRIES + 3):
         state.tell(state.begin(f"entry {number}"), "it happened")

@@ -91,7 +91,7 @@ def test_one_command_brings_four_pods_that_are_ready_in_their_own_security_conte
     saw(f"deploy/install.yaml: two pods of each role ready as user {NOBODY}, {place.seconds:.0f} s after the command")
 
 
-def test_the_controller_has_written_the_ca_that_it_made(place: Installation, saw: Say) -> None:
+def test_controller_has_written_the_ca_that_it_made(place: Installation, saw: Say) -> None:
     kinds = {d["kind"] for d in install()}
     assert "Secret" not in kinds
     [shipped] = [d for d in install() if d["kind"] == "MutatingWebhookConfiguration"]
@@ -104,7 +104,7 @@ def test_the_controller_has_written_the_ca_that_it_made(place: Installation, saw
     saw("caBundle of both entries, which nobody shipped, is the CA beside the certificate that the controller made")
 
 
-def test_an_annotated_deployment_comes_out_injected_and_is_ready(shop: Pods, saw: Say) -> None:
+def test_annotated_deployment_comes_out_injected_and_is_ready(shop: Pods, saw: Say) -> None:
     found = _ready_members(shop)
     addresses = {name: member["status"]["podIP"] for name, member in found.items()}
     for member in found.values():
@@ -115,7 +115,7 @@ def test_an_annotated_deployment_comes_out_injected_and_is_ready(shop: Pods, saw
     saw("a Deployment of two, injected by way of the Service, is ready; each has the other in its peers and one key")
 
 
-def test_a_renewed_certificate_reaches_every_pod_by_itself(place: Installation, shop: Pods, saw: Say) -> None:
+def test_renewed_certificate_reaches_every_pod_by_itself(place: Installation, shop: Pods, saw: Say) -> None:
     pods = list(place.pods("admission"))
     [before] = {place.served(name) for name in pods}
     with load(place.cluster, shop.namespace, pod("probe", SECURITY)) as running:
@@ -144,7 +144,7 @@ def test_a_renewed_certificate_reaches_every_pod_by_itself(place: Installation, 
     )
 
 
-def test_a_rolling_restart_loses_no_admission(place: Installation, shop: Pods, saw: Say) -> None:
+def test_rolling_restart_loses_no_admission(place: Installation, shop: Pods, saw: Say) -> None:
     before = set(place.pods("admission"))
     with load(place.cluster, shop.namespace, pod("probe", SECURITY)) as running:
         place.kubectl("rollout", "restart", f"deployment/{DEPLOYMENTS['admission']}")
@@ -158,7 +158,7 @@ def test_a_rolling_restart_loses_no_admission(place: Installation, shop: Pods, s
     saw(f"kubectl rollout restart: two new pods for two old ones in {seen.seconds:.0f} s; {_rate(seen)}, 0 failed")
 
 
-def test_a_killed_webhook_fails_calls_until_it_is_out_of_the_service_and_none_after(
+def test_killed_webhook_fails_calls_until_it_is_out_of_the_service_and_none_after(
     place: Installation, shop: Pods, saw: Say
 ) -> None:
     """Two kinds: what it was answering, and what the API server, which does not know yet, sends to it afterwards."""

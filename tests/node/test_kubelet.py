@@ -30,7 +30,7 @@ def test_toml_arrives_as_it_was_written(plain: Pods) -> None:
     assert plain.variable("config", "HAB_WEB") == TOML
 
 
-def test_the_pods_address_and_the_peers_file_are_on_the_command_line(plain: Pods) -> None:
+def test_pods_address_and_the_peers_file_are_on_the_command_line(plain: Pods) -> None:
     address = plain.ready("root")["podIP"]
     said = plain.log("root").splitlines()[0]
     assert said == f"args: run acme/web --peer-watch-file=/habitat/peers --sys-ip-address={address}"
@@ -65,14 +65,14 @@ def test_without_a_token_the_kubelet_asks_by_itself_also_at_another_port(plain: 
     assert [probe["httpGet"]["port"] for probe in probes(plain, "config")] == [9700, 9700, 9700]
 
 
-def test_a_native_sidecar_gets_its_files_before_it_starts(plain: Pods) -> None:
+def test_native_sidecar_gets_its_files_before_it_starts(plain: Pods) -> None:
     status = plain.ready("native-sidecar")
     states = [(c["name"], *c["state"]) for c in status["initContainerStatuses"]]
     assert states == [("setup", "terminated"), ("habitat-files", "terminated"), ("web", "running")]
     assert plain.run("native-sidecar", "cat", f"{FILES}/a.pem") == "A"
 
 
-def test_a_pod_starts_by_itself_when_its_ring_key_is_made_later(plain: Pods) -> None:
+def test_pod_starts_by_itself_when_its_ring_key_is_made_later(plain: Pods) -> None:
     def waits(status: Manifest) -> bool:
         reasons = [c["state"].get("waiting", {}).get("reason") for c in status.get("containerStatuses", ())]
         return reasons == ["CreateContainerConfigError"]

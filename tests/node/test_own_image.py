@@ -46,7 +46,7 @@ def own(cluster: Cluster) -> Iterator[Pods]:
         yield pods
 
 
-def test_it_prints_its_version_and_ends(own: Pods) -> None:
+def test_image_prints_its_version_and_ends(own: Pods) -> None:
     own.wait("version", "done", lambda status: status["phase"] == "Succeeded")
     assert own.kubectl("logs", "version").startswith(f"client: {__version__}\n")
 

@@ -50,7 +50,7 @@ def packages(tmp_path: Path) -> Path:
     return folder
 
 
-def test_a_package_becomes_a_pod_without_hab_or_docker(
+def test_package_becomes_a_pod_without_hab_or_docker(
     cluster: Cluster, registry: str, packages: Path, tmp_path: Path, saw: Callable[[str], None]
 ) -> None:
     command = [*inside(cluster), sys.executable, "-m", "webhook", "image", "acme/web", f"--from={packages}"]

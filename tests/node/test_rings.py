@@ -81,7 +81,7 @@ def test_each_supervisor_finds_the_others_in_its_file(members: Pods) -> None:
     assert members.cluster.wait("the peers in every file", lambda: _files_are_right(members), seconds=KUBELET_SECONDS)
 
 
-def test_the_pods_have_waited_for_the_rings_key_and_have_it(members: Pods) -> None:
+def test_pods_have_waited_for_the_rings_key_and_have_it(members: Pods) -> None:
     texts = set()
     for name in _live(members):
         members.ready(name)
@@ -92,7 +92,7 @@ def test_the_pods_have_waited_for_the_rings_key_and_have_it(members: Pods) -> No
     assert lines[1].startswith(f"shop.{members.namespace}-")
 
 
-def test_a_successor_is_in_every_file_and_its_predecessor_in_none(members: Pods) -> None:
+def test_successor_is_in_every_file_and_its_predecessor_in_none(members: Pods) -> None:
     before = members.cluster.wait("the peers in every file", lambda: _files_are_right(members), seconds=KUBELET_SECONDS)
     gone = min(before)
     members.kubectl("delete", "pod", gone, "--wait=false")
@@ -109,7 +109,7 @@ def test_a_successor_is_in_every_file_and_its_predecessor_in_none(members: Pods)
     assert before[gone] not in after.values()
 
 
-def test_a_changed_configmap_is_in_every_file_long_before_the_kubelet_would_bring_it(members: Pods) -> None:
+def test_changed_configmap_is_in_every_file_long_before_the_kubelet_would_bring_it(members: Pods) -> None:
     for name in _live(members):
         members.ready(name)
         assert members.run(name, "cat", USER_TOML) == "a = 1\n"
@@ -118,9 +118,7 @@ def test_a_changed_configmap_is_in_every_file_long_before_the_kubelet_would_brin
         assert members.until(name, USER_TOML, "a = 2") == "a = 2\n"
 
 
-def test_the_rings_name_leads_pods_with_discovery_dns_to_others_only(
-    cluster: Cluster, rings: ControllerProcess
-) -> None:
+def test_rings_name_leads_pods_with_discovery_dns_to_others_only(cluster: Cluster, rings: ControllerProcess) -> None:
     """A Supervisor that calls its own address calls nobody else. While nobody is there, it exits and starts again."""
     with namespace(cluster) as name:
         pods = Pods(cluster, name)

@@ -22,7 +22,7 @@ def test_every_user_but_root_is_ready_in_a_restricted_namespace(restricted: Pods
     restricted.ready(row)
 
 
-def test_a_restricted_namespace_refuses_root(restricted: Pods) -> None:
+def test_restricted_namespace_refuses_root(restricted: Pods) -> None:
     with pytest.raises(KubectlError, match='violates PodSecurity "restricted'):
         restricted.apply(inject([pod("root")], restricted.namespace))
 
@@ -33,7 +33,7 @@ def test_without_what_is_injected_the_supervisor_exits(plain: Pods, control: str
 
 
 @pytest.mark.parametrize("control", NEVER_READY)
-def test_a_mount_below_the_services_folder_needs_a_volume_on_that_folder(plain: Pods, control: str) -> None:
+def test_mount_below_the_services_folder_needs_a_volume_on_that_folder(plain: Pods, control: str) -> None:
     failures = ("get", "events", f"--field-selector=involvedObject.name={control},reason=Unhealthy")
     message = "Readiness probe failed: HTTP probe failed with statuscode: 500"
     status = plain.wait(control, "unhealthy", lambda _: message in plain.kubectl(*failures))

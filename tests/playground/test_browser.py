@@ -139,7 +139,7 @@ def test_half_typed_yaml_keeps_the_last_result(page: Playground) -> None:
     assert page.text("result") == before
 
 
-def test_a_policy_holds_for_the_workload(page: Playground) -> None:
+def test_policy_holds_for_the_workload(page: Playground) -> None:
     page["policy-tab"].click()
     page.example("small-team")
     page.injected("--json-logging").click()
@@ -149,7 +149,7 @@ def test_a_policy_holds_for_the_workload(page: Playground) -> None:
     assert "policy.yaml:" in page.text("said")
 
 
-def test_the_namespace_has_switches(page: Playground) -> None:
+def test_namespace_has_switches(page: Playground) -> None:
     page["enabled"].click()
     page.until(lambda: "habitat.sh/injection=enabled" in page.text("said"))
     page["enabled"].click()
@@ -212,7 +212,7 @@ def test_colors_of_the_users_own_hide_nothing(page: Playground, dark: bool) -> N
     assert edges[0] != edges[1], "added lines look like others"
 
 
-def test_a_button_that_is_clicked_twice_gets_its_name_back(page: Playground) -> None:
+def test_button_that_is_clicked_twice_gets_its_name_back(page: Playground) -> None:
     page["copy"].click()
     page["copy"].click()
     page.driver.execute_async_script("setTimeout(arguments[0], 2000)")

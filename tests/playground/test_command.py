@@ -26,7 +26,7 @@ def test_once_shows_three_scenes_on_one_screen() -> None:
     assert 'The Deployment "redis" is invalid' in done.stdout
 
 
-def test_it_serves_until_it_is_interrupted() -> None:
+def test_playground_serves_until_it_is_interrupted() -> None:
     with following("playground", "--port=0") as running:
         [address] = re.findall(r"http://127\.0\.0\.1:\d+", running.until("Ctrl-C"))
         with urllib.request.urlopen(address) as answer:
@@ -34,14 +34,14 @@ def test_it_serves_until_it_is_interrupted() -> None:
         assert running.end(signal.SIGINT) == 0
 
 
-def test_a_port_that_is_taken_is_named(address: str) -> None:
+def test_port_that_is_taken_is_named(address: str) -> None:
     port = address.rpartition(":")[2]
     done = run("playground", f"--port={port}")
     assert done.exit_code == 2
     assert f"port {port} cannot be used" in done.stderr
 
 
-def test_the_permissions_of_the_dashboard_are_documented() -> None:
+def test_permissions_of_the_dashboard_are_documented() -> None:
     page = (DOCS / "dashboard.md").read_text()
     assert [row for row in RIGHTS.values() if f"| {' | '.join(row)} |" not in page] == []
 

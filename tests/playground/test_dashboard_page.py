@@ -102,7 +102,7 @@ def test_dashboard_opens_problems_filters_and_sums_up(page: Page, feed: Feed) ->
     page.until(lambda: page.texts("#headline") == ["No ring yet in any namespace"])
 
 
-def test_a_graph_shows_who_came_and_who_left(page: Page, feed: Feed) -> None:
+def test_graph_shows_who_came_and_who_left(page: Page, feed: Feed) -> None:
     *others, last = ring(redis=3)
     feed.publish(shown([*others, last]))
     page.until(lambda: page.texts(".member .state") == ["leader", "", ""])

@@ -19,7 +19,7 @@ def received(following: Iterator[bytes]) -> dict[str, Any]:
     return dict(json.loads(event.removeprefix(b"data: ")))
 
 
-def test_a_page_gets_everything_and_then_only_what_has_changed() -> None:
+def test_page_gets_everything_and_then_only_what_has_changed() -> None:
     feed = Feed()
     feed.publish({"overview": b"1", "a/b": b'"x"'})
     early = feed.follow()
@@ -29,7 +29,7 @@ def test_a_page_gets_everything_and_then_only_what_has_changed() -> None:
     assert received(feed.follow()) == {"overview": 1, "a/b": "y"}
 
 
-def test_a_slow_page_skips_what_is_old() -> None:
+def test_slow_page_skips_what_is_old() -> None:
     feed = Feed()
     feed.publish({"a": b"1"})
     slow = feed.follow()

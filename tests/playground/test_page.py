@@ -25,7 +25,7 @@ def test_other_host_names_are_refused(app: flask.Flask) -> None:
     assert client.get("/start", headers={"Host": "localhost:8632"}).status_code == 200
 
 
-def test_the_page_may_load_nothing_from_elsewhere(app: flask.Flask) -> None:
+def test_page_may_load_nothing_from_elsewhere(app: flask.Flask) -> None:
     for path in ("/", "/static/app.js", "/start", "/nowhere"):
         with app.test_client().get(path) as answer:
             rules = answer.headers["Content-Security-Policy"].split("; ")
@@ -33,7 +33,7 @@ def test_the_page_may_load_nothing_from_elsewhere(app: flask.Flask) -> None:
         assert not any("unsafe" in rule or "http" in rule for rule in rules)
 
 
-def test_the_dashboard_is_as_strict_and_has_the_playground_beside_it(webhook: WebhookClient) -> None:
+def test_dashboard_is_as_strict_and_has_the_playground_beside_it(webhook: WebhookClient) -> None:
     feed = Feed()
     feed.publish({"overview": b"{}"})
     with computing() as budget:
@@ -55,7 +55,7 @@ def test_examples_of_the_menu_work_except_for_the_mistake(app: flask.Flask) -> N
         assert ("is invalid" in said[-1]) is (name == "mistake")
 
 
-def test_a_form_of_another_site_cannot_ask(app: flask.Flask) -> None:
+def test_form_of_another_site_cannot_ask(app: flask.Flask) -> None:
     assert app.test_client().post("/preview", data="{}", content_type="text/plain").status_code == 415
 
 
@@ -75,19 +75,19 @@ def test_large_requests_are_refused(app: flask.Flask) -> None:
         SAID | {"defaults": []},
     ],
 )
-def test_a_request_of_another_shape_is_told_what_is_expected(app: flask.Flask, body: Any) -> None:
+def test_request_of_another_shape_is_told_what_is_expected(app: flask.Flask, body: Any) -> None:
     answer = app.test_client().post("/preview", json=body)
     assert answer.status_code == 400
     assert "manifest" in answer.get_json()["message"]
 
 
-def test_the_webhook_answers_while_others_connect_and_say_nothing(webhook: WebhookClient, app: flask.Flask) -> None:
+def test_webhook_answers_while_others_connect_and_say_nothing(webhook: WebhookClient, app: flask.Flask) -> None:
     with socket.create_connection((LOOPBACK, webhook.port)):
         answer = app.test_client().post("/preview", json=SAID | {"manifest": DEPLOYMENT})
     assert answer.get_json()["reviews"] == 2
 
 
-def test_a_system_that_cannot_tell_the_cpu_time_of_a_thread_sets_no_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_system_that_cannot_tell_the_cpu_time_of_a_thread_sets_no_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     """That is macOS."""
     monkeypatch.delattr(time, "pthread_getcpuclockid")
     with computing() as budget:

@@ -30,7 +30,7 @@ def only(*members: Member, **more: Any) -> dict[str, Any]:
     return next(dict(m) for group in groups for m in group["members"] if m["id"] == f"shop/{members[-1].name}")
 
 
-def test_a_ring_has_its_groups_with_their_leaders() -> None:
+def test_ring_has_its_groups_with_their_leaders() -> None:
     found = part("shop/default", *ring(redis=3, web=2), a_member("db-0", "10.9.9.9", ring_key="none", service="db"))
     assert [(group["name"], group["leader"], len(group["members"])) for group in found["groups"]] == [
         ("db.default", None, 1),
@@ -40,7 +40,7 @@ def test_a_ring_has_its_groups_with_their_leaders() -> None:
     assert found["summary"] == "6 pods"
 
 
-def test_a_group_without_a_leader_says_so() -> None:
+def test_group_without_a_leader_says_so() -> None:
     (group,) = part("shop/default", *ring(redis=3, leads=False))["groups"]
     assert (group["leader"], group["election"]) == (None, "leader not known")
 
@@ -64,7 +64,7 @@ CASES = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_a_pod_says_how_it_is_and_what_to_run_next(case: str) -> None:
+def test_pod_says_how_it_is_and_what_to_run_next(case: str) -> None:
     facts, look, said, command = CASES[case]
     pods = [a_member("web-0", "10.0.0.1", ring_key="none", peers=["10.0.0.2"])]
     pods.append(a_member("web-1", "10.0.0.2", ring_key="none", peers=["10.0.0.1"], **facts))
@@ -84,13 +84,13 @@ def test_commands_lead_to_the_cluster_of_the_dashboard() -> None:
 
 
 @pytest.mark.parametrize("facts", [{}, {"running": False}], ids=["logs", "describe"])
-def test_a_command_is_safe_to_paste_whatever_the_names_are(facts: dict[str, Any]) -> None:
+def test_command_is_safe_to_paste_whatever_the_names_are(facts: dict[str, Any]) -> None:
     pods = [a_member("web-0", "10.0.0.1", ring_key="none", peers=["10.0.0.2"])]
     pods.append(a_member("x; reboot", "10.0.0.2", ring_key="none", peers=["10.0.0.1"], **facts))
     assert "x; reboot" in shlex.split(only(*pods)["command"])
 
 
-def test_a_finding_about_a_pod_is_its_reason() -> None:
+def test_finding_about_a_pod_is_its_reason() -> None:
     reason = UnreadyReason(Cause.MISSING_BIND, "the package requires the bind database")
     pods = ring(redis=3, broken=1)
     found = only(*pods, reasons={"redis-2": reason})
@@ -98,12 +98,12 @@ def test_a_finding_about_a_pod_is_its_reason() -> None:
     assert part("shop/default", *pods, reasons={"redis-2": reason})["worst"] == "error"
 
 
-def test_what_the_controller_repairs_leads_to_the_controller() -> None:
+def test_repairable_finding_leads_to_the_controller() -> None:
     lone = a_member("web-1", "10.0.0.2", ring_key="none", peers=["192.0.2.1"])
     assert only(*ring(web=1), lone)["command"] == "habitat-webhook check"
 
 
-def test_a_pod_that_was_labelled_by_hand_leads_to_an_explanation() -> None:
+def test_pod_that_was_labelled_by_hand_leads_to_an_explanation() -> None:
     found = only(*ring(redis=2), member(stored(labelled_pod("hand"), "10.0.0.9")))
     assert found["command"] == "habitat-webhook explain pod/hand -n shop"
 
@@ -115,7 +115,7 @@ def test_pods_of_a_deployment_are_told_apart_by_their_last_part() -> None:
     assert [m["label"] for m in group["members"]] == ["…b9t9q", "…wfm85", "a-0", *names[3:]]
 
 
-def test_an_event_about_a_ring_is_shown_once() -> None:
+def test_event_about_a_ring_is_shown_once() -> None:
     event = {
         "reason": "RingHealed",
         "message": "The ring is whole.",
@@ -135,7 +135,7 @@ def test_events_of_every_part_of_the_controller_are_shown() -> None:
     assert set(re.findall(r'"(habitat.sh/.+?-controller)"', "".join(sources))) == set(CONTROLLERS)
 
 
-def test_a_ring_has_what_the_controller_did_for_it_where_the_newest_are_not_all() -> None:
+def test_ring_has_what_the_controller_did_for_it_where_the_newest_are_not_all() -> None:
     few = [did("one"), did("other", ring="else/default")]
     assert len(part("overview", *ring(redis=1), actions=few)["actions"]) == 2
     assert part("shop/default", *ring(redis=1), actions=few)["actions"] == []

@@ -76,7 +76,7 @@ def test_messages_are_those_of_the_real_kubectl(webhook: WebhookClient, name: st
     assert said.strip() == printed.strip()
 
 
-def test_a_mistake_is_marked_where_it_is(webhook: WebhookClient) -> None:
+def test_mistake_is_marked_where_it_is(webhook: WebhookClient) -> None:
     text = DEPLOYMENT.replace("habitat.sh/license:", "habitat.sh/topology: cluster\n        habitat.sh/license:")
     made = preview(PreviewRequest(text), webhook.ask)
     [mark] = made.marks
@@ -85,7 +85,7 @@ def test_a_mistake_is_marked_where_it_is(webhook: WebhookClient) -> None:
     assert made.text == text
 
 
-def test_a_mistake_in_the_second_document_is_marked_there(webhook: WebhookClient) -> None:
+def test_mistake_in_the_second_document_is_marked_there(webhook: WebhookClient) -> None:
     text = f"{DEPLOYMENT}---\n{DEPLOYMENT.replace('service: redis', 'service: a b')}"
     made = preview(PreviewRequest(text), webhook.ask)
     assert [mark.line for mark in made.marks] == [DEPLOYMENT.count("\n") + 10]
@@ -102,7 +102,7 @@ def test_json_documents_need_no_separator(webhook: WebhookClient) -> None:
     assert made.pieces
 
 
-def test_a_document_with_only_a_comment_is_no_mistake(webhook: WebhookClient) -> None:
+def test_document_with_only_a_comment_is_no_mistake(webhook: WebhookClient) -> None:
     """Helm writes such documents."""
     text = f"---\n# Source: empty.yaml\n---\n{DEPLOYMENT}---\n"
     made = preview(PreviewRequest(text), webhook.ask)
@@ -116,7 +116,7 @@ def test_text_that_is_not_yaml_is_marked_and_has_no_result(webhook: WebhookClien
     assert [(mark.level, mark.line) for mark in made.marks] == [("error", 3)]
 
 
-def test_the_switches_stand_for_a_namespace(webhook: WebhookClient) -> None:
+def test_switches_stand_for_a_namespace(webhook: WebhookClient) -> None:
     made = preview(PreviewRequest(DEPLOYMENT, defaults={"group": "blue"}), webhook.ask)
     assert causes(made)["habitat.sh/group: blue"] == "Set by namespace default."
     off = preview(PreviewRequest(DEPLOYMENT, enabled=False), webhook.ask)
@@ -124,14 +124,14 @@ def test_the_switches_stand_for_a_namespace(webhook: WebhookClient) -> None:
     assert "habitat.sh/injection=enabled" in off.said[0]
 
 
-def test_a_namespace_in_the_text_wins_over_the_switches(webhook: WebhookClient) -> None:
+def test_namespace_in_the_text_wins_over_the_switches(webhook: WebhookClient) -> None:
     namespace = "apiVersion: v1\nkind: Namespace\nmetadata:\n  name: default\n"
     made = preview(PreviewRequest(f"{namespace}---\n{DEPLOYMENT}", enabled=True), webhook.ask)
     assert made.described
     assert not made.pieces
 
 
-def test_a_rule_of_the_policy_is_named_as_the_cause(webhook: WebhookClient) -> None:
+def test_rule_of_the_policy_is_named_as_the_cause(webhook: WebhookClient) -> None:
     policy = """\
 apiVersion: policy.habitat.sh/v1
 kind: Policy
@@ -146,7 +146,7 @@ rules:
     assert wrong.pieces
 
 
-def test_the_annotation_that_caused_a_line_is_found(webhook: WebhookClient) -> None:
+def test_annotation_that_caused_a_line_is_found(webhook: WebhookClient) -> None:
     made = preview(PreviewRequest(DEPLOYMENT), webhook.ask)
     assert {piece.said for piece in made.pieces if piece.cause.option == "license"} == {10}
     assert "The pod's security context" not in causes(made)
@@ -190,7 +190,7 @@ def test_each_line_has_one_cause_at_most_and_those_of_the_user_have_none(webhook
     assert not {"<<: *labels", 'y: "1"', "image: core/redis", "app: redis"} & set(new)
 
 
-def test_a_mistake_in_an_item_without_a_name_is_marked_at_the_item(webhook: WebhookClient) -> None:
+def test_mistake_in_an_item_without_a_name_is_marked_at_the_item(webhook: WebhookClient) -> None:
     made = preview(
         PreviewRequest(DEPLOYMENT + "          env:\n          - {name: A}\n          - {value: 3}\n"), webhook.ask
     )
@@ -236,7 +236,7 @@ def test_half_typed_text_is_always_answered(webhook: WebhookClient, seed: int) -
         ("- name: redis\n          image", "- image", "name is missing"),
     ],
 )
-def test_what_the_api_server_cannot_read_is_refused_as_it_would(
+def test_unreadable_manifest_is_refused_as_by_the_api_server(
     webhook: WebhookClient, found: str, typed: str, message: str
 ) -> None:
     made = preview(PreviewRequest(DEPLOYMENT.replace(found, typed)), webhook.ask)

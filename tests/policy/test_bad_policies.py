@@ -125,7 +125,7 @@ def test_all_mistakes_are_said_at_once_in_the_order_of_the_file() -> None:
     assert [issue.split(":")[0] for issue in issues] == ["5", "6", "7", "8"]
 
 
-def test_a_file_of_mistakes_shows_some_and_counts_the_others() -> None:
+def test_file_of_mistakes_shows_some_and_counts_the_others() -> None:
     rules = "".join(f"  - {{name: r{n}, oops: 1}}\n" for n in range(MOST_ISSUES + 7))
     with pytest.raises(PolicyError) as caught:
         Policy.of((HEADER + "rules:\n" + rules).encode(), "p.yaml")
@@ -176,7 +176,7 @@ VALID_IN_0_1_0 = {
 
 
 @pytest.mark.parametrize("which", VALID_IN_0_1_0)
-def test_what_0_1_0_accepted_and_ignored_is_loaded_with_a_warning_about_its_line(which: str) -> None:
+def test_entries_that_0_1_0_ignored_load_with_a_warning_about_their_line(which: str) -> None:
     """Otherwise new webhook pods would not become ready after an upgrade."""
     line, expected = VALID_IN_0_1_0[which]
     warnings = [str(issue) for issue in Policy.of(of(line).encode()).warnings]

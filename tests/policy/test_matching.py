@@ -81,7 +81,7 @@ def test_image_of_megabytes_is_matched_like_any_other() -> None:
 
 
 @pytest.mark.parametrize("letter", ["x", "🐳"])
-def test_what_is_remembered_of_pods_is_bounded_in_bytes(letter: str) -> None:
+def test_cache_of_pods_is_bounded_in_bytes(letter: str) -> None:
     """Python stores a whole text with four bytes for each character if one of them needs that."""
     rules = policy("- {name: a, match: {images: ['core/*']}, force: {channel: stable}}")
     tracemalloc.start()

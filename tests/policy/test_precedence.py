@@ -45,7 +45,7 @@ def said_by(levels: set[Level], option: str) -> Outcome:
 
 @pytest.mark.parametrize("option", OPTIONS)
 @pytest.mark.parametrize("row", list(table()), ids=lambda row: f"{row.stronger.title} over {row.weaker.title}")
-def test_the_stronger_of_two_wins(row: Row, option: str) -> None:
+def test_stronger_of_two_wins(row: Row, option: str) -> None:
     outcome = said_by({row.stronger, row.weaker}, option)
     values = OPTIONS[option][2]
     if row.result == REFUSED:
@@ -58,7 +58,7 @@ def test_the_stronger_of_two_wins(row: Row, option: str) -> None:
     assert row.result == row.stronger.title
 
 
-def test_the_table_has_every_pair() -> None:
+def test_table_has_every_pair() -> None:
     assert len(list(table())) == 15
 
 
@@ -76,7 +76,7 @@ ALTERNATIVES = {"peer": "10.0.0.1", "discovery": "dns", "data-volume": "data"}
 
 @pytest.mark.parametrize(("option", "other"), INSTEAD)
 @pytest.mark.parametrize(("stronger", "weaker"), list(itertools.combinations(LAYERS, 2)), ids=lambda level: level.title)
-def test_the_stronger_of_two_that_exclude_each_other_takes_the_place_of_both(
+def test_stronger_of_two_that_exclude_each_other_takes_the_place_of_both(
     stronger: Level, weaker: Level, option: str, other: str
 ) -> None:
     """Nobody can take back a default that stands in another's hands."""

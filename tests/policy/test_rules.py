@@ -234,7 +234,9 @@ OPT_IN = "- {name: a, inject: true, defaults: {service: redis, license: accept}}
         (OPT_IN + "\n- {name: b, inject: never}", {}, {"habitat.sh/injection": "enabled"}, "Injected"),
     ],
 )
-def test_who_is_injected(rules: str, annotations: dict[str, str], labels: dict[str, str], reason: str) -> None:
+def test_rules_decide_which_pods_are_injected(
+    rules: str, annotations: dict[str, str], labels: dict[str, str], reason: str
+) -> None:
     assert decided(rules, a_pod(annotations), labels=labels).reason.code == reason
 
 

@@ -26,7 +26,7 @@ CUSTOM = with_redis(entrypoint="custom")
     ],
     ids=["a variable of a variable", "half of it", "the last one wins", "a value that is not in the pod"],
 )
-def test_a_denied_value_is_found_behind_variables(env: list[dict[str, str]]) -> None:
+def test_denied_value_is_found_behind_variables(env: list[dict[str, str]]) -> None:
     rule = "- name: images-stay\n  deny: {update-strategy: [at-once, rolling]}"
     outcome = decided(rule, a_pod(env=env, args=["--strategy=$(S)"]))
     assert outcome.reason.code == "PolicyDenied"
@@ -62,7 +62,7 @@ def test_service_is_known_where_only_the_version_is_not() -> None:
     assert not decided("- {name: a, allow: {service: [redis]}}", pod).problems
 
 
-def test_a_forced_port_is_compared_with_what_a_variable_makes() -> None:
+def test_forced_port_is_compared_with_what_a_variable_makes() -> None:
     rule = "- name: one-port\n  force: {http-port: 9631}"
     bad = [variable("A", "0.0.0.0"), variable("HAB_LISTEN_HTTP", "$(A):80")]
     good = [variable("A", "0.0.0.0"), variable("HAB_LISTEN_HTTP", "$(A):9631")]
@@ -85,7 +85,7 @@ def test_a_forced_port_is_compared_with_what_a_variable_makes() -> None:
         (["sh", "-c", "exec hab sup run --channel=stable"], []),
     ],
 )
-def test_a_flag_in_the_command_does_not_get_around_a_rule(command: list[str], args: list[str]) -> None:
+def test_flag_in_the_command_does_not_get_around_a_rule(command: list[str], args: list[str]) -> None:
     """What a wrapper names in a line of its own is not read, so a limited option must not stand there at all."""
     env = [variable("RUN", "run"), variable("CHANNEL", "unstable")]
     pod = a_pod(CUSTOM, command=command, args=args, env=env)
@@ -130,7 +130,7 @@ def test_words_of_a_wrapper_in_the_args_do_not_get_around_a_rule(command: list[s
     assert decided("- {name: a, deny: {update-strategy: [at-once]}}", pod).reason.code == "PolicyDenied"
 
 
-def test_a_flag_in_the_command_may_be_what_a_rule_allows() -> None:
+def test_flag_in_the_command_may_be_what_a_rule_allows() -> None:
     pod = a_pod(CUSTOM, command=["hab", "sup", "run", "--channel=stable"], args=["core/redis"])
     assert not decided("- {name: a, allow: {channel: [stable]}, require: [channel]}", pod).problems
 
@@ -147,7 +147,7 @@ NECESSARY = {"name": "n", "key": "k"}
     ("option", "name"),
     [("ring-key", "HAB_RING_KEY"), ("license", "HAB_LICENSE"), ("gateway-auth-secret", "HAB_SUP_GATEWAY_AUTH_TOKEN")],
 )
-def test_a_variable_that_may_be_missing_or_empty_meets_no_requirement(option: str, name: str) -> None:
+def test_variable_that_may_be_missing_or_empty_meets_no_requirement(option: str, name: str) -> None:
     def outcome(*env: dict[str, object]) -> str:
         made = decided(f"- {{name: a, require: [{option}]}}", a_pod({"service": "redis"}, env=list(env)))
         assert all("missing" in problem.what + "; " + problem.allowed for problem in made.problems)
@@ -168,7 +168,7 @@ def test_a_variable_that_may_be_missing_or_empty_meets_no_requirement(option: st
         assert outcome(*refused) == "PolicyDenied", refused
 
 
-def test_a_variable_that_may_be_missing_is_still_limited() -> None:
+def test_variable_that_may_be_missing_is_still_limited() -> None:
     pod = a_pod(env=[from_elsewhere("HAB_DEPOT_URL", secretKeyRef=OPTIONAL)])
     assert decided("- {name: a, deny: {builder-url: ['https://b']}}", pod).reason.code == "PolicyDenied"
     older = {"name": "HAB_DEPOT_URL", "value": "https://a"}
@@ -178,7 +178,7 @@ def test_a_variable_that_may_be_missing_is_still_limited() -> None:
 
 
 @pytest.mark.parametrize("option", ["channel", "ring-key"])
-def test_an_arg_that_may_become_any_flag_meets_no_requirement_and_no_limit(option: str) -> None:
+def test_arg_that_may_become_any_flag_meets_no_requirement_and_no_limit(option: str) -> None:
     pod = a_pod(with_redis(peer="bastion"), env=[FROM_A_SECRET], args=["--newer", "$(S)"])
     assert decided(f"- {{name: a, require: [{option}]}}", pod).reason.code == "PolicyDenied"
     assert decided(f"- {{name: a, deny: {{{option}: [x]}}}}", pod).reason.code == "PolicyDenied"
@@ -186,7 +186,7 @@ def test_an_arg_that_may_become_any_flag_meets_no_requirement_and_no_limit(optio
     assert not decided(f"- {{name: a, require: [{option}]}}", said).problems
 
 
-def test_a_flag_in_the_command_is_not_given_again() -> None:
+def test_flag_in_the_command_is_not_given_again() -> None:
     """The Supervisor exits with 2 when a flag with one value is there twice."""
     pod = a_pod(CUSTOM | {"group": "a", "package": "core/redis"}, command=["hab", "sup", "run", "--group=b"])
     container, _ = injected(pod)

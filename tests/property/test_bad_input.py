@@ -105,7 +105,7 @@ def test_every_wrong_value_of_a_pod_is_named_in_one_answer(pod: Pod, wrong: tupl
 
 
 @pytest.mark.parametrize(("option", "value"), [(option, value) for option, values in BAD.items() for value in values])
-def test_a_wrong_value_is_refused_with_what_is_allowed(option: str, value: str) -> None:
+def test_wrong_value_is_refused_with_what_is_allowed(option: str, value: str) -> None:
     outcome = inject(
         annotate(POD, {"habitat.sh/service": "web", "habitat.sh/license": "accept", PREFIX + option: value})
     )

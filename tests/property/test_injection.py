@@ -39,7 +39,7 @@ def result(case: Case) -> tuple[Outcome, Pod]:
 
 
 @given(cases())
-def test_a_tame_pod_whose_args_can_start_is_injected_into_the_container_that_was_meant(case: Case) -> None:
+def test_tame_pod_whose_args_can_start_is_injected_into_the_container_that_was_meant(case: Case) -> None:
     assume(isinstance(judge(licensed(case), case.target, case.image), Ready))
     outcome = inject(case.pod)
     assert outcome.reason is Reason.INJECTED, outcome.message()
@@ -122,7 +122,7 @@ def licensed(case: Case) -> Pod:
 
 
 @given(cases(ANY))
-def test_what_could_start_before_becomes_ready_after(case: Case) -> None:
+def test_pod_that_could_start_becomes_ready_after_injection(case: Case) -> None:
     """The model in tests/supervisor knows nothing of the product's flag table; this is where they meet."""
     assume(isinstance(judge(licensed(case), case.target, case.image), Ready))
     outcome, after = result(case)
@@ -162,7 +162,7 @@ def test_injected_parts_are_valid_and_collide_with_nothing(case: Case) -> None:
 
 
 @given(valid_pods())
-def test_a_pod_without_annotations_is_left_alone(pod: Pod) -> None:
+def test_pod_without_annotations_is_left_alone(pod: Pod) -> None:
     outcome = inject(pod)
     assert (outcome.reason, outcome.operations, outcome.warnings) == (Reason.NOT_ANNOTATED, [], ())
     assert uninject(pod) == pod

@@ -22,7 +22,7 @@ def ask(server: WebhookServer, pair: Pair | None) -> int:
     return server.post(encoded(review()))[0]
 
 
-def test_a_client_without_the_right_certificate_is_not_answered(tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_client_without_the_right_certificate_is_not_answered(tmp_path_factory: pytest.TempPathFactory) -> None:
     ours, other = (Authority(tmp_path_factory.mktemp("ca")) for _ in range(2))
     known, stranger = (ca.client("client", user="api-server") for ca in (ours, other))
     with WebhookServer(tmp_path_factory.mktemp("server"), f"--client-ca={ours.certificate}") as server:
@@ -34,7 +34,7 @@ def test_a_client_without_the_right_certificate_is_not_answered(tmp_path_factory
         assert server.get("/readyz")[0] == 200, "probes and metrics need none"
 
 
-def test_a_client_ca_that_is_none_is_said_and_no_client_is_served(tmp_path: Path) -> None:
+def test_client_ca_that_is_none_is_said_and_no_client_is_served(tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text("nothing")
     with WebhookServer(tmp_path, "--client-ca", str(tmp_path / "ca.pem")) as server:
         assert "ca.pem has no CA certificate" in server.wait_for_line("certificate not loaded")["message"]

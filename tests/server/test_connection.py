@@ -12,7 +12,7 @@ from webhook.server.connection import Connection
 OVERRIDDEN = sorted(vars(Connection).keys() & {name for name in dir(HttpToolsProtocol) if not name.startswith("__")})
 
 
-def test_the_methods_that_are_overridden_are_these() -> None:
+def test_methods_that_are_overridden_are_these() -> None:
     assert OVERRIDDEN == [
         "connection_lost",
         "connection_made",

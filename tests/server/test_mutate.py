@@ -225,7 +225,7 @@ def test_body_that_ends_early_is_refused_and_counted(server: WebhookServer) -> N
         (b"POST /mutate HTTP/1.1\r\n" + b"".join(b"a%d: %s\r\n" % (n, b"b" * 8000) for n in range(12)), 431),
     ],
 )
-def test_what_is_not_http_is_refused_with_its_status(server: WebhookServer, text: bytes, status: int) -> None:
+def test_invalid_http_is_refused_with_its_status(server: WebhookServer, text: bytes, status: int) -> None:
     before = server.errors("bad_request")
     with server.connect() as connection:
         connection.sendall(text)

@@ -118,7 +118,7 @@ def group(found: Any) -> str:
     return str(found["metadata"]["labels"]["habitat.sh/group"])
 
 
-def test_a_bad_default_and_an_unknown_one_are_warned_about_and_stop_no_pod(place: Place) -> None:
+def test_bad_default_and_an_unknown_one_are_warned_about_and_stop_no_pod(place: Place) -> None:
     namespace = place.namespace("mistaken", topology="ring", topologie="leader", service="web")
     assert created(place, namespace)[0] == 201
     said = [line["message"] for line in place.server.lines() if line.get("namespace") == namespace]
@@ -133,14 +133,14 @@ def test_a_bad_default_and_an_unknown_one_are_warned_about_and_stop_no_pod(place
         assert any(text.startswith(warning[:119]) for text in review["warnings"])
 
 
-def test_a_namespace_that_was_created_a_moment_ago_is_known(place: Place) -> None:
+def test_namespace_that_was_created_a_moment_ago_is_known(place: Place) -> None:
     for number in range(BORN_AT_ONCE):
         namespace = place.namespace(f"young-{number}", group=f"g{number}")
         status, found = created(place, namespace)
         assert (status, group(found)) == (201, f"g{number}")
 
 
-def test_a_label_that_was_set_a_moment_ago_counts(place: Place) -> None:
+def test_label_that_was_set_a_moment_ago_counts(place: Place) -> None:
     namespace = place.namespace("switched", labels={})
     for _ in range(5):
         assert not injected(created(place, namespace)[1])
@@ -154,7 +154,7 @@ def test_a_label_that_was_set_a_moment_ago_counts(place: Place) -> None:
     assert [line for line in slipped if line["namespace"] == namespace] == []
 
 
-def test_what_is_watched_costs_no_call(place: Place) -> None:
+def test_watched_namespace_costs_no_call(place: Place) -> None:
     namespace = place.namespace("quiet", group="blue")
     created(place, namespace)
     place.cluster.wait("the watch to bring it", lambda: known(place.server, namespace))
@@ -254,7 +254,7 @@ def test_warnings_that_nobody_reads_are_an_event_on_the_owner(place: Place) -> N
     assert "Warning  InjectionWarning" in said
 
 
-def test_what_is_said_again_counts_up_and_is_written_at_the_end_of_serve(place: Place) -> None:
+def test_repeated_event_counts_up_and_is_written_at_the_end_of_serve(place: Place) -> None:
     namespace = place.namespace("again")
     body = pod(SURPRISING)
     body["metadata"]["ownerReferences"] = [
@@ -273,7 +273,7 @@ def test_what_is_said_again_counts_up_and_is_written_at_the_end_of_serve(place: 
     assert event.get("series", {}).get("count") == 5, [event, *(e for e in server.lines() if "dropped" in e["message"])]
 
 
-def test_a_policy_that_cannot_be_used_is_an_event_on_its_config_map(place: Place, tmp_path: Path) -> None:
+def test_policy_that_cannot_be_used_is_an_event_on_its_config_map(place: Place, tmp_path: Path) -> None:
     namespace, policy = place.namespace("policies"), tmp_path / "policy.yaml"
     policy.write_text("apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: 7\n")
     flags = (f"--policy={policy}", "--policy-config-map=ours", f"--own-namespace={namespace}", "--keyless-rings=")

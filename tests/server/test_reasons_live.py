@@ -129,7 +129,7 @@ def test_every_reason_is_brought_about_here() -> None:
 
 
 @pytest.mark.parametrize("reason", CREATED, ids=lambda reason: reason.code)
-def test_a_reason_is_the_answer_to_a_real_api_server(place: Place, reason: Reason) -> None:
+def test_reason_is_the_answer_to_a_real_api_server(place: Place, reason: Reason) -> None:
     cluster, server = place
     body, namespace = CREATED[reason]
     before = counted(server, reason)
@@ -141,7 +141,7 @@ def test_a_reason_is_the_answer_to_a_real_api_server(place: Place, reason: Reaso
         assert status == 201
 
 
-def test_a_pod_that_is_there_already(place: Place) -> None:
+def test_pod_that_is_there_already(place: Place) -> None:
     cluster, server = place
     before = {reason: counted(server, reason) for reason in CHANGED}
     assert asked(cluster, pod(name="there"), dry=False) == 201

@@ -57,7 +57,7 @@ class TestFrames:
         agree(times, 2.9, 4.0)
 
 
-def test_the_controller_can_read_what_the_gateway_answers() -> None:
+def test_controller_can_read_what_the_gateway_answers() -> None:
     a, b = Lab(0).ring(A, B)
     said = reported_state(a.butterfly())
     assert {identity: known.address for identity, known in said.members.items()} == {a.identity: A, b.identity: B}

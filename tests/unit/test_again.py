@@ -15,7 +15,7 @@ EVERYTHING = with_redis(
 )
 
 
-def test_what_another_webhook_made_of_our_parts_stays() -> None:
+def test_reinjection_keeps_changes_of_other_webhooks() -> None:
     """A mesh that comes after us rewrites probes; the second call must not put them back."""
     pod = live(EVERYTHING)
     [app] = pod["spec"]["containers"]

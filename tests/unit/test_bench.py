@@ -18,7 +18,7 @@ def test_reviews_have_the_size_they_claim_and_are_injected() -> None:
             assert answered(made.content).decision.reason == "Injected"
 
 
-def test_the_quick_engine_benchmark_prints_one_table() -> None:
+def test_quick_engine_benchmark_prints_one_table() -> None:
     command = [sys.executable, "-m", "bench", "--quick", "--only", "a", "-o", "json"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stderr

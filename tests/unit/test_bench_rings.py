@@ -20,7 +20,7 @@ from webhook.controller.rings.pods import member
 from webhook.kube.client import Client
 
 
-def test_the_pods_are_members_of_their_ring_without_asking_the_webhook() -> None:
+def test_pods_are_members_of_their_ring_without_asking_the_webhook() -> None:
     made = deployment("redis-3-0", "ring-3")
     template = made["spec"]["template"]
     pod = member({**template, "metadata": template["metadata"] | {"namespace": "default", "name": "a", "uid": "1"}})
@@ -30,7 +30,7 @@ def test_the_pods_are_members_of_their_ring_without_asking_the_webhook() -> None
 
 
 @pytest.mark.parametrize("one", [Scale(100), Scale(5000), Scale(5000, 50), Scale(103, 2)])
-def test_the_deployments_of_a_scale_have_all_its_pods(one: Scale) -> None:
+def test_deployments_of_a_scale_have_all_its_pods(one: Scale) -> None:
     found = list(one.deployments().values())
     assert sum(replicas for _, replicas in found) == one.pods
     assert len({ring for ring, _ in found}) == one.rings
@@ -47,7 +47,7 @@ def pod(name: str, address: str = "", *peers: str, gone: bool = False, ring: str
     return Projection(f"uid-{name}", name, ring, "redis", address, peers, gone)
 
 
-def test_a_pod_waits_from_its_address_to_its_first_peers_and_the_first_of_a_ring_for_nobody(observer: Observer) -> None:
+def test_pod_waits_from_its_address_to_its_first_peers_and_the_first_of_a_ring_for_nobody(observer: Observer) -> None:
     for one in (pod("1"), pod("1", "10.0.0.1"), pod("2", "10.0.0.2"), pod("3", "10.0.0.3", ring="b")):
         observer.see_pod(None, one)
     assert observer.waits() == []
@@ -74,7 +74,7 @@ def test_lists_are_right_when_they_are_full_and_all_in_them_live(observer: Obser
     assert len(observer.dead()) == 1
 
 
-def test_the_reference_has_told_of_a_pod_when_its_config_map_has_the_address(observer: Observer) -> None:
+def test_reference_has_told_of_a_pod_when_its_config_map_has_the_address(observer: Observer) -> None:
     told = Observer(observer.client, config_maps=True)
     told.see_pod(None, pod("1", "10.0.0.1"))
     told.see_config_map(None, Content("a", frozenset({"10.0.0.1", "10.0.0.2"}), 17))
@@ -101,7 +101,7 @@ def result(design: Design, wait: float) -> Result:
     )
 
 
-def test_the_table_has_the_reference_beside_ours_and_the_ratio_below() -> None:
+def test_table_has_the_reference_beside_ours_and_the_ratio_below() -> None:
     made = figures.section([result(OURS, 0.1), result(REFERENCE, 0.05)])
     assert [row[1] for row in made.rows] == [OURS.name, REFERENCE.name, "ours in terms of it"]
     at = made.columns.index("p99 s")
@@ -111,7 +111,7 @@ def test_the_table_has_the_reference_beside_ours_and_the_ratio_below() -> None:
     assert made.verdicts[1:] == [[], []]
 
 
-def test_a_scale_is_read_as_it_is_written() -> None:
+def test_scale_is_read_as_it_is_written() -> None:
     assert scale("100") == Scale(100)
     assert scale("5000/50") == Scale(5000, rings=50)
     assert scale("5000/50@20") == Scale(5000, rings=50, rate=20)

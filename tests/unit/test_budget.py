@@ -33,18 +33,18 @@ def containers(*names: str) -> dict[str, Any]:
     ],
     ids=["entries", "annotations", "containers", "a name twice", "a long name"],
 )
-def test_a_pod_beyond_the_budget_is_refused_with_a_short_message(pod: dict[str, Any], said: str) -> None:
+def test_pod_beyond_the_budget_is_refused_with_a_short_message(pod: dict[str, Any], said: str) -> None:
     [problem] = problems(pod)
     assert said in problem
     assert len(inject(pod).message()) < 1000
 
 
-def test_a_large_pod_that_is_not_annotated_is_left_alone() -> None:
+def test_large_pod_that_is_not_annotated_is_left_alone() -> None:
     assert inject(a_pod({}, args=["-v"] * ITEMS)).reason.code == "NotAnnotated"
 
 
 @pytest.mark.parametrize(("count", "matched"), [(CONTAINERS, ("a",)), (CONTAINERS + 1, ())])
-def test_the_rules_of_a_policy_look_at_no_more_containers_than_allowed(
+def test_rules_of_a_policy_look_at_no_more_containers_than_allowed(
     tmp_path: Path, count: int, matched: tuple[str, ...]
 ) -> None:
     file = tmp_path / "policy.yaml"

@@ -86,21 +86,21 @@ def test_custom_entrypoint_may_have_words_of_its_own() -> None:
         "/entry.sh start --group=x core/redis",
     ],
 )
-def test_a_command_may_hold_the_first_words_of_the_supervisor(command: str) -> None:
+def test_command_may_hold_the_first_words_of_the_supervisor(command: str) -> None:
     line = parse(["-v", "--", "x"], command=command.split())
     assert (line.ident, line.flags, line.flags_end) == ("core/redis", {"--group": ("x",), "-v": ()}, 1)
 
 
-def test_an_alias_of_run_counts_only_after_a_program_of_habitat() -> None:
+def test_alias_of_run_counts_only_after_a_program_of_habitat() -> None:
     assert parse(["ru", "core/redis"], command=["/bin/hab-launch"]).ident == "core/redis"
     assert parse(["r", "core/redis"], command=["wrapper"]).ident is None
 
 
-def test_a_command_that_ends_the_flags_leaves_no_place_for_more() -> None:
+def test_command_that_ends_the_flags_leaves_no_place_for_more() -> None:
     assert "no flags can be added" in parse([], command=["hab", "sup", "run", "--", "core/redis"]).problems[0]
 
 
-def test_a_variable_in_the_command_is_shown_by_its_name() -> None:
+def test_variable_in_the_command_is_shown_by_its_name() -> None:
     line = parse([], {"A": "hunter2"}, command=["hab", "sup", "run", "core/redis", "--group=$(A)"])
     assert line.flags["--group"] == ("hunter2",)
     assert line.quote("hunter2") == '"$(A)"'

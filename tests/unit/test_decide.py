@@ -88,7 +88,7 @@ def test_container_with_windows_options_makes_a_windows_pod() -> None:
 @pytest.mark.parametrize(
     "thing", [{"kind": "Deployment", "apiVersion": "apps/v1"}, [], None, "pod", {"apiVersion": "v2"}]
 )
-def test_what_is_no_pod_is_left_alone(thing: Any) -> None:
+def test_object_that_is_no_pod_is_left_alone(thing: Any) -> None:
     assert decided(thing) == "NotAPod"
 
 

@@ -34,7 +34,7 @@ def test_every_value_of_a_label_has_its_sentence(type_: object, texts: Mapping[s
 
 
 @pytest.mark.parametrize("metric", ALL, ids=lambda metric: metric.name)
-def test_a_metric_says_what_it_counts(metric: Metric) -> None:
+def test_metric_says_what_it_counts(metric: Metric) -> None:
     assert metric.doc.endswith(".")
     assert (metric.kind == "counter") == metric.name.endswith("_total")
     for values in metric.labels.values():
@@ -60,7 +60,7 @@ def test_series_are_there_from_the_start_where_all_values_are_known() -> None:
     assert "habitat_webhook_b_total{" not in text
 
 
-def test_a_name_is_declared_once() -> None:
+def test_name_is_declared_once() -> None:
     exposition = Exposition()
     with pytest.raises(ValueError, match="Duplicated"):
         exposition.gauge("build_info", "Again.")

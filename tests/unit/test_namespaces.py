@@ -17,7 +17,7 @@ def test_only_what_may_count_is_kept() -> None:
     assert found.layers == (Layer("namespace shop", {"group": "blue"}),)
 
 
-def test_a_namespace_without_labels_and_annotations_says_nothing() -> None:
+def test_namespace_without_labels_and_annotations_says_nothing() -> None:
     bare = Namespace.of({"metadata": {"name": "shop"}})
     assert (bare.labels, bare.layers, [*bare.without_effect()]) == ({}, (), [])
 
@@ -30,7 +30,7 @@ def test_every_option_is_a_default_exactly_where_its_scope_says_so() -> None:
     assert set(found.misplaced) == {option.name for option in REGISTRY} - allowed
 
 
-def test_what_has_no_effect_is_said() -> None:
+def test_default_without_effect_is_reported() -> None:
     said = {"grop": "blue", "inject": "true", "group": "a", "topology": "ring"}
     found = made({DEFAULT_PREFIX + name: value for name, value in said.items()})
     assert [*found.without_effect()] == [

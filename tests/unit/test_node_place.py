@@ -68,7 +68,7 @@ def test_no_node_beside_the_project_is_said_and_passes(
     assert capsys.readouterr().out.startswith("make test-node cannot run here: it needs the one-node Kubernetes")
 
 
-def test_nobody_but_root_can_have_a_node(
+def test_node_needs_root(
     node: Callable[..., Path], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     node()

@@ -77,7 +77,7 @@ def test_many_unknown_annotations_make_few_warnings() -> None:
     assert "195 more" in outcome.warnings[-1]
 
 
-def test_a_list_with_200_bad_entries_is_one_problem() -> None:
+def test_list_with_200_bad_entries_is_one_problem() -> None:
     [said] = problems(a_pod(with_redis(bind=",".join(f"bad{i}" for i in range(200)))))
     assert "and 197 more" in said
 

@@ -62,7 +62,7 @@ def test_rehearsal_agrees_with_two_other_implementations(document: Any, operatio
         {"op": "remove", "path": "/list/0", "value": 1},
     ],
 )
-def test_what_does_not_apply_is_our_mistake(operation: dict[str, Any]) -> None:
+def test_patch_that_does_not_apply_is_an_internal_error(operation: dict[str, Any]) -> None:
     with pytest.raises(PatchError):
         rehearse({"list": [1], "text": "t"}, [operation])
 

@@ -56,7 +56,7 @@ def test_answer_has_the_patch_of_the_engine() -> None:
         ({"kind": "Binding", "apiVersion": "v1"}, {"subResource": "binding"}, "NotAPod"),
     ],
 )
-def test_what_is_left_alone_is_allowed_without_patch(obj: Any, request_fields: dict[str, Any], reason: str) -> None:
+def test_skipped_pod_is_allowed_without_patch(obj: Any, request_fields: dict[str, Any], reason: str) -> None:
     result = response(obj, **request_fields)
     assert result["allowed"] is True
     assert not {"patch", "patchType", "status"} & result.keys()
@@ -70,7 +70,7 @@ def test_deletion_has_no_object_and_is_allowed() -> None:
     assert (result["allowed"], result["auditAnnotations"]) == (True, {"reason": "NotCreated"})
 
 
-def test_what_is_no_pod_is_allowed_with_a_warning_since_it_is_not_the_users_mistake() -> None:
+def test_object_that_is_no_pod_is_allowed_with_a_warning() -> None:
     result = response({"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "x"}})
     assert result["allowed"] is True
     assert "not a Pod" in result["warnings"][0]
@@ -213,7 +213,7 @@ def test_malformed_parts_of_a_pod_are_answered_not_raised(field: str, value: Any
         (encoded(review("pod")), "request.object"),
     ],
 )
-def test_what_is_no_review_is_a_review_error_that_says_why(document: bytes, words: str) -> None:
+def test_invalid_review_is_an_error_that_says_why(document: bytes, words: str) -> None:
     with pytest.raises(ReviewError) as raised:
         read(document)
     assert words in str(raised.value)

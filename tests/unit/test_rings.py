@@ -36,7 +36,7 @@ def joining(*rings: str, namespace: str = "shop") -> Situation:
 
 
 @given(NAMES, NAMESPACES, NAMESPACES)
-def test_what_is_written_on_a_pod_reads_as_the_same_ring(name: str, home: str, elsewhere: str) -> None:
+def test_ring_round_trips_through_a_pod(name: str, home: str, elsewhere: str) -> None:
     assume(len(f"{name}.{home}") <= 63)
     ring = Ring(home, name)
     for namespace in (home, elsewhere):
@@ -51,7 +51,7 @@ def test_what_is_written_on_a_pod_reads_as_the_same_ring(name: str, home: str, e
 @pytest.mark.parametrize(
     "label", ["", ".", "shared.", ".infra", "a.b.c", "Shared", "a_b", "a.B", "-a", "a" * 51, "a" * 50 + "." + "b" * 13]
 )
-def test_what_a_user_labels_by_hand_may_be_no_ring(label: str) -> None:
+def test_label_set_by_hand_may_be_no_ring(label: str) -> None:
     with pytest.raises(ValueError, match="is not the name of a ring"):
         Ring.of(label, "shop")
 
@@ -83,7 +83,7 @@ def test_shared_rings_are_a_list(text: str, rings: set[str]) -> None:
 
 
 @pytest.mark.parametrize("word", ["shared", "a.b.c", "Shared.infra", ".infra", "shared.", "*", "a" * 51 + ".b"])
-def test_a_shared_ring_without_its_namespace_is_refused_by_name(word: str) -> None:
+def test_shared_ring_without_its_namespace_is_refused_by_name(word: str) -> None:
     with pytest.raises(ValueError, match=r"allowed: name\.namespace") as refused:
         shared_rings(f"logs.platform,{word}")
     assert f'"{word}"' in str(refused.value)
@@ -92,7 +92,7 @@ def test_a_shared_ring_without_its_namespace_is_refused_by_name(word: str) -> No
 # pods -----------------------------------------------------------------------------------------------------------------
 
 
-def test_a_rings_own_namespace_needs_no_list_and_may_use_either_name() -> None:
+def test_rings_own_namespace_needs_no_list_and_may_use_either_name() -> None:
     here = Situation(namespace="infra")
     results = []
     for name in ("shared.infra", "shared"):

@@ -34,7 +34,7 @@ def test_selection(raw: dict[str, Any] | None, selected: bool) -> None:
     assert selector(raw).matches(LABELS) is selected
 
 
-def test_the_first_requirement_that_is_not_met_is_named() -> None:
+def test_first_requirement_that_is_not_met_is_named() -> None:
     made = selector(
         {
             "matchLabels": {"app": "web"},
@@ -62,6 +62,6 @@ def test_the_first_requirement_that_is_not_met_is_named() -> None:
         ({"matchExpressions": [{"key": "a", "operator": "Exists", "values": ["b"]}]}, "Exists takes no values"),
     ],
 )
-def test_what_the_api_server_would_refuse(raw: dict[str, Any], message: str) -> None:
+def test_invalid_selector_is_refused(raw: dict[str, Any], message: str) -> None:
     with pytest.raises(SelectorError, match=message):
         selector(raw)

@@ -34,12 +34,12 @@ def commanded(*command: str) -> dict[str, Any]:
     return obj
 
 
-def test_a_pod_that_asks_and_has_none_is_found_with_its_owner() -> None:
+def test_pod_that_asks_and_has_none_is_found_with_its_owner() -> None:
     [(namespace, owner)] = uninjected([pod(SERVICE, namespace="shop")], {"shop": ENABLED}, WebhookScope())
     assert (namespace, owner.kind, owner.name) == ("shop", "ReplicaSet", "redis-5d8f")
 
 
-def test_an_injected_pod_is_none() -> None:
+def test_injected_pod_is_none() -> None:
     assert not found(apply(pod(SERVICE), inject(pod(SERVICE), Situation(namespace="shop")).operations))
 
 
@@ -54,30 +54,30 @@ def test_an_injected_pod_is_none() -> None:
         commanded("hab", "sup", "run"),
     ],
 )
-def test_a_pod_that_does_not_ask_or_is_ending_or_has_its_own_supervisor_is_none(obj: Any) -> None:
+def test_pod_that_does_not_ask_or_is_ending_or_has_its_own_supervisor_is_none(obj: Any) -> None:
     assert not found(obj)
 
 
-def test_the_namespace_decides_too() -> None:
+def test_namespace_decides_too() -> None:
     assert not found(pod(SERVICE), {})
     assert found(pod(SERVICE | {"habitat.sh/inject": "true"}), {})
     assert not found(pod(SERVICE), {"habitat.sh/injection": "disabled"})
     assert not list(uninjected([pod(SERVICE, namespace="younger")], {"shop": ENABLED}, WebhookScope()))
 
 
-def test_a_pod_that_the_webhook_is_never_asked_about_is_none() -> None:
+def test_pod_that_the_webhook_is_never_asked_about_is_none() -> None:
     assert not found(pod(SERVICE), webhook=WebhookScope(own_namespace="shop"))
     assert not found(pod(SERVICE), webhook=WebhookScope(excluded=frozenset({"shop"})))
 
 
 @pytest.mark.parametrize(("image", "left_out"), [("registry.example/*", True), ("elsewhere.example/*", False)])
-def test_a_pod_that_the_policy_leaves_out_is_none(image: str, left_out: bool) -> None:
+def test_pod_that_the_policy_leaves_out_is_none(image: str, left_out: bool) -> None:
     rule = f"{{name: old, match: {{images: ['{image}']}}, inject: never}}"
     policy = Policy.of(f"apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: [{rule}]\n".encode())
     assert found(pod(SERVICE), webhook=WebhookScope(policy=policy)) is not left_out
 
 
-def test_the_values_of_options_are_not_evaluated() -> None:
+def test_values_of_options_are_not_evaluated() -> None:
     obj = pod(SERVICE | COSTLY)
     is_found, _, peak = allocated(lambda: found(obj))
     assert is_found

@@ -20,15 +20,15 @@ def values(*env: tuple[str, str]) -> dict[str, str | None]:
     return read([variable(*pair) for pair in env], "shop")
 
 
-def test_a_reference_to_a_variable_below_stays_as_it_is() -> None:
+def test_reference_to_a_variable_below_stays_as_it_is() -> None:
     assert values(("B", "$(A)"), ("A", "1")) == {"B": "$(A)", "A": "1"}
 
 
-def test_the_last_variable_of_a_name_wins() -> None:
+def test_last_variable_of_a_name_wins() -> None:
     assert values(("A", "1"), ("A", "$(A)2"))["A"] == "12"
 
 
-def test_a_reference_to_a_value_from_a_secret_stays_open() -> None:
+def test_reference_to_a_value_from_a_secret_stays_open() -> None:
     secret = {"name": "S", "valueFrom": {"secretKeyRef": {"name": "s", "key": "k"}}}
     assert read([secret, variable("T", "x$(S)"), variable("U", "$$(S)")], "shop") == {
         "S": None,
@@ -61,7 +61,7 @@ def test_probes_go_by_a_listen_address_made_of_variables() -> None:
 
 
 @pytest.mark.parametrize("env", [True, False], ids=["env", "args"])
-def test_a_listen_address_may_be_the_pods_own(env: bool) -> None:
+def test_listen_address_may_be_the_pods_own(env: bool) -> None:
     address = {"name": "IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}
     said = {"env": [address, variable("HAB_LISTEN_HTTP", "$(IP):8631")]}
     container, _ = injected(a_pod(**said) if env else a_pod(env=[address], args=["--listen-http=$(IP):8631"]))
@@ -80,7 +80,7 @@ def test_a_listen_address_may_be_the_pods_own(env: bool) -> None:
         ("$(IP)`touch hacked`", "10.0.0.8"),
     ],
 )
-def test_a_probe_within_the_container_finds_an_address_that_only_the_container_knows(
+def test_probe_within_the_container_finds_an_address_that_only_the_container_knows(
     tmp_path: Path, listens: str, asked: str
 ) -> None:
     names = ("IP", "LAST", "my.ip")
@@ -98,7 +98,7 @@ def test_a_probe_within_the_container_finds_an_address_that_only_the_container_k
     assert not (tmp_path / "hacked").exists()
 
 
-def test_a_port_that_is_not_in_the_pod_leaves_probes_to_the_annotation() -> None:
+def test_port_that_is_not_in_the_pod_leaves_probes_to_the_annotation() -> None:
     secret = {"name": "P", "valueFrom": {"configMapKeyRef": {"name": "s", "key": "k"}}}
     for more in ({"args": ["--listen-http=0.0.0.0:$(P)"]}, {}):
         env = [secret, *([] if more else [variable("HAB_LISTEN_HTTP", "0.0.0.0:$(P)")])]
@@ -107,7 +107,7 @@ def test_a_port_that_is_not_in_the_pod_leaves_probes_to_the_annotation() -> None
         assert "is not known at admission" in outcome.warnings[0]
 
 
-def test_a_group_from_a_secret_needs_the_annotation_and_gets_by_with_it() -> None:
+def test_group_from_a_secret_needs_the_annotation_and_gets_by_with_it() -> None:
     env = [{"name": "G", "valueFrom": {"secretKeyRef": {"name": "s", "key": "k"}}}]
     [said] = problems(a_pod(env=env, args=["--group=$(G)"]))
     assert "set habitat.sh/group to the same value" in said
@@ -132,6 +132,6 @@ def test_messages_name_variables_and_never_show_their_values(args: list[str], sa
     assert "pass word" not in outcome.message() + "".join(outcome.warnings)
 
 
-def test_a_value_of_one_letter_does_not_spoil_the_message() -> None:
+def test_value_of_one_letter_does_not_spoil_the_message() -> None:
     [said] = problems(a_pod(env=[variable("T", "e")], args=["--group=a", "--group=$(T)"]))
     assert "--group is set twice" in said

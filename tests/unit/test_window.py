@@ -49,6 +49,6 @@ def test_times_in_and_around_a_window(window: str, inside: list[str], outside: l
         ("Mon," * 1000 + "Mon 09:00-17:00", "is not a time window"),
     ],
 )
-def test_what_is_no_window(text: str, said: str) -> None:
+def test_invalid_window_is_refused(text: str, said: str) -> None:
     with pytest.raises(ValueError, match=said):
         WINDOW.parse(text)

@@ -156,7 +156,7 @@ def test_remaining_life_of_the_leaf_is_told_while_the_ca_is_refused(world: World
     assert math.isnan(kept.metric("leaf_expires_in_seconds") or 0)
 
 
-def test_who_leads_no_more_writes_nothing(world: World) -> None:
+def test_former_leader_writes_nothing(world: World) -> None:
     kept = Kept(world)
     kept.leading = False
     with pytest.raises(NotLeadingError):

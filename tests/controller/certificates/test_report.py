@@ -147,7 +147,7 @@ def test_each_trouble_is_named_and_errors_say_what_to_do(world: World, case: str
         (361 * DAY, ["CaExpired", "LeafExpired", "NotTrusted", "NotTrusted"]),
     ],
 )
-def test_what_time_does_is_said(world: World, later: timedelta, expected: list[str]) -> None:
+def test_report_changes_as_certificates_age(world: World, later: timedelta, expected: list[str]) -> None:
     assert [code for _, code in codes(reported(world, later))] == expected
 
 

@@ -83,7 +83,7 @@ def decided(found: Workload, latest: str | Unanswered | None, missing: Building 
         (following(B, Record(B, before=A), Stage.STALLED, window=CLOSED), B, State.UPDATING, A),
     ],
 )
-def test_what_happens(found: Workload, latest: str | None, state: State, tag: str) -> None:
+def test_decision_for_each_state(found: Workload, latest: str | None, state: State, tag: str) -> None:
     decision = decided(found, latest)
     assert (decision.state, decision.image) == (state, f"{IMAGE}:{tag}" if tag else "")
     if state is State.UNKNOWN or (state is State.UPDATING and not tag):

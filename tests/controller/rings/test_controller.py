@@ -207,7 +207,7 @@ def test_leader_that_leads_again_gives_an_empty_ring_all_its_time(clock: Clock) 
 
 
 @pytest.mark.parametrize("name", ["ring_keys_missing", "foreign_services"])
-def test_who_leads_no_more_claims_nothing(clock: Clock, name: str) -> None:
+def test_former_leader_claims_nothing(clock: Clock, name: str) -> None:
     missed, metrics = keeper(Secrets())
     missed.reconcile(RING, [user(RING)], service.with_key_revision(service.desired(RING), "payments-1"), Steps())
     looked = services(Server(ApiError(409, "AlreadyExists", "taken"), [foreign()]), metrics, {})

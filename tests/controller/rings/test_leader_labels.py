@@ -105,7 +105,7 @@ def led(pod: Member, **fields: Any) -> Member:
     return replace(pod, mark=LEADS, **fields)
 
 
-def test_the_first_leader_gets_the_label() -> None:
+def test_first_leader_gets_the_label() -> None:
     trial = Trial()
     assert trial.reconcile(ONE, TWO) is None
     assert (trial.server.marks, trial.leaderless()) == ([], 1)
@@ -122,7 +122,7 @@ def test_leader_gets_the_label_though_the_watch_ignores_an_update_of_its_pod() -
     assert trial.server.marks == [("web-1", LEADS)]
 
 
-def test_the_label_is_taken_away_before_another_pod_has_it() -> None:
+def test_label_is_taken_away_before_another_pod_has_it() -> None:
     trial = Trial()
     trial.reconcile(ONE, TWO, leader=ONE)
     trial.server.marks.clear()
@@ -145,7 +145,7 @@ def test_the_label_is_taken_away_before_another_pod_has_it() -> None:
         ({"ready": False}, "LeaderHandedOver", "web-1, which was not Ready."),
     ],
 )
-def test_the_event_says_why_the_leader_is_another_one(state: dict[str, Any], reason: str, why: str) -> None:
+def test_event_says_why_the_leader_is_another_one(state: dict[str, Any], reason: str, why: str) -> None:
     trial = Trial()
     trial.reconcile(led(ONE, **state), TWO, leader=TWO)
     assert trial.events[0][0] == reason
@@ -181,7 +181,7 @@ def test_leader_of_a_new_ring_waits_until_the_last_old_pod_is_deleted() -> None:
     assert trial.server.marks[2:] == [("web-2", ""), ("web-3", LEADS)]
 
 
-def test_nobody_gets_the_label_while_it_cannot_be_taken_from_the_last() -> None:
+def test_label_is_not_set_until_the_last_leader_loses_it() -> None:
     trial = Trial()
     trial.server.refuses = 500
     with pytest.raises(ApiError):
@@ -214,14 +214,14 @@ def test_without_a_service_of_the_ring_nobody_gets_the_label() -> None:
     assert trial.server.marks == []
 
 
-def test_a_leader_that_was_heard_of_long_ago_is_asked_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_leader_that_was_heard_of_long_ago_is_asked_again(monkeypatch: pytest.MonkeyPatch) -> None:
     trial = Trial()
     monkeypatch.setattr(leaders, "FRESH_SECONDS", -1.0)
     trial.reconcile(ONE, TWO, leader=ONE)
     assert (trial.server.marks, trial.asked) == ([], [RING])
 
 
-def test_a_controller_that_asks_no_supervisors_leaves_no_label() -> None:
+def test_controller_that_asks_no_supervisors_leaves_no_label() -> None:
     trial = Trial(follows=False)
     trial.leaders.reconcile(RING, [led(ONE), TWO, THREE], Steps())
     assert trial.server.marks == [("web-1", "")]

@@ -41,7 +41,7 @@ def taken_from(*pods: Member, said: Standing | None = None) -> list[str]:
 
 
 @pytest.mark.parametrize("state", [{"gone": True}, {"running_since": None}], ids=["deleted", "killed"])
-def test_a_pod_that_ends_loses_the_label_before_anybody_is_asked(state: dict[str, object]) -> None:
+def test_pod_that_ends_loses_the_label_before_anybody_is_asked(state: dict[str, object]) -> None:
     assert taken_from(leading(1, **state), member(2)) == ["web-1"]
     assert unlabelled([leading(1, mark="", **state)], Standing(leader=member(1).uid)) is None
 

@@ -54,7 +54,7 @@ def encoded(value: bytes) -> str:
         {"master": encoded(bytes(32)), "made": encoded(b"\xff" * 14)},
     ],
 )
-def test_what_is_no_master_key_is_refused_without_quoting_it(data: Any) -> None:
+def test_invalid_master_key_is_refused_and_not_quoted(data: Any) -> None:
     with pytest.raises(ValueError, match="restore it from a backup") as caught:
         masterkey.read({"data": data})
     assert not any(value in str(caught.value) for value in (data or {}).values())

@@ -31,7 +31,7 @@ def ring(size: int, *, since: float = 0.0) -> list[Member]:
     return converged([member(n) for n in range(size)], at=since or NOW)
 
 
-def test_a_list_that_is_not_ours_is_replaced() -> None:
+def test_list_that_is_not_ours_is_replaced() -> None:
     assert plan([member(1, peers=(UNKNOWN,))], NOW) == {"u00001": ()}
     assert plan([member(1, peers=(UNKNOWN,)), member(2, peers=("10.0.0.1",))], NOW) == {"u00001": ("10.0.0.2",)}
 
@@ -53,7 +53,7 @@ def test_in_a_larger_young_ring_all_name_the_same_seeds() -> None:
             assert {*(m.peers or ()), m.address} >= set(seeds or ())
 
 
-def test_a_pod_that_comes_to_a_settled_ring_gets_who_is_listed_least() -> None:
+def test_pod_that_comes_to_a_settled_ring_gets_who_is_listed_least() -> None:
     members = ring(40, since=OLD)
     busiest = Counter(a for m in members for a in m.peers or ()).most_common(K)
     new = member(99, running_since=None)
@@ -63,7 +63,7 @@ def test_a_pod_that_comes_to_a_settled_ring_gets_who_is_listed_least() -> None:
     assert not set(lists[new.uid]) & {address for address, _ in busiest}
 
 
-def test_a_pod_that_has_just_restarted_is_not_settled() -> None:
+def test_pod_that_has_just_restarted_is_not_settled() -> None:
     here = member(1, peers=("10.0.0.9",), since=OLD, running_since=NOW - RUNNING_SECONDS)
     assert settled(here, NOW)
     assert not settled(replace(here, running_since=NOW - RUNNING_SECONDS + 1), NOW)
@@ -81,7 +81,7 @@ def test_arrivals_spread_over_the_settled_pods() -> None:
     assert max(named.values()) <= 60 * K / 20 + K
 
 
-def test_a_death_touches_the_lists_that_named_it_and_no_others() -> None:
+def test_death_touches_the_lists_that_named_it_and_no_others() -> None:
     members = ring(40, since=OLD)
     gone = replace(members[20], gone=True)
     after = [gone if m.uid == gone.uid else m for m in members]
@@ -91,7 +91,7 @@ def test_a_death_touches_the_lists_that_named_it_and_no_others() -> None:
     assert all(gone.address not in found for found in lists.values())
 
 
-def test_what_lives_stays_in_a_list_and_what_is_dead_goes_from_it_at_once() -> None:
+def test_list_keeps_live_peers_and_drops_dead_ones_at_once() -> None:
     members = [*ring(30, since=OLD), member(50, peers=("10.0.0.1", "10.9.9.9", "10.0.0.2"), since=OLD)]
     found = plan(members, NOW)[members[-1].uid]
     assert found[:2] == ("10.0.0.1", "10.0.0.2")

@@ -81,7 +81,7 @@ def test_where_nobody_can_be_told_lists_alone_bring_a_ring_together(steps: list[
 # -- leaders ---------------------------------------------------------------------------------------------------------
 
 
-def test_a_rollout_costs_one_hand_over() -> None:
+def test_rollout_costs_one_hand_over() -> None:
     for seed in SEEDS:
         world = play(World(seed, leads=True, keyed=True), [Arrive(ring=1, count=4), Wait(60), RollOut(ring=1)])
         assert world.settle(QUIET_SECONDS) == []
@@ -106,7 +106,7 @@ def without_claims(pod: Member, number: str, groups: object, apart: object) -> I
     yield Mark(pod.namespace, pod.name, pod.uid, LEADS)
 
 
-def test_the_model_sees_two_labels_where_no_claims_keep_late_writes_away(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_model_sees_two_labels_where_no_claims_keep_late_writes_away(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(labels, "label", without_claims)
     monkeypatch.setattr(labels, "SUSPENDED", 0.3)
     steps = [
@@ -203,14 +203,14 @@ BAD = {
 
 
 @pytest.mark.parametrize("name", BAD)
-def test_the_model_fails_what_is_known_to_fail(name: str) -> None:
+def test_model_fails_what_is_known_to_fail(name: str) -> None:
     design, steps, expected = BAD[name]
     wrong = (outcome(steps, seed, design=design) for seed in range(15, 215))
     assert any(expected in problem for problems in wrong for problem in problems)
 
 
 @pytest.mark.parametrize("name", BAD)
-def test_what_is_shipped_stands_the_same(name: str) -> None:
+def test_shipped_policy_passes_the_same_schedules(name: str) -> None:
     """Every ring has a key, unless the user says otherwise."""
     design, steps, _ = BAD[name]
     shipped = Design(gossip=False, reused_after=design.reused_after)

@@ -64,7 +64,7 @@ def variables(**values: str) -> list[dict[str, str]]:
     return [{"name": name, "value": value} for name, value in values.items()]
 
 
-def test_an_injected_pod_that_runs() -> None:
+def test_injected_pod_that_runs() -> None:
     seen = member(injected(ring="payments", topology="leader"))
     assert (seen.namespace, seen.name, seen.uid, seen.version) == ("shop", "web-0", "u1", 17)
     assert (seen.ring, seen.label) == (Ring("shop", "payments"), "payments")
@@ -204,14 +204,14 @@ def test_whether_its_supervisor_runs_and_ever_has(state: dict[str, Any], since: 
     assert (member(pod).running_since, member(pod).started) == (since, started)
 
 
-def test_who_is_going_or_has_ended_is_gone() -> None:
+def test_terminating_or_terminated_pod_is_gone() -> None:
     going, ended = injected(), injected()
     going["metadata"]["deletionTimestamp"] = "2026-03-01T12:30:00Z"
     ended["status"]["phase"] = "Succeeded"
     assert [(m.gone, m.live) for m in map(member, (going, ended))] == [(True, False), (True, False)]
 
 
-def test_what_it_mounts_and_whose_key_it_takes() -> None:
+def test_member_has_its_mounts_and_its_key() -> None:
     seen = member(injected(config_map="web-config", ring_key="managed", ring="payments"))
     assert (seen.config_map, seen.config_secret) == ("web-config", "")
     assert seen.key_secret == "habitat-ring-payments-key"
@@ -220,12 +220,12 @@ def test_what_it_mounts_and_whose_key_it_takes() -> None:
 
 
 @pytest.mark.parametrize("label", ["a.b.c", "UPPER", "-x", ".", "x."])
-def test_a_label_that_is_no_rings_name_is_no_ring(label: str) -> None:
+def test_label_that_is_no_rings_name_is_no_ring(label: str) -> None:
     assert member({"metadata": {"labels": {"habitat.sh/ring": label}}}).ring is None
 
 
 @pytest.mark.parametrize("odd", [{}, {"metadata": None}, {"metadata": {"labels": 3}, "status": [], "spec": "x"}])
-def test_an_odd_object_is_read_without_complaint(odd: dict[str, Any]) -> None:
+def test_odd_object_is_read_without_complaint(odd: dict[str, Any]) -> None:
     assert not member(odd).live
 
 

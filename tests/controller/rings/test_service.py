@@ -65,7 +65,7 @@ def test_desired_service_is_headless_for_ipv4_and_has_ready_pods_only() -> None:
     }
 
 
-def test_what_others_add_is_no_drift() -> None:
+def test_additions_of_others_are_no_drift() -> None:
     found = stored()
     found["metadata"]["labels"]["team"] = "a"
     found["metadata"]["annotations"] = {"note": "b"}
@@ -231,7 +231,7 @@ def foreign(found: Service) -> dict[str, Any]:
 
 
 @given(damaged())
-def test_what_is_kept_of_a_service_tells_as_much_as_the_whole(found: Service) -> None:
+def test_cached_service_tells_as_much_as_the_whole(found: Service) -> None:
     kept = service.projection(found)
     assert kept is not None
     assert service.drift(kept) == service.drift(found)

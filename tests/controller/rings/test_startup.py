@@ -63,7 +63,7 @@ def test_every_sentence_that_names_a_cause_was_observed_but_those_read_in_the_so
 READ_IN_THE_SOURCE = ("satisfies the", "is the leader")
 
 
-def test_what_a_service_prints_is_no_sentence_of_the_supervisor() -> None:
+def test_service_output_is_not_taken_for_the_supervisors() -> None:
     said = "Invalid bind(s), database"
     assert read([f"web.default(O): {said}", f"web.default(E): {said}", f"web.default hook[init]:(HK): {said}"]) is None
     assert read([f"[Err: 7] {said}, cache"]) == UnreadyReason(
@@ -85,7 +85,7 @@ def test_read_takes_only_the_start_of_a_long_line() -> None:
     assert read([color * 1000 + "Invalid bind(s), database"]) is None
 
 
-def test_what_was_waited_for_and_has_come_is_no_reason() -> None:
+def test_finished_wait_is_no_reason() -> None:
     waits = "web.default(SR): Waiting to execute hooks; election in progress, and we have no quorum."
     assert read([waits]) == UnreadyReason(Cause.NO_QUORUM, "the election of a leader has no quorum")
     assert read([waits, "web.default(SR): Executing hooks; 52df8486c6cf43c0a7490952c47f1a8c is the leader"]) is None

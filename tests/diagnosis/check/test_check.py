@@ -72,7 +72,7 @@ def test_check_pre_accepts_an_empty_cluster_until_a_name_is_taken(empty: Cluster
     assert result.stdout.endswith("cannot be installed: 1 error\n")
 
 
-def test_an_installation_as_it_is_shipped_works(there: Installed) -> None:
+def test_installation_as_it_is_shipped_works(there: Installed) -> None:
     result = there.check("--wait", "60")
     assert result.exit_code == 0, result.stdout + result.stderr
     lines = result.stdout.splitlines()
@@ -91,7 +91,7 @@ def test_an_installation_as_it_is_shipped_works(there: Installed) -> None:
         ({"pod-security.kubernetes.io/enforce": "restricted"}, "ok", "was injected"),
     ],
 )
-def test_the_namespace_of_the_trial(there: Installed, labels: dict[str, str], level: str, words: str) -> None:
+def test_namespace_of_the_trial(there: Installed, labels: dict[str, str], level: str, words: str) -> None:
     with there.cluster.namespace(labels=labels) as namespace:
         said = there.found("--try-in", namespace)["call"]
     assert said["severity"] == level, said
@@ -99,7 +99,7 @@ def test_the_namespace_of_the_trial(there: Installed, labels: dict[str, str], le
     assert f"namespace {namespace}" in said["message"]
 
 
-def test_a_namespace_that_is_being_deleted_is_not_tried(there: Installed) -> None:
+def test_namespace_that_is_being_deleted_is_not_tried(there: Installed) -> None:
     name, kept = "a-first-one", "configmap/keeps-the-namespace"
     metadata = {"name": name, "labels": {"habitat.sh/injection": "enabled"}}
     there.cluster.apply(json.dumps({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}))
@@ -170,7 +170,7 @@ def test_check_says_what_missing_rights_leave_unchecked(there: Installed) -> Non
         assert "habitat-webhook works: 9 notes" in there.check("--try-in", namespace, kubeconfig=weak).stdout
 
 
-def test_an_installation_is_found_before_another_one(there: Installed) -> None:
+def test_installation_is_found_before_another_one(there: Installed) -> None:
     found = there.found("--pre")
     assert list(found) == [check.name for check in before.CHECKS]
     assert found["existing"]["severity"] == "note"
@@ -180,7 +180,7 @@ def test_an_installation_is_found_before_another_one(there: Installed) -> None:
 # What breaks the installation for good comes last. -------------------------------------------------------------------
 
 
-def test_a_certificate_that_is_not_accepted(there: Installed) -> None:
+def test_certificate_that_is_not_accepted(there: Installed) -> None:
     there.roles.controller.stop()
     there.patched(CONFIGURATION, '[{"op": "replace", "path": "/webhooks/0/clientConfig/caBundle", "value": ""}]')
     said = wait_for("check to see it", lambda: (f := there.found())["call"]["severity"] == "error" and f)

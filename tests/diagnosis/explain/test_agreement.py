@@ -249,7 +249,7 @@ def test_every_result_is_among_the_cases(explained: dict[str, dict[str, Any]]) -
 
 
 @pytest.mark.parametrize("case", CASES, ids=lambda c: c.name)
-def test_the_api_server_does_what_is_said(
+def test_api_server_does_what_is_said(
     case: Case, cluster: Cluster, namespaces: dict[tuple[str, str], str], explained: dict[str, dict[str, Any]]
 ) -> None:
     namespace, said = namespaces[case.namespace], explained[case.name]

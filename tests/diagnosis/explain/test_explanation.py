@@ -60,7 +60,7 @@ def test_defaults_of_the_namespace_and_forced_values_of_the_policy() -> None:
     assert (denied.result, denied.code) == (Result.REFUSED, "PolicyDenied")
 
 
-def test_a_webhook_that_reads_no_namespaces_knows_neither_labels_nor_defaults() -> None:
+def test_webhook_that_reads_no_namespaces_knows_neither_labels_nor_defaults() -> None:
     around = Surroundings(EngineSettings(), Policy.of(POLICY), blind=True)
     made = explained(around, namespace({"tier": "live"}, group="ours"))
     assert made.result is Result.INJECTED
@@ -153,7 +153,7 @@ def test_where_the_policy_is(made: dict[str, Any], source: tuple[str, str] | Non
     assert policy_source(made) == source
 
 
-def test_what_the_controller_writes_to_a_pod_does_not_make_its_injection_stale() -> None:
+def test_controller_writes_do_not_make_an_injection_stale() -> None:
     around = Surroundings(EngineSettings())
     pod = injected_pod("web-1", topology="leader")
     pod["metadata"]["labels"][LEADER_LABEL] = "true"

@@ -52,7 +52,7 @@ def test_verdict_names_the_field_that_decides(field: str, value: Any, why: str) 
     assert (made.match, made.by, made.why) == (Match.NOT_SENT, field, why)
 
 
-def test_the_first_in_the_api_servers_order_decides() -> None:
+def test_first_in_the_api_servers_order_decides() -> None:
     everything = {
         "namespaceSelector": wants("env", "live"),
         "objectSelector": wants("app", "web"),
@@ -69,7 +69,7 @@ def test_the_first_in_the_api_servers_order_decides() -> None:
 @pytest.mark.parametrize(
     "rule", [{"resources": ["*"]}, {"resources": ["*/*"]}, {"operations": ["*"]}, {"apiGroups": ["*"]}]
 )
-def test_a_star_stands_for_each(rule: dict[str, Any]) -> None:
+def test_star_stands_for_each(rule: dict[str, Any]) -> None:
     assert verdict(entry(rules=[PODS | rule]), request()).match is Match.SENT
 
 

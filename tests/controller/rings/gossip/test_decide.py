@@ -27,24 +27,24 @@ def said(messages: Iterable[Repair]) -> list[tuple[str, str, str]]:
     ]
 
 
-def test_a_new_pod_is_introduced_to_the_leader_of_its_group() -> None:
+def test_new_pod_is_introduced_to_the_leader_of_its_group() -> None:
     supervisors = [supervisor(1, reported(1, 2, leader=2)), supervisor(2), supervisor(3)]
     assert said(decide(supervisors, PLACES, ())) == [("id3", "introduction", "id2"), ("id2", "introduction", "id3")]
 
 
-def test_a_new_pod_of_a_standalone_service_is_introduced_to_the_one_that_was_asked() -> None:
+def test_new_pod_of_a_standalone_service_is_introduced_to_the_one_that_was_asked() -> None:
     supervisors = [supervisor(1, reported(1, 2, leader=2)), supervisor(2), supervisor(3, leader=False)]
     assert said(decide(supervisors, PLACES, ())) == [("id1", "introduction", "id3")]
 
 
 @pytest.mark.parametrize("health", [CONFIRMED, DEPARTED])
-def test_a_living_member_that_is_held_for_dead_needs_a_higher_incarnation(health: Health) -> None:
+def test_living_member_that_is_held_for_dead_needs_a_higher_incarnation(health: Health) -> None:
     supervisors = [supervisor(1, reported(1, dead={2: health}, leader=1, incarnation=4)), supervisor(2)]
     *_, message = decide(supervisors, PLACES, ())
     assert message.rumor == MemberRumor("id2", pod(2).address, 5, Health.ALIVE)
 
 
-def test_a_suspected_member_defends_itself() -> None:
+def test_suspected_member_defends_itself() -> None:
     assert decide([supervisor(1, reported(1, dead={2: SUSPECT}, leader=1)), supervisor(2)], PLACES, ()) == []
 
 
@@ -56,7 +56,7 @@ def test_both_halves_of_a_split_ring_are_told_of_the_other() -> None:
     assert ("id3", "introduction", "id1") in messages
 
 
-def test_a_restarted_container_is_another_member_at_the_same_address() -> None:
+def test_restarted_container_is_another_member_at_the_same_address() -> None:
     says = reported(1, 2, 3, leader=1)
     restarted = replace(supervisor(3), identity="new")
     messages = said(decide([supervisor(1, says), supervisor(2), restarted], PLACES, ()))
@@ -67,7 +67,7 @@ def test_a_restarted_container_is_another_member_at_the_same_address() -> None:
     ]
 
 
-def test_a_member_that_is_no_pod_is_left_alone() -> None:
+def test_member_that_is_no_pod_is_left_alone() -> None:
     """It can be a Supervisor outside the cluster, and nothing says that it has ended."""
     assert decide([supervisor(1, reported(1, 2, 9, leader=1)), supervisor(2)], PLACES, ()) == []
 
@@ -97,7 +97,7 @@ def test_members_whose_containers_have_started_again_do_not_count_among_them() -
     ]
 
 
-def test_a_single_pod_is_told_of_all_that_have_ended() -> None:
+def test_single_pod_is_told_of_all_that_have_ended() -> None:
     """Nothing can fall apart, and it needs a majority of those that it takes for members."""
     alone = Places(one_pod=True, ended={pod(n).address for n in (2, 3)})
     messages = decide([supervisor(1, reported(1, 2, 3, leader=1))], alone, ["id7", "id8", "id9"])
@@ -111,7 +111,7 @@ def test_invented_members_cost_linear_time() -> None:
     assert len(decide([supervisor(1, invented), supervisor(2)], ended, ())) == 16
 
 
-def test_a_dead_leader_is_replaced_before_its_departure_is_told() -> None:
+def test_dead_leader_is_replaced_before_its_departure_is_told() -> None:
     says, ended = reported(1, 2, 3, leader=3, term=7), Places(ended={pod(3).address})
     messages = decide([supervisor(1, says), supervisor(2, says)], ended, ())
     assert said(messages) == [
@@ -124,7 +124,7 @@ def test_a_dead_leader_is_replaced_before_its_departure_is_told() -> None:
     assert {m.kind for m in decide([supervisor(1, says), supervisor(2, says), not_asked], ended, ())} == {Kind.FAILOVER}
 
 
-def test_an_election_that_the_end_of_a_leader_has_opened_is_decided_at_once() -> None:
+def test_election_that_the_end_of_a_leader_has_opened_is_decided_at_once() -> None:
     supervisors = [supervisor(1, reported(1, 2, 3, candidate=2)), supervisor(2, reported(1, 2, 3, candidate=2))]
     messages = decide(supervisors, Places(leaving={pod(3).address}), (), led={GROUP: "id3"})
     assert said(messages) == [("id1", "succession", "id1"), ("id2", "succession", "id1")]
@@ -138,7 +138,7 @@ def test_in_a_rollout_a_new_pod_succeeds_since_the_old_ones_go_next() -> None:
     assert {about for _, _, about in said(messages)} == {"id3"}
 
 
-def test_a_package_that_chooses_its_leader_is_only_told_of_the_departure() -> None:
+def test_package_that_chooses_its_leader_is_only_told_of_the_departure() -> None:
     says = reported(1, 2, 3, leader=3)
     for elects in (replace(supervisor(1, says), chooses=True), supervisor(1, says, appointed=False)):
         (message,) = decide([elects, supervisor(2)], Places(ended={pod(3).address}), ())
@@ -167,7 +167,7 @@ def test_leader_that_is_cut_off_is_replaced_once_it_has_stepped_down() -> None:
     assert successors(stepped_down) == {("id2", "id2"), ("id3", "id2")}
 
 
-def test_a_pod_that_is_alone_is_told_that_it_lives_and_leads() -> None:
+def test_pod_that_is_alone_is_told_that_it_lives_and_leads() -> None:
     alone = Places(one_pod=True)
     assert said(decide([supervisor(1, reported())], alone, ())) == [
         ("id1", "introduction", "id1"),
@@ -175,16 +175,16 @@ def test_a_pod_that_is_alone_is_told_that_it_lives_and_leads() -> None:
     ]
 
 
-def test_a_pod_whose_ring_has_others_that_have_not_started_is_not_alone() -> None:
+def test_pod_whose_ring_has_others_that_have_not_started_is_not_alone() -> None:
     assert decide([supervisor(1, reported())], PLACES, ()) == []
 
 
-def test_a_leader_that_cannot_be_asked_stays() -> None:
+def test_leader_that_cannot_be_asked_stays() -> None:
     says = reported(1, 2, 3, leader=3)
     assert decide([supervisor(1, says), supervisor(2, says)], PLACES, ()) == []
 
 
-def test_a_member_that_hangs_in_an_election_is_told_the_result_in_its_own_term() -> None:
+def test_member_that_hangs_in_an_election_is_told_the_result_in_its_own_term() -> None:
     done, hangs = reported(1, 2, 3, leader=2, term=5), reported(1, 2, 3, term=0)
     (message,) = decide([supervisor(1, done), supervisor(2, done), supervisor(3, hangs, ready=False)], PLACES, ())
     assert (message.kind, message.to.identity) == (Kind.RESULT, "id3")
@@ -198,19 +198,19 @@ def test_of_two_results_the_one_of_most_members_holds() -> None:
     ]
 
 
-def test_an_election_that_hangs_everywhere_is_won_by_the_member_that_most_are_for() -> None:
+def test_election_that_hangs_everywhere_is_won_by_the_member_that_most_are_for() -> None:
     supervisors = [supervisor(n, reported(1, 2, 3, candidate=min(n, 2)), ready=False) for n in (1, 2, 3)]
     messages = decide(supervisors, PLACES, ())
     assert said(messages) == [(f"id{n}", "result", "id2") for n in (1, 2, 3)]
     assert {m.grace_period for m in messages} == {SETTLE_SECONDS}
 
 
-def test_a_hook_that_chooses_gets_more_time() -> None:
+def test_hook_that_chooses_gets_more_time() -> None:
     supervisors = [replace(supervisor(n, reported(1, 2, 3, candidate=2)), chooses=True) for n in (1, 2, 3)]
     assert {m.grace_period for m in decide(supervisors, PLACES, ())} == {CHOICE_SECONDS}
 
 
-def test_a_hook_that_chooses_is_not_waited_for_without_end_after_the_end_of_a_leader() -> None:
+def test_hook_that_chooses_is_not_waited_for_without_end_after_the_end_of_a_leader() -> None:
     supervisors = [replace(supervisor(n, reported(1, 2, 3, candidate=2)), chooses=True) for n in (1, 2)]
     messages = decide(supervisors, Places(ended={pod(3).address}), (), led={GROUP: "id3"})
     elections = [m for m in messages if m.kind is not Kind.DEPARTURE]
@@ -218,7 +218,7 @@ def test_a_hook_that_chooses_is_not_waited_for_without_end_after_the_end_of_a_le
     assert {m.grace_period for m in elections} == {CHOICE_SECONDS}
 
 
-def test_a_pod_that_is_alone_and_holds_itself_for_departed_is_told_that_it_lives() -> None:
+def test_pod_that_is_alone_and_holds_itself_for_departed_is_told_that_it_lives() -> None:
     """A launcher can restart its Supervisor, which keeps its id and the goodbye that it said: seen on a real one."""
     (message, *_) = decide([supervisor(1, reported(dead={1: DEPARTED}))], Places(one_pod=True), ())
     assert message.rumor == MemberRumor("id1", pod(1).address, 1, Health.ALIVE)

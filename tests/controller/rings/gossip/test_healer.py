@@ -83,14 +83,14 @@ def ring() -> Ring:
     return made
 
 
-def test_a_calm_look_asks_the_leader_and_one_in_turn(ring: Ring) -> None:
+def test_calm_look_asks_the_leader_and_one_in_turn(ring: Ring) -> None:
     looks = [ring.look() for _ in range(6)]
     assert all(not look.told and look.again is None for look in looks)
     assert ring.line.asked.keys() == {"reported_state"}
     assert 6 <= ring.line.asked["reported_state"] <= 12
 
 
-def test_a_pod_without_a_ring_costs_no_question(ring: Ring) -> None:
+def test_pod_without_a_ring_costs_no_question(ring: Ring) -> None:
     alone = Healer(ring.line)
     only = pod(1, address=A, hostname="", leader=False)
     for _ in range(5):
@@ -125,7 +125,7 @@ def test_members_that_hundreds_of_pods_invent_are_not_kept() -> None:
     assert look.standings[GROUP].leader == pod(1).uid, "whom they follow counts all the same"
 
 
-def test_a_killed_container_is_reported_and_replaced_as_leader(ring: Ring) -> None:
+def test_killed_container_is_reported_and_replaced_as_leader(ring: Ring) -> None:
     at = ring.leader_at()
     ring.lab.listening[at].kill()
     ring.pods[at] = replace(ring.pods[at], running_since=None)
@@ -133,7 +133,7 @@ def test_a_killed_container_is_reported_and_replaced_as_leader(ring: Ring) -> No
     assert kinds == [Kind.FAILOVER, Kind.FAILOVER, Kind.DEPARTURE, Kind.DEPARTURE]
 
 
-def test_a_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_its_end(ring: Ring) -> None:
+def test_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_its_end(ring: Ring) -> None:
     at = ring.leader_at()
     ring.lab.listening[at].kill()
     look = ring.healer.heal(ring.pods.values(), NOW + ring.lab.clock.now, cut_off={ring.pods[at].uid})
@@ -169,7 +169,7 @@ def leads_after_a_while(ring: Ring, *sick: str) -> str:
     return next(at for at, process in ring.lab.listening.items() if process.identity == found)
 
 
-def test_a_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> None:
+def test_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> None:
     first = leads_after_a_while(ring)
     assert leads_after_a_while(ring, A, B, C) == first, "no other would be better"
     second = leads_after_a_while(ring, first)
@@ -180,7 +180,7 @@ def test_a_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> N
     assert leads_after_a_while(ring, third) != third
 
 
-def test_a_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) -> None:
+def test_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) -> None:
     at = ring.leader_at()
     going = ring.pods[at] = replace(ring.pods[at], gone=True)
     ring.healer.heal(ring.pods.values(), NOW + ring.lab.clock.now)
@@ -196,7 +196,7 @@ def test_a_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) ->
     assert shown[ring.lab.listening[at].group].leader != ring.lab.listening[at].identity
 
 
-def test_a_group_is_never_without_a_leader_when_the_pod_of_one_is_deleted(ring: Ring) -> None:
+def test_group_is_never_without_a_leader_when_the_pod_of_one_is_deleted(ring: Ring) -> None:
     at = ring.leader_at()
     ring.pods[at] = replace(ring.pods[at], gone=True)
     look = ring.healer.heal(ring.pods.values(), NOW + ring.lab.clock.now)
@@ -209,7 +209,7 @@ def test_a_group_is_never_without_a_leader_when_the_pod_of_one_is_deleted(ring: 
     assert leader(*ring.lab.listening.values()) not in (None, going.identity)
 
 
-def test_a_controller_that_is_shown_no_pods_says_nothing(ring: Ring) -> None:
+def test_controller_that_is_shown_no_pods_says_nothing(ring: Ring) -> None:
     """Its view comes from a stale cache, or a bug: the containers run."""
     shown, ring.pods = ring.pods, {}
     assert not any(ring.look().told for _ in range(5))
@@ -218,7 +218,7 @@ def test_a_controller_that_is_shown_no_pods_says_nothing(ring: Ring) -> None:
 
 
 @pytest.mark.parametrize("status", ["missing", "ended"])
-def test_a_leader_that_still_answers_goes_on_to_lead_though_its_pod_seems_gone(ring: Ring, status: str) -> None:
+def test_leader_that_still_answers_goes_on_to_lead_though_its_pod_seems_gone(ring: Ring, status: str) -> None:
     """The controller's view is old: that of an API server which has just restarted, say."""
     at = ring.leader_at()
     seems = ring.pods.pop(at)
@@ -228,7 +228,7 @@ def test_a_leader_that_still_answers_goes_on_to_lead_though_its_pod_seems_gone(r
 
 
 @pytest.mark.parametrize("hostname", ["another-pod", ""], ids=["another host", "no host in its first second"])
-def test_an_address_that_has_gone_to_another_ring_is_not_introduced(ring: Ring, hostname: str) -> None:
+def test_address_that_has_gone_to_another_ring_is_not_introduced(ring: Ring, hostname: str) -> None:
     """The controller has not heard yet that pod 4 has another address, and a pod of another ring has this one."""
     ring.lab.start(D)
     ring.lab.wait(2)
@@ -238,9 +238,7 @@ def test_an_address_that_has_gone_to_another_ring_is_not_introduced(ring: Ring, 
 
 
 @pytest.mark.parametrize("answer", [*ProbeError, "another id", "the same id"])
-def test_what_a_ring_is_told_does_not_show_what_has_an_address_that_one_of_its_pods_had(
-    ring: Ring, answer: ProbeError | str
-) -> None:
+def test_repair_does_not_reveal_the_new_owner_of_an_address(ring: Ring, answer: ProbeError | str) -> None:
     """A pod can invent members at this address, and wait for the message that they have departed."""
     gone = ring.lab.listening[C]
     ring.pods[C] = replace(ring.pods[C], hostname="web-3")
@@ -254,7 +252,7 @@ def test_what_a_ring_is_told_does_not_show_what_has_an_address_that_one_of_its_p
     assert gone.identity in {rumor.member for rumor in told}  # type: ignore[union-attr]
 
 
-def test_what_has_changed_since_it_was_asked_is_not_said(ring: Ring) -> None:
+def test_stale_repair_is_not_sent(ring: Ring) -> None:
     """The new Supervisor restarts between the question who it is and the message about it."""
     ring.lab.start(D)
     ring.lab.wait(2)

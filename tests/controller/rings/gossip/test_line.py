@@ -88,7 +88,7 @@ def test_nothing_listens_while_a_supervisor_starts() -> None:
     assert NETWORK.identify(there) is ProbeError.CLOSED
 
 
-def test_an_answer_without_an_end_is_cut(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_answer_without_an_end_is_cut(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(line, "ANSWER_BYTES", 1_000_000)
 
     def endless(connection: socket.socket) -> None:
@@ -234,7 +234,7 @@ def test_small_answer_does_not_wait_until_a_large_one_is_decoded(monkeypatch: py
 
 
 @pytest.mark.parametrize("head", [b"HTTP/1.1 200 OK\r\n\r\n", b"HTTP/1.1 200 OK\r\n"])
-def test_a_slow_answer_is_cut(monkeypatch: pytest.MonkeyPatch, head: bytes) -> None:
+def test_slow_answer_is_cut(monkeypatch: pytest.MonkeyPatch, head: bytes) -> None:
     monkeypatch.setattr(line, "ANSWER_SECONDS", 0.3)
 
     def slow(connection: socket.socket) -> None:
@@ -260,7 +260,7 @@ def test_message_arrives_as_one_frame() -> None:
     assert received.endswith(b"PUSH\0" + bytes([len(frame(rumor))]) + frame(rumor))
 
 
-def test_a_message_that_cannot_be_delivered_says_why() -> None:
+def test_message_that_cannot_be_delivered_says_why() -> None:
     rumor = MemberRumor("id2", "127.0.0.1", 0, Health.ALIVE)
 
     def unknown(_: Member) -> bytes | None:
@@ -272,7 +272,7 @@ def test_a_message_that_cannot_be_delivered_says_why() -> None:
         assert Network(unknown).send(gossip, rumor) is ProbeError.KEY
 
 
-def test_a_pod_that_takes_a_message_and_answers_without_an_end_holds_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pod_that_takes_a_message_and_answers_without_an_end_holds_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(line, "CONNECT_SECONDS", 0.5)
     finished = threading.Event()
 

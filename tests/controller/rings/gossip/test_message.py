@@ -18,14 +18,14 @@ TEXT = st.text(st.characters(codec="ascii", categories=("L", "N")), min_size=1, 
 NUMBER = st.integers(0, 2**64 - 1)
 
 
-def test_the_bytes_are_those_that_real_supervisors_take() -> None:
+def test_bytes_are_those_that_real_supervisors_take() -> None:
     rumor = MemberRumor("ab", "10.0.0.1", 1, Health.ALIVE)
     assert frame(rumor).hex() == "1a2208011a026162221a0a160a02616210011a0831302e302e302e3120a64b28a64b1001"
 
 
 @pytest.mark.parametrize("key", KEYS)
 @given(member=TEXT, incarnation=NUMBER, health=st.sampled_from(Health), port=st.integers(1, 65535))
-def test_a_supervisor_reads_who_lives(
+def test_supervisor_reads_who_lives(
     member: str, incarnation: int, health: Health, port: int, key: bytes | None
 ) -> None:
     at = "10.1.2.3" if port == 9638 else f"10.1.2.3:{port}"
@@ -35,7 +35,7 @@ def test_a_supervisor_reads_who_lives(
 
 @pytest.mark.parametrize("key", KEYS)
 @given(leader=TEXT, term=NUMBER, votes=st.lists(TEXT, max_size=9).map(tuple))
-def test_a_supervisor_reads_who_leads(leader: str, term: int, votes: tuple[str, ...], key: bytes | None) -> None:
+def test_supervisor_reads_who_leads(leader: str, term: int, votes: tuple[str, ...], key: bytes | None) -> None:
     said = frame(ElectionRumor(leader, "web.default@acme", term, votes), key)
     assert read(said, key) == Election(leader, "web.default@acme", term, 0, Status.FINISHED, votes)
 

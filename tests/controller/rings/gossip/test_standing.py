@@ -23,7 +23,7 @@ def test_leader_is_who_says_so_with_most_of_the_group() -> None:
     assert judged(supervisor(1, ONE), supervisor(2, ONE), supervisor(3)).leader == pod(1).uid
 
 
-def test_nobody_leads_by_the_word_of_the_others_alone() -> None:
+def test_pod_does_not_lead_by_the_reports_of_others_alone() -> None:
     assert judged(supervisor(1), supervisor(2, ONE), supervisor(3, ONE)).leader == ""
 
 

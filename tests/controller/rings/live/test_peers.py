@@ -24,7 +24,7 @@ def running(rings: Installation, namespace: str, name: str, size: int) -> list[d
     )
 
 
-def test_the_owner_of_dns_pods_is_told_that_nobody_is_there_to_join(rings: Installation, namespace: str) -> None:
+def test_owner_of_dns_pods_is_told_that_nobody_is_there_to_join(rings: Installation, namespace: str) -> None:
     """Their Supervisors exit, since the ring's name does not resolve."""
     rings.deploy(namespace, "redis", 1, ring="payments", discovery="dns")
     [pod] = running(rings, namespace, "redis", 1)
