@@ -40,9 +40,9 @@ class Surroundings:
             rules = rules.with_defaults(layer)
         return replace(situation, rules=rules, claim_templates=claims)
 
-    def seen(self, name: str, namespace: Namespace | None, pod: Pod) -> Situation:
+    def seen(self, name: str, namespace: Namespace | None, pod: Pod, claims: frozenset[str] = frozenset()) -> Situation:
         """Return the situation as the webhook sees it."""
-        return self.known(name, None if self.blind else namespace, pod)
+        return self.known(name, None if self.blind else namespace, pod, claims)
 
 
 UNKNOWN = Surroundings(EngineSettings(shared_rings=None))
