@@ -7,8 +7,8 @@ from functools import partial
 from random import Random
 
 from tests.controller.rings.model.apiserver import SHARED, ApiServer, Event, epoch
+from tests.controller.rings.model.labels import Labels
 from tests.controller.rings.model.line import Line
-from tests.supervisor.labels import Labels
 from tests.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.healer import Healer
