@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -76,28 +76,20 @@ def page() -> str:
     return "".join([*parts, ENDING])
 
 
-def _table(metrics: Any) -> Iterator[str]:
-    yield "| metric | type | labels | meaning |\n|---|---|---|---|\n"
-    explained: list[str] = []
+def _table(metrics: Iterable[Metric]) -> Iterator[str]:
+    yield "| metric | type | meaning, and labels |\n|---|---|---|\n"
     for metric in metrics:
-        labels = ", ".join(f"`{label}`" for label in metric.labels)
         buckets = f" Buckets: {', '.join(f'{bound:g}' for bound in metric.buckets)}." if metric.buckets else ""
-        yield f"| `{metric.name}` | {metric.kind} | {labels} | {metric.doc}{buckets} |\n"
-        explained.extend(row for label in metric.labels for row in _values(metric, label))
-    yield from ["\n| label | value | meaning |\n|---|---|---|\n", *explained] if explained else []
+        labels = "".join(f"<br>**{label}**:{_values(metric, label)}" for label in metric.labels)
+        yield f"| `{metric.name}` | {metric.kind} | {metric.doc}{buckets}{labels} |\n"
 
 
-def _values(metric: Metric, label: str) -> Iterator[str]:
-    """Yield a row for each value of a label, or one that says where they are explained."""
-    name, values = metric.name.removeprefix(PREFIX), metric.labels[label]
-    head = f"`{label}` of `{name}`"
-    if isinstance(values, str) or (name, label) in _ELSEWHERE:
-        yield f"| {head} | | {_ELSEWHERE.get((name, label), values)} |\n"
-    elif not any(values.values()):
-        yield f"| {head} | {', '.join(f'`{value}`' for value in values)} | |\n"
-    else:
-        for at, (value, text) in enumerate(values.items()):
-            yield f"| {'' if at else head} | `{value}` | {text} |\n"
+def _values(metric: Metric, label: str) -> str:
+    """Return the values of a label with their meanings, or where they are explained."""
+    values = _ELSEWHERE.get((metric.name.removeprefix(PREFIX), label), metric.labels[label])
+    if isinstance(values, str):
+        return f" {values}"
+    return "".join(f"<br>`{value}`: {text}" if text else f" `{value}`" for value, text in values.items())
 
 
 if __name__ == "__main__":
