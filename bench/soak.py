@@ -78,11 +78,14 @@ def main() -> int:
 
 
 class Cage:
-    """A memory cgroup. prefix: what to put before a command to start it there."""
+    """A memory cgroup. prefix: what to put before a command to start it there.
+
+    The command's output goes through a pipe, as in a pod: it neither waits for the disk nor is charged for its log.
+    """
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.prefix = ("sh", "-c", f'echo $$ >{folder}/cgroup.procs && exec "$@"', "sh")
+        self.prefix = ("bash", "-c", f'exec &> >(exec cat) && echo $$ >{folder}/cgroup.procs && exec "$@"', "bash")
 
     def highest(self) -> float:
         """MiB at most, as the kernel counts them for the limit."""

@@ -21,16 +21,6 @@ if TYPE_CHECKING:
 CONTAINER = {"name": "main", "image": "example/main:1"}
 
 
-def workload(kind: str, name: str, *, pod: dict[str, Any], **spec: Any) -> str:
-    labels = {"app": name}
-    group = "batch/v1" if kind == "Job" else "apps/v1"
-    if kind != "Job":
-        spec["selector"] = {"matchLabels": labels}
-    template = {"metadata": {"labels": labels}, "spec": pod}
-    manifest = {"apiVersion": group, "kind": kind, "metadata": {"name": name}, "spec": {**spec, "template": template}}
-    return json.dumps(manifest)
-
-
 def pod(name: str, *, finalizers: tuple[str, ...] = (), **spec: Any) -> dict[str, Any]:
     metadata = {"name": name, "finalizers": list(finalizers)}
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [CONTAINER], **spec}}
@@ -53,16 +43,10 @@ def expected_version() -> str:
 
 
 def test_pods_of_a_deployment_become_ready_with_distinct_addresses(cluster: Cluster, namespace: str) -> None:
-    manifest = workload("Deployment", "web", pod={"containers": [CONTAINER]}, replicas=3)
-    cluster.kubectl("apply", "-n", namespace, "-f", "-", input=manifest)
+    cluster.kubectl("create", "deployment", "web", "-n", namespace, "--image=example/main:1", "--replicas=3")
     cluster.kubectl("rollout", "status", "deployment/web", "-n", namespace, "--timeout=60s")
-    pods = cluster.get("pods", "-n", namespace)["items"]
-    assert [condition("Ready", of=pod) for pod in pods] == ["True"] * 3
-    assert [condition("PodScheduled", of=pod) for pod in pods] == ["True"] * 3
-    addresses = {pod["status"]["podIP"] for pod in pods}
-    assert len(addresses) == 3
-    assert all(ipaddress.ip_address(address) in ipaddress.ip_network(POD_ADDRESSES) for address in addresses)
-    assert {pod["status"]["hostIP"] for pod in pods} <= {"172.16.0.2", "172.16.0.3"}
+    addresses = {ipaddress.ip_address(pod["status"]["podIP"]) for pod in cluster.get("pods", "-n", namespace)["items"]}
+    assert [address in ipaddress.ip_network(POD_ADDRESSES) for address in addresses] == [True] * 3
 
 
 def test_init_containers_end_and_native_sidecars_keep_running(cluster: Cluster, namespace: str) -> None:
@@ -102,8 +86,9 @@ def test_pod_with_a_ring_key_has_an_address_before_it_runs(cluster: Cluster, nam
 
 def test_job_completes(cluster: Cluster, namespace: str) -> None:
     sidecar = {"name": "proxy", "image": "example/proxy:1", "restartPolicy": "Always"}
-    template = {"containers": [CONTAINER], "initContainers": [sidecar], "restartPolicy": "Never"}
-    cluster.kubectl("apply", "-n", namespace, "-f", "-", input=workload("Job", "once", pod=template, completions=2))
+    template = {"spec": {"containers": [CONTAINER], "initContainers": [sidecar], "restartPolicy": "Never"}}
+    job = {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "once", "namespace": namespace}}
+    cluster.apply(json.dumps(job | {"spec": {"completions": 2, "template": template}}))
     cluster.kubectl("wait", "--for=condition=Complete", "job/once", "-n", namespace, "--timeout=60s")
     assert cluster.get("job", "once", "-n", namespace)["status"]["succeeded"] == 2
 

@@ -1,38 +1,34 @@
-"""`make cluster` and `make run` as their users see them: a story, commands that work, and nothing left behind."""
+"""`make cluster` as its users see it: a story, commands that work, and nothing left behind."""
 
 from __future__ import annotations
 
 import base64
-import contextlib
 import json
-import os
 import re
-import signal
 import ssl
 import subprocess
 import sys
 import urllib.request
 from collections import Counter
-from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 from urllib.parse import urlsplit
 
 import pytest
 import yaml
 
 from tests import ROOT
-from tests.controlplane.client import Cluster, existing_cluster, wait_for
+from tests.controlplane.client import Cluster, existing_cluster
 from tests.controlplane.cluster import ControlPlane
 from tests.demo import story
 from tests.demo.place import DEMO
+from tests.demo.running import SCREEN_COLUMNS, Run, assert_ends, assert_works, descendants, follow, leader, running
 from tests.support.controller_rights import ACCOUNT, NAMESPACE, SERVE_ACCOUNT, user_name
 from tests.support.manifests import DEPLOY, as_text, parse
 from webhook.controller.rings.pods import SELECTOR
 
 COMMAND = [sys.executable, "-m", "tests.demo"]
-SCREEN_LINES, SCREEN_COLUMNS = 45, 100
+SCREEN_LINES = 45
 VOLUME = {
     "apiVersion": "v1",
     "kind": "PersistentVolume",
@@ -40,32 +36,6 @@ VOLUME = {
     "spec": {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/nonexistent"}},
 }
 """For the claim of deploy/examples/persistent.yaml: this control plane has no storage provisioner."""
-
-
-@dataclass(frozen=True, slots=True)
-class Run:
-    process: subprocess.Popen[str]
-    page: str
-
-    def section(self, title: str) -> str:
-        return self.page.partition(f"── {title}")[2].partition("\n── ")[0]
-
-
-@contextlib.contextmanager
-def running(last: str, *command: str) -> Iterator[Run]:
-    """One that stays up, as far as the first line that contains `last`."""
-    settings = os.environ | {"COLUMNS": str(SCREEN_COLUMNS), "KUBECONFIG": "/nonexistent"}
-    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, env=settings) as process:
-        assert process.stdout is not None
-        lines = []
-        try:
-            for line in process.stdout:
-                lines.append(line)
-                if last in line:
-                    break
-            yield Run(process, "".join(lines))
-        finally:
-            process.terminate()
 
 
 @pytest.fixture(scope="module")
@@ -102,36 +72,10 @@ def test_two_rings_form(run: Run) -> None:
     assert formed == ["redis"] * 3 + ["shop"] * 3
 
 
-def assert_works(export: str, command: str) -> None:
-    done = subprocess.run(["sh", "-c", f"{export}\n{command}"], capture_output=True, text=True, cwd=ROOT)
-    assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
-
-
 def test_dashboard_shows_the_rings_and_who_leads(run: Run) -> None:
     address = re.findall(r"^Dashboard +(http://\S+)$", run.page, re.MULTILINE)[0]
     parts = follow(f"{address}/rings", lambda parts: leader(parts, "habitat-demo/redis"))
     assert parts["overview"]["rings"] == ["habitat-demo/redis", "habitat-demo/shop"]
-
-
-Parts = dict[str, Any]
-
-
-def follow(address: str, enough: Callable[[Parts], object]) -> Parts:
-    """Return the parts of a page's feed as soon as they are enough."""
-    parts: Parts = {}
-    with urllib.request.urlopen(address, timeout=60) as stream:
-        for line in stream:
-            if line.startswith(b"data: "):
-                parts |= json.loads(line.removeprefix(b"data: "))
-                if enough(parts):
-                    return parts
-    raise AssertionError(f"{address} ended with {parts}")
-
-
-def leader(parts: Parts, ring: str) -> str | None:
-    """Return who leads the first group of a ring."""
-    found: str | None = parts[ring]["groups"][0]["leader"] if ring in parts else None
-    return found
 
 
 @pytest.mark.parametrize(("role", "account"), [("webhook", SERVE_ACCOUNT), ("controller", ACCOUNT)])
@@ -205,16 +149,6 @@ def test_run_that_is_interrupted_ends_its_processes(run: Run) -> None:
     assert_ends(run, least=8)
 
 
-def assert_ends(run: Run, *, least: int) -> None:
-    """Interrupt it, and look whether any of its processes is left. least: how many there are."""
-    children = descendants(run.process.pid)
-    assert len(children) >= least
-    run.process.send_signal(signal.SIGTERM)
-    assert run.process.wait() == 0
-    # A killed process whose parent is gone is listed until init has reaped it.
-    wait_for("its processes to end", lambda: not any(Path(f"/proc/{pid}").exists() for pid in children), seconds=10)
-
-
 def once(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([*COMMAND, "--once", *arguments], cwd=ROOT, capture_output=True, text=True)
 
@@ -255,12 +189,3 @@ def cluster_scoped(cluster: Cluster) -> set[str]:
     kinds = "namespaces,clusterroles,clusterrolebindings,mutatingwebhookconfigurations,persistentvolumes"
     policies = "validatingadmissionpolicies,validatingadmissionpolicybindings"
     return set(cluster.kubectl("get", f"{kinds},{policies}", "-o", "name").split())
-
-
-def descendants(pid: int) -> list[int]:
-    """Return the ids of its children and of theirs (proc(5), /proc/PID/task/TID/children)."""
-    found = []
-    for children in Path(f"/proc/{pid}/task").glob("*/children"):
-        for child in map(int, children.read_text().split()):
-            found += [child, *descendants(child)]
-    return found

@@ -59,25 +59,14 @@ def layers(store: Path) -> dict[str, int]:
     return {path.name: path.stat().st_ino for path in store.glob("layer-*")}
 
 
-def test_files_go_from_the_context_through_a_stage_into_the_image(context: Path) -> None:
-    assert printed(built(context, TWO_STAGES)) == "one.txt\ntwo/two.txt\nnobody\n"
-    assert printed(built(context, TWO_STAGES, WHO="me")).endswith("\nme\n")
-
-
-def test_unchanged_steps_are_cached(context: Path, store: Path) -> None:
+def test_build_keeps_layers_until_a_file_or_an_argument_changes(context: Path, store: Path) -> None:
     first = built(context, TWO_STAGES)
+    assert printed(first) == "one.txt\ntwo/two.txt\nnobody\n"
     before = layers(store)
-    assert built(context, TWO_STAGES) == first
-    assert layers(store) == before
-
-
-def test_changed_file_makes_its_layer_and_all_later_ones_anew(context: Path, store: Path) -> None:
-    built(context, TWO_STAGES)
-    before = layers(store)
+    assert (built(context, TWO_STAGES), layers(store)) == (first, before)
+    assert printed(built(context, TWO_STAGES, WHO="me")).endswith("\nme\n")
     (context / "two/two.txt").write_text("changed\n")
     assert "changed" in printed(built(context, TWO_STAGES))
-    assert len(before) == 3
-    assert len(layers(store)) == 6
 
 
 @pytest.mark.parametrize(

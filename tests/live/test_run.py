@@ -16,7 +16,8 @@ import pytest
 
 from tests import ROOT
 from tests.controlplane.cache import GUARD_VARIABLE
-from tests.demo.test_run import Parts, Run, assert_ends, assert_works, follow, leader, running
+from tests.demo.running import Parts, Run, assert_ends, assert_works, follow, leader, running
+from tests.playground import browser
 
 COMMAND = (sys.executable, "-m", "tests.live")
 PAGE = (*COMMAND, "--port=0", "--no-open")
@@ -27,8 +28,8 @@ def address(run: Run) -> str:
     return re.findall(r"http://127\.0\.0\.1:\d+", run.page)[0]
 
 
-def post(run: Run, path: str, **said: str) -> Any:
-    request = urllib.request.Request(f"{address(run)}/live/{path}", json.dumps(said).encode())
+def apply(run: Run, manifest: str) -> Any:
+    request = urllib.request.Request(f"{address(run)}/live/apply", json.dumps({"manifest": manifest}).encode())
     request.add_header("Content-Type", "application/json")
     with urllib.request.urlopen(request, timeout=60) as answer:
         return json.loads(answer.read())
@@ -53,13 +54,19 @@ def test_ring_of_three_with_a_leader_comes_to_the_page(run: Run) -> None:
     assert parts["story"][0]["done"]
 
 
-def test_another_pod_leads_after_the_leader_was_killed(run: Run) -> None:
-    feed = f"{address(run)}/live/feed"
-    before = leader(follow(feed, idle), RING)
-    number = post(run, "do", action="kill-leader")["story"]
-    parts = follow(feed, lambda parts: idle(parts) and leader(parts, RING) not in (None, before))
-    entry = parts["story"][0]
-    assert (entry["id"], entry["done"]) == (number, True)
+@browser.needed
+def test_another_pod_leads_after_a_click_has_killed_the_leader(run: Run) -> None:
+    name, kill = ".member.leader .name", "[data-do=kill-leader][aria-disabled=false]"
+    with browser.browser() as driver:
+        driver.get(address(run))
+        page = browser.Page(driver)
+        before = page.until(lambda: page.texts(name))
+        page.until(lambda: driver.find_elements("css selector", kill))[0].click()
+        [after] = page.until(lambda: (now := page.texts(name)) != before and now)
+        page.until(lambda: f"controller: {after} leads" in page.texts("#entries")[0])
+        assert page.errors() == []
+    entry = follow(f"{address(run)}/live/feed", idle)["story"][0]
+    assert entry["done"]
     assert {line["kind"] for line in entry["lines"]} == {"you", "ring", "controller"}
 
 
@@ -73,13 +80,11 @@ def test_command_of_every_action_works_in_a_shell(run: Run) -> None:
 
 def test_manifest_is_applied_with_the_words_of_kubectl(run: Run) -> None:
     manifest = (ROOT / "deploy" / "examples" / "standalone.yaml").read_text()
-    applied = post(run, "apply", manifest=manifest)
+    applied = apply(run, manifest)
     assert applied["ok"]
     assert [line for line in applied["said"] if line.startswith("deployment.apps/")]
-    refused = post(
-        run,
-        "apply",
-        manifest=manifest.replace("habitat.sh/service:", "habitat.sh/topology: ring\n        habitat.sh/service:"),
+    refused = apply(
+        run, manifest.replace("habitat.sh/service:", "habitat.sh/topology: ring\n        habitat.sh/service:")
     )
     assert not refused["ok"]
     assert "habitat.sh/topology" in " ".join(refused["said"])
