@@ -33,16 +33,16 @@ NOT_INJECTABLE = "NotInjectable"
 CODES = {NOT_INJECTABLE: "its pods are still refused: see …"} | {c.code: c.outline for c in CAUTIONS}
 """All warnings that do not come from the engine: code -> sentence without values."""
 
-CRAMPED = "restartPolicy "
+_RESTART_POLICY = "restartPolicy "
 """The beginning of an engine warning that JobNeverCompletes replaces."""
 
 
 def answer(request: WorkloadRequest, situation: Situation) -> Answer:
     """Review a workload. The answer never has a patch."""
-    if "deletionTimestamp" in mapping(request.workload.value, "metadata"):
-        return _answer(request, Outcome(inject(request.pod, situation).reason, []), situation.rules, (), ())
     outcome = inject(request.pod, situation)
-    problems = (*_new(request, situation, outcome), *_own(request))
+    if "deletionTimestamp" in mapping(request.workload.value, "metadata"):
+        return _answer(request, Outcome(outcome.reason, []), situation.rules, (), ())
+    problems = (*_new_problems(request, situation, outcome), *_own_problems(request))
     outcome = replace(outcome, docs_url=situation.settings.docs_url)
     cautions = warnings_about(ReviewedWorkload(request.workload, situation, outcome))
     if outcome.problems and not problems:
@@ -53,22 +53,21 @@ def answer(request: WorkloadRequest, situation: Situation) -> Answer:
     elif problems:
         cautions = []
     jobs = request.workload.kind in ("Job", "CronJob")
-    engine = [text for text in outcome.warnings if not (jobs and text.startswith(CRAMPED))]
+    engine = [text for text in outcome.warnings if not (jobs and text.startswith(_RESTART_POLICY))]
     return _answer(request, outcome, situation.rules, problems, cautions, engine)
 
 
-def _new(request: WorkloadRequest, situation: Situation, outcome: Outcome) -> tuple[Problem, ...]:
+def _new_problems(request: WorkloadRequest, situation: Situation, outcome: Outcome) -> tuple[Problem, ...]:
     """Return the problems, or () if the previous version of the workload had all of them."""
-    before = request.before.template if request.before is not None else None
-    if not outcome.problems or not isinstance(before, dict):
+    before = request.before
+    if not outcome.problems or before is None or not isinstance(before.template, dict):
         return outcome.problems
-    claims = request.before.claim_templates if request.before is not None else frozenset()
     rules = situation.rules if situation.rules_before is None else situation.rules_before
-    old = inject(before, replace(situation, claim_templates=claims, rules=rules)).problems
+    old = inject(before.template, replace(situation, claim_templates=before.claim_templates, rules=rules)).problems
     return () if set(outcome.problems) <= set(old) else outcome.problems
 
 
-def _own(request: WorkloadRequest) -> tuple[Problem, ...]:
+def _own_problems(request: WorkloadRequest) -> tuple[Problem, ...]:
     """Return the problems of the workload's own annotations that its previous version did not have."""
     versions = (request.workload, request.before)
     new, old = (workload_settings(annotations_of(version.value))[1] if version else () for version in versions)

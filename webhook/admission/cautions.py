@@ -21,7 +21,7 @@ from webhook.annotations.spec import SupervisorSpec
 from webhook.builder.image import Image
 from webhook.builder.release import release_number
 from webhook.inject import Outcome
-from webhook.inject.decide import INJECTION_LABEL
+from webhook.inject.decide import INJECTION_LABEL, configured
 from webhook.inject.probes import TOKEN
 from webhook.inject.reasons import Reason
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
@@ -31,7 +31,7 @@ _FEWEST_TO_LOSE_ONE = 3
 """The smallest group that keeps a majority when it loses a member."""
 
 _ANNOTATION_SHOWN = 50
-_LOOKED_UP = 5
+_MOST_SUGGESTIONS = 5
 """How many unknown names are compared with known ones. Each takes a tenth of a millisecond."""
 
 
@@ -50,16 +50,6 @@ class ReviewedWorkload:
     @property
     def template(self) -> Mapping[str, Any]:
         return self.found.template  # type: ignore[no-any-return]  # read_workload has seen that it is an object
-
-    @property
-    def injected(self) -> bool:
-        return self.outcome.spec is not None
-
-    @property
-    def annotations(self) -> list[str]:
-        """The names of the template's habitat.sh/ annotations, without the prefix and those that the webhook writes."""
-        annotations = annotations_of(self.template)
-        return [name[len(PREFIX) :] for name in annotations if name.startswith(PREFIX) and name not in WRITTEN]
 
     @property
     def container(self) -> Mapping[str, Any]:
@@ -108,22 +98,22 @@ def _namespace(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
 
 
 def _misplaced(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    there, unknown = {PREFIX + short for short in subject.annotations}, 0
+    there, unknown = annotations_of(subject.template), 0
     for name in subject.found.misplaced_annotations():
         if name in WRITTEN or name in there:
             continue
         short, near = name[len(PREFIX) :], ""
         if short not in BY_NAME:
             unknown += 1
-            near = nearest(short, BY_NAME) if unknown <= _LOOKED_UP else ""
+            near = nearest(short, BY_NAME) if unknown <= _MOST_SUGGESTIONS else ""
             if not near:
                 continue
         right = f", as {PREFIX}{near}" if near else ""
         yield {"name": name[:_ANNOTATION_SHOWN], "kind": subject.found.kind, "right": right}
 
 
-def _unasked(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    if subject.outcome.reason is Reason.NOT_ANNOTATED and subject.annotations:
+def _not_annotated(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    if subject.outcome.reason is Reason.NOT_ANNOTATED and configured(subject.template):
         yield {}
 
 
@@ -158,10 +148,10 @@ def _share(value: Any, count: int) -> int:
     return value if isinstance(value, int) else 0
 
 
-def _waits_alone(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+def _first_pod_waits(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     """Find a pod that has no other members around it, and that the controller cannot appoint as the leader."""
     spec, made = subject.outcome.spec, subject.outcome.record
-    if spec is None or made is None or not subject.leads or _hears_others(subject, spec):
+    if spec is None or made is None or not subject.leads or _can_become_leader(subject, spec):
         return
     if subject.replicas == 1:
         yield {"advice": "run two or more"}
@@ -173,7 +163,7 @@ def _waits_alone(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         yield {"advice": "set podManagementPolicy: Parallel"}
 
 
-def _hears_others(subject: ReviewedWorkload, spec: SupervisorSpec) -> bool:
+def _can_become_leader(subject: ReviewedWorkload, spec: SupervisorSpec) -> bool:
     """Return whether a single pod has peers elsewhere, or the controller can appoint it."""
     if spec.options.discovery != "managed":
         return _joins_others(subject, spec.options)
@@ -192,7 +182,7 @@ def _joins_others(subject: ReviewedWorkload, options: Options) -> bool:
 
 
 def _job(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    if subject.injected and subject.found.kind in ("Job", "CronJob"):
+    if subject.outcome.spec and subject.found.kind in ("Job", "CronJob"):
         yield {"kind": subject.found.kind}
 
 
@@ -208,7 +198,7 @@ def _other_package(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
 
 def _grace(subject: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     seconds = mapping(subject.template, "spec").get("terminationGracePeriodSeconds", 30)
-    if subject.injected and isinstance(seconds, int) and seconds <= STOP_SECONDS:
+    if subject.outcome.spec and isinstance(seconds, int) and seconds <= STOP_SECONDS:
         yield {"seconds": seconds, "stop": STOP_SECONDS}
 
 
@@ -231,7 +221,7 @@ CAUTIONS: tuple[Caution, ...] = (
         "NotAnnotated",
         f"without {PREFIX}service or /package these pods are not injected",
         "Set `habitat.sh/service` or `habitat.sh/package` on the pod template to the package that the image runs.",
-        _unasked,
+        _not_annotated,
     ),
     Caution(
         "LeaderLosesQuorum",
@@ -247,7 +237,7 @@ CAUTIONS: tuple[Caution, ...] = (
         "a single pod as the leader. It cannot do so if you set your own ring key, gateway token or peers. Remove "
         "them, or follow the advice. Kubernetes does not allow changes to `podManagementPolicy`, so delete an "
         "existing StatefulSet with `kubectl delete --cascade=orphan`, which keeps its pods, and apply it again.",
-        _waits_alone,
+        _first_pod_waits,
     ),
     Caution(
         "JobNeverCompletes",

@@ -26,7 +26,6 @@ REASONS: Mapping[str, str] = {
 }
 """The meaning of each reason."""
 
-
 POLICY_REFUSED = "PolicyRefused"
 """The reason of Events on the policy's ConfigMap."""
 
@@ -80,11 +79,11 @@ class OwnerEvents:
         if not owner or not (decision.container == "" or _NAME.fullmatch(decision.container)):
             return
         reason = decision.reason if decision.reason in REASONS else WARNED
-        note = "; ".join(map(_own_words, decision.warnings))
+        note = "; ".join(map(_redacted, decision.warnings))
         self._sink.event(owner, "Warning", reason, note if reason == WARNED else f"{REASONS[reason]} {note}")
 
 
-def _own_words(warning: str) -> str:
+def _redacted(warning: str) -> str:
     """Return a warning without text that may come from the pod."""
     return _FOREIGN.sub(lambda found: found[0] if found[0] in _KNOWN else '"…"', warning)
 

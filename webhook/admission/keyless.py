@@ -20,7 +20,7 @@ WAIT_SECONDS = 60.0
 
 
 class KeylessRings:
-    """The last list that was read. It stays in force if the ConfigMap or the API server is gone.
+    """The last list that was read. It stays in force if the ConfigMap is deleted or the API server is unreachable.
 
     current: "name.namespace" of each ring.
     """

@@ -63,25 +63,23 @@ class Namespaces:
     ) -> None:
         self._client = client
         self._log = log
-        self._told = read
+        self._on_read = read
         self._clock = clock
         self._informer = Informer(
             client, PATH, Namespace.of, self._changed, name="namespaces", metadata_only=True, log=log
         )
-        self._readers: ThreadPoolExecutor | None = None
+        self._readers = ThreadPoolExecutor(_READERS, thread_name_prefix="namespace")  # has no threads until it is used
         self._reads: dict[str, _Read] = {}
         self._lock = threading.Lock()
         self._stale = False
 
     def start(self) -> None:
         """Start to watch. Call this in the process that answers reviews, because threads do not survive a fork."""
-        self._readers = ThreadPoolExecutor(_READERS, thread_name_prefix="namespace")
         self._informer.start()
 
     def stop(self) -> None:
         """Cancel the calls that wait."""
-        if self._readers is not None:
-            self._readers.shutdown(wait=False, cancel_futures=True)
+        self._readers.shutdown(wait=False, cancel_futures=True)
 
     def get(self, name: str) -> Namespace | None:
         """Return the namespace from the watch, or None if it does not exist.
@@ -94,40 +92,32 @@ class Namespaces:
     def confirmed(self, name: str) -> Namespace | None:
         """Return the namespace as read from the API within KEPT_SECONDS. Raises the same errors as `get`."""
         with self._lock:
-            read = self._reads.get(name)
-            if read is None or read.until <= self._clock():
-                read = self._ask(name)
+            read, now = self._reads.get(name), self._clock()
+            if read is None or read.until <= now:
+                self._reads = {key: kept for key, kept in self._reads.items() if kept.until > now}
+                read = self._reads[name] = _Read(self._readers.submit(self._call, name, now))
         if not read.answer.done():
             raise NamespacePending(read.answer)
         return read.answer.result()
 
-    def _ask(self, name: str) -> _Read:
-        if self._readers is None:
-            raise NamespaceError(f"namespace {name} cannot be read before the server has started")
-        now = self._clock()
-        self._reads = {key: read for key, read in self._reads.items() if read.until > now}
-        answer = self._readers.submit(self._call, name, now)
-        self._reads[name] = _Read(answer)
-        return self._reads[name]
-
-    def _call(self, name: str, asked: float) -> Namespace | None:
+    def _call(self, name: str, queued: float) -> Namespace | None:
         kept = KEPT_SECONDS
         try:
-            found = self._read(name, asked)
-            self._told("absent" if found is None else "found")
+            found = self._read(name, queued)
         except NamespaceError:
             kept = FAILED_SECONDS
-            self._told("failed")
+            self._on_read("failed")
             raise
         else:
+            self._on_read("absent" if found is None else "found")
             return found
         finally:
             with self._lock:
                 self._reads[name] = _Read(self._reads[name].answer, self._clock() + kept)
 
-    def _read(self, name: str, asked: float) -> Namespace | None:
+    def _read(self, name: str, queued: float) -> Namespace | None:
         problem = "too many others are being read"
-        if self._clock() - asked < QUEUE_SECONDS:
+        if self._clock() - queued < QUEUE_SECONDS:
             try:
                 return Namespace.of(self._client.get(path_to(PATH, name), metadata_only=True, seconds=READ_SECONDS))
             except ApiError as error:
@@ -142,8 +132,6 @@ class Namespaces:
         if new is not None and (old is None or old.defaults != new.defaults or old.misplaced != new.misplaced):
             for sentence in new.without_effect():
                 self._log("warning", sentence, namespace=new.name)
-
-    # how well it is known
 
     @property
     def synced(self) -> bool:

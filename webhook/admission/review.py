@@ -152,7 +152,7 @@ def read_workload(body: bytes) -> WorkloadRequest:
     """Parse the review of a workload. Raises ReviewError, also if it has no pod template, and TooMuchError."""
     raw = _review(body)
     base = _request(raw)
-    workload = _found(base.pod)
+    workload = _kube_object(base.pod)
     pod = workload.pod
     if not workload.template_path or not isinstance(pod, dict):
         raise ReviewError(f"request.object is {shown(workload.kind)}, which has no pod template")
@@ -169,11 +169,11 @@ def read_workload(body: bytes) -> WorkloadRequest:
         claim_templates=workload.claim_templates,
         verb=base.operation,
         workload=workload,
-        before=_found(before) if isinstance(before, dict) and before else None,
+        before=_kube_object(before) if isinstance(before, dict) and before else None,
     )
 
 
-def _found(value: Mapping[str, Any]) -> KubeObject:
+def _kube_object(value: Mapping[str, Any]) -> KubeObject:
     return KubeObject(value, (), string(value, "apiVersion"), string(value, "kind"))
 
 
@@ -194,7 +194,7 @@ def _count_values(body: bytes) -> int:
     return count
 
 
-def _weigh(body: bytes) -> None:
+def _limit_values(body: bytes) -> None:
     """Refuse a review with too many values.
 
     Raises TooMuchError, or ReviewError if the uid is not found.
@@ -204,8 +204,8 @@ def _weigh(body: bytes) -> None:
     count = _count_values(body)
     if count <= MOST_VALUES:
         return
-    said = f"the object has about {count} values"
-    message = f"{said}; habitat-webhook allows {MOST_VALUES}: move data into volumes"
+    what = f"the object has about {count} values"
+    message = f"{what}; habitat-webhook allows {MOST_VALUES}: move data into volumes"
     uid = _UID_FIELD.search(body, 0, _UID_WITHIN)
     if uid is None:
         raise ReviewError(message)
@@ -214,7 +214,7 @@ def _weigh(body: bytes) -> None:
 
 
 def _review(body: bytes) -> dict[str, Any]:
-    _weigh(body)
+    _limit_values(body)
     try:
         document = orjson.loads(body)
     except orjson.JSONDecodeError as error:
@@ -306,8 +306,8 @@ def policy_audit(rules: Rules, outcome: Outcome) -> dict[str, str]:
     """Return what the audit log records about the policy."""
     if not rules.generation:
         return {}
-    said = {"policy-rules": ",".join(rules.matched), "policy-audit": "\n".join(outcome.audit)}
-    return {"policy": rules.generation} | {key: text[:_AUDIT_LIMIT] for key, text in said.items() if text}
+    texts = {"policy-rules": ",".join(rules.matched), "policy-audit": "\n".join(outcome.audit)}
+    return {"policy": rules.generation} | {key: text[:_AUDIT_LIMIT] for key, text in texts.items() if text}
 
 
 def envelope(response: Mapping[str, Any]) -> bytes:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from webhook.admission.namespaces import Namespaces
     from webhook.policy.loaded import LoadedPolicy
 
-_DOUBTFUL = (Reason.NAMESPACE_NOT_ENABLED, Reason.NAMESPACE_DISABLED)
+_STALE_LABELS = (Reason.NAMESPACE_NOT_ENABLED, Reason.NAMESPACE_DISABLED)
 """The API server does not send pods in such namespaces, so the known labels must be outdated."""
 
 _NO_RULES = Rules()
@@ -58,7 +58,7 @@ class SituationBuilder:
         labels = situation.namespace_labels
         if labels is None or labels.get(INJECTION_LABEL) == "enabled":
             return situation
-        if decide(request.pod, situation) not in _DOUBTFUL:
+        if decide(request.pod, situation) not in _STALE_LABELS:
             return situation
         return self._situation(request, self.namespaces.confirmed(request.namespace))
 
@@ -70,10 +70,9 @@ class SituationBuilder:
             raise NoPolicyError(self.policy.fault)
 
         def rules(pod: Mapping[str, Any]) -> Rules:
-            # The engine refuses pods with too many containers.
-            found = (
-                policy.rules(pod, request.namespace, labels) if policy and not too_many_containers(pod) else _NO_RULES
-            )
+            found = _NO_RULES
+            if policy and not too_many_containers(pod):  # the engine refuses those
+                found = policy.rules(pod, request.namespace, labels)
             for layer in namespace.layers if namespace else ():
                 found = found.with_defaults(layer)
             return found

@@ -7,7 +7,7 @@ error.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum
 
@@ -194,41 +194,37 @@ def parse(
     env = env or {}
     if command is None:
         return _ArgsReader(args, _expanded(args, env), custom=False).read()
+    return _parse_wrapped(command, args, env)
+
+
+def _parse_wrapped(command: Sequence[str], args: Sequence[str], env: Mapping[str, str | None]) -> CommandLine:
+    """Parse what follows the words of a wrapper, which may end in the container's command or in its args."""
     wrapped = words_in_args(command, args)
-    line = _parse_wrapped(args[wrapped:], env, [*command, *args[:wrapped]], len(command))
-    if not wrapped:
-        return line
-    words = _expanded(args[:wrapped], env)  # an unknown wrapper may pass these on, too
-    mentioned = line.mentioned.union(_ArgsReader(words, words, custom=True).read().flags)
-    return replace(line, flags_end=line.flags_end + wrapped, wrapped=wrapped, mentioned=mentioned)
-
-
-def _parse_wrapped(
-    args: Sequence[str], env: Mapping[str, str | None], command: Sequence[str], in_command: int
-) -> CommandLine:
-    """Parse the args that follow the words of a wrapper.
-
-    in_command: how many of these words are in the container's command. The others are in its args.
-    """
-    own = _expanded(command, env, "command ")
+    wrapper, rest = [*command, *args[:wrapped]], args[wrapped:]
+    own = _expanded(wrapper, env, "command ")
     start = end_of(own)
-    given, before = own[start:] + _expanded(args, env), own[start - 1] if start else ""
-    reader = _ArgsReader([*command[start:], *args], given, custom=True, before=before)
-    reader.skipped, reader.in_command = start, in_command
+    given, before = own[start:] + _expanded(rest, env), own[start - 1] if start else ""
+    reader = _ArgsReader([*wrapper[start:], *rest], given, custom=True, before=before)
+    reader.skipped, reader.in_command = start, len(command)
     line = reader.read()
-    scripted = passed_on(own[:start])
-    mentioned = flags_named(own[:start]).union(_ArgsReader(scripted, scripted, custom=True).read().flags)
-    end, problems = line.flags_end - len(command[start:]), line.problems
+    # An unknown wrapper may pass on its words in the args, too.
+    mentioned = flags_named(own[:start]).union(_flags_in(passed_on(own[:start])), _flags_in(own[len(command) :]))
+    end, problems = line.flags_end - len(wrapper[start:]), line.problems
     if end < 0:
         problems += ("the command has -- before its end, so no flags can be added",)
     return replace(
         line,
-        flags_end=max(end, 0),
+        flags_end=max(end, 0) + wrapped,
+        wrapped=wrapped,
         problems=problems,
         wild=line.wild or any(word.startswith("$(") for word in own[:start]),
         mentioned=mentioned,
-        place="command and args" if start < len(command) else "args",
+        place="command and args" if start < len(wrapper) else "args",
     )
+
+
+def _flags_in(words: list[str]) -> Iterable[str]:
+    return _ArgsReader(words, words, custom=True).read().flags if words else ()
 
 
 def _expanded(args: Sequence[str], env: Mapping[str, str | None], place: str = "") -> list[str]:
@@ -279,7 +275,7 @@ class _ArgsReader:
             else:
                 self._free(arg)
                 self.positionals.append(self.at - 1)
-        self._judge(word)
+        self._check_whole(word)
         flags = {name: tuple(values) for name, values in self.flags.items()}
         first = self.positionals[0] if self.positionals and word else None
         ident, place = (None, "") if first is None else (self.args[first], self._place(first))
@@ -404,8 +400,8 @@ class _ArgsReader:
     def _next_is_value(self) -> bool:
         return self.at < len(self.args) and (not self.args[self.at].startswith("-") or self.args[self.at] == "-")
 
-    def _judge(self, word: str) -> None:
-        own_ident = 1 if word or self.custom else 0
+    def _check_whole(self, word: str) -> None:
+        own_ident = 1 if word else 0
         if len(self.positionals) > own_ident and not self.custom:
             self._problem(f"{self._place(self.positionals[own_ident])} is an unexpected argument")
         for one, other in _CONFLICTS:

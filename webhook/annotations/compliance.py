@@ -180,8 +180,8 @@ class Compliance:
             self.findings.warn(f"{demand.source}: set {variables[0]} in env: its value from envFrom is ignored")
             return variables
         what = f"envFrom may set {variables[0]}, and its value is not known at admission"
-        said = name in self.own or BY_NAME[name].field in self.sources
-        instead = "" if said else f"set {PREFIX}{name}, or "
+        is_set = name in self.own or BY_NAME[name].field in self.sources
+        instead = "" if is_set else f"set {PREFIX}{name}, or "
         self._complain(demand, Complaint(name, what, f"{instead}give each envFrom a prefix"))
         return []
 
@@ -194,8 +194,8 @@ class Compliance:
             advice = "; ".join(filter(None, (complaint.allowed, demand.message))) or "ask your platform team"
             self.findings.problem(where, what, advice, rule=demand.source)
             return
-        said = "its value " if complaint.value else ""
-        what = f"{demand.source}: {said}{complaint.what}"
+        subject = "its value " if complaint.value else ""
+        what = f"{demand.source}: {subject}{complaint.what}"
         text = "; ".join(filter(None, (f"{where}: {what}", complaint.allowed, demand.message)))
         if demand.action is Action.WARN:
             self.findings.warn(text)

@@ -109,10 +109,11 @@ def _contradictions(options: Options, findings: Findings) -> None:
 def _container(options: Options, sources: Mapping[str, str], container: ContainerSettings, findings: Findings) -> None:
     """Compare the annotations with what the container sets itself."""
     flags, env, problem = container.command.flags, container.env, findings.problem
-    if "HAB_RING_KEY" in env and ("--ring" in flags or "HAB_RING" in env):
+    names_key = "--ring" in flags or "HAB_RING" in env
+    if names_key and "HAB_RING_KEY" in env:
         what = "HAB_RING_KEY cannot be used together with --ring or HAB_RING"
         problem(f"{container.field}.env", what, "remove one of them, or the Supervisor exits with 2")
-    if options.ring_key != "none" and ("--ring" in flags or "HAB_RING" in env):
+    if names_key and options.ring_key != "none":
         what = "the container also sets a ring key (--ring or HAB_RING)"
         problem(PREFIX + "ring-key", what, "set only one")
     if options.discovery == "none" and sources.get("discovery") != ARGS and "--listen-gossip" in flags:
@@ -125,9 +126,8 @@ def _container(options: Options, sources: Mapping[str, str], container: Containe
         if value == "" and name in STRICT_ENV:
             problem(f"{container.field}.env", f"{name} is empty", "remove it, or the Supervisor exits with 2")
     if container.command.word == "start":
-        said = options.__dict__
         for option, flag in FLAGGED:
-            if option.field in said and flag.name in NEWER_THAN_START and flag.name not in flags:
+            if option.field in vars(options) and flag.name in NEWER_THAN_START and flag.name not in flags:
                 what = f"images whose args begin with start do not support {flag.name}"
                 problem(option.key, what, "remove the annotation, or use a newer image, whose args begin with run")
 
@@ -160,9 +160,8 @@ def _cautions(options: Options, sources: Mapping[str, str], container: Container
         warn(f"Chef's license is not accepted: set {PREFIX}license: accept-no-persist, or the Supervisor exits with 1")
     no_key = options.ring_key == "none" and not container.has_own_key
     if no_key and "ring_key" in sources and options.discovery in ("managed", "dns"):
-        warn(
-            f"{PREFIX}ring-key: none: anyone can join through the gossip port, and rings can merge when IPs are reused"
-        )
+        what = "anyone can join through the gossip port, and rings can merge when IPs are reused"
+        warn(f"{PREFIX}ring-key: none: {what}")
     if options.update_strategy in ("at-once", "rolling"):
         warn(f"{PREFIX}update-strategy: {options.update_strategy} changes packages in running pods")
     if (options.shutdown_timeout or 0) > STOP_SECONDS:

@@ -100,10 +100,10 @@ class Demand:
     def source(self) -> str:
         return source(self.rule)
 
-    def unmet(self, said: Mapping[str, Any]) -> Iterator[Complaint]:
+    def unmet(self, settings: Mapping[str, Any]) -> Iterator[Complaint]:
         """Yield what an injected pod does not meet.
 
-        said: the parsed values that were set, by name of the option.
+        settings: the parsed values that were set, by name of the option.
         """
         if self.refuse:
             yield Complaint("", self.refuse, "")
@@ -112,37 +112,30 @@ class Demand:
         for name in self.require:
             option = BY_NAME[name]
             allowed = option.kind.allowed
-            if said.get(name) in (None, (), option.nothing):
+            if settings.get(name) in (None, (), option.nothing):
                 but = f", but not to {option.nothing}" if option.nothing else ""
                 yield Complaint(name, "it is missing", f"set it{but} ({allowed})")
-            elif said[name] is MAYBE_MISSING:
-                yield Complaint(
-                    name,
-                    "it may be empty or missing when the container starts",
-                    f"set {option.key} instead ({allowed})",
-                )
+            elif settings[name] is MAYBE_MISSING:
+                what = "it may be empty or missing when the container starts"
+                yield Complaint(name, what, f"set {option.key} instead ({allowed})")
         for name, values in self.allow.items():
-            for value in _effective(name, said):
+            for value in _effective(name, settings):
                 if value in _UNSEEN or not values.has(value):
                     yield Complaint(name, _NOT_ALLOWED, f"allowed: {values}", quoted(value))
         for name, values in self.deny.items():
-            for value in _effective(name, said):
+            for value in _effective(name, settings):
                 if value in _UNSEEN or values.has(value):
                     yield Complaint(name, _NOT_ALLOWED, f"not allowed: {values}", quoted(value))
-        if self.forced or self.defaults:
-            yield from self._would_change(said)
+        for name, value in self.forced.items():
+            if settings.get(name) != value:
+                yield Complaint(name, f"it would be forced to {quoted(value)}", "")
+        for name, value in self.defaults.items():
+            if name not in settings:
+                yield Complaint(name, f"it is not set, and would be {quoted(value)}", "")
 
     def refuses(self, name: str, value: Any) -> bool:
         """Return whether a value of an option does not meet the rule."""
         return any(complaint.option == name for complaint in self.unmet({name: value}))
-
-    def _would_change(self, said: Mapping[str, Any]) -> Iterator[Complaint]:
-        for name, value in self.forced.items():
-            if said.get(name) != value:
-                yield Complaint(name, f"it would be forced to {quoted(value)}", "")
-        for name, value in self.defaults.items():
-            if name not in said:
-                yield Complaint(name, f"it is not set, and would be {quoted(value)}", "")
 
 
 def source(rule: str) -> str:
@@ -159,9 +152,9 @@ def each(option: Option, value: Any) -> tuple[Any, ...]:
     return value if isinstance(value, tuple) else (value,)
 
 
-def _effective(name: str, said: Mapping[str, Any]) -> tuple[Any, ...]:
+def _effective(name: str, settings: Mapping[str, Any]) -> tuple[Any, ...]:
     """Return the effective values of an option, including its built-in default."""
-    return each(BY_NAME[name], said.get(name, BY_NAME[name].default))
+    return each(BY_NAME[name], settings.get(name, BY_NAME[name].default))
 
 
 def quoted(value: Any) -> str:

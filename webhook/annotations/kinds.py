@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Generic, TypeVar
 
 import orjson
@@ -45,19 +45,23 @@ class ValueKind(Generic[T]):
         return ""
 
 
-def _text(pattern: str, name: str, allowed: str, *, limit: int, never: frozenset[str] = frozenset()) -> ValueKind[str]:
+def matching(
+    pattern: str, name: str, allowed: str, *, limit: int, never: frozenset[str] = frozenset(), flags: int = re.ASCII
+) -> ValueKind[str]:
     """Return a kind for text that matches a pattern.
 
-    Text longer than `limit` is refused first, because matching it could take long.
+    limit: longer text is refused first, because matching it could take long. 0 for no limit.
     """
-    compiled = re.compile(pattern, re.ASCII)
+    compiled = re.compile(pattern, flags)
 
     def parse(text: str) -> str:
-        if len(text) > limit or not compiled.fullmatch(text) or text in never:
+        if 0 < limit < len(text) or not compiled.fullmatch(text) or text in never:
             raise ValueError(f"{shown(text)} is not {name}")
         return text
 
-    schema: dict[str, Any] = {"type": "string", "pattern": f"^(?:{pattern})$", "maxLength": limit}
+    schema: dict[str, Any] = {"type": "string", "pattern": f"^(?:{pattern})$"}
+    if limit:
+        schema["maxLength"] = limit
     if never:
         schema["not"] = {"enum": sorted(never)}
     return ValueKind(name, parse, allowed, schema)
@@ -66,67 +70,61 @@ def _text(pattern: str, name: str, allowed: str, *, limit: int, never: frozenset
 _LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9_-]*[A-Za-z0-9])?"
 """A name that is valid for the Supervisor (docs/notes/supervisor.md#names) and as the value of a Kubernetes label."""
 
-SERVICE = _text(
+SERVICE = matching(
     _LABEL,
     "a Habitat package name",
     "allowed: at most 63 letters, digits, - and _, beginning and ending with a letter or digit",
     limit=63,
 )
-GROUP = _text(
+GROUP = matching(
     _LABEL,
     "a service group name",
     "allowed: at most 63 letters, digits, - and _, beginning and ending with a letter or digit; not config or health",
     limit=63,
     never=frozenset({"config", "health"}),  # ambiguous in the gateway's routes (docs/notes/supervisor.md#gateway)
 )
-IDENT = _text(
+IDENT = matching(
     r"[a-z0-9][a-z0-9_-]*/" + _LABEL + r"(?:/[A-Za-z0-9][A-Za-z0-9._+~-]*(?:/[0-9]{14})?)?",
     "a package identifier",
     "allowed: origin/name, origin/name/version or origin/name/version/release; a release has 14 digits",
     limit=255,
 )
-CHANNEL = _text(
+CHANNEL = matching(
     r"[A-Za-z0-9_.][A-Za-z0-9_.-]*",
     "a channel name",
     "allowed: letters, digits, _, . and -, not beginning with -",
     limit=255,
 )
-URL = _text(
+URL = matching(
     r"https?://[^\s$/?#][^\s$]*", "a URL", "allowed: an http:// or https:// URL without spaces and $", limit=2048
 )
-EVENT_URL = _text(
+EVENT_URL = matching(
     r"(?:[a-z][a-z0-9+.-]*://)?[A-Za-z0-9][A-Za-z0-9.-]*(?::[0-9]{1,5})?(?:/[^\s$]*)?",
     "the address of an event stream",
     "allowed: host[:port], optionally with a scheme such as nats://",
     limit=2048,
 )
-WORD = _text(
+WORD = matching(
     r"[A-Za-z0-9][!-#%-~]*",
     "one word",
     "allowed: ASCII characters except white space and $, beginning with a letter or digit",
     limit=255,
 )
-RING = _text(
+RING = matching(
     r"[a-z0-9](?:[-a-z0-9]{0,48}[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]*[a-z0-9])?)?",
     "the name of a ring",
     "allowed: at most 50 lowercase letters, digits and -, beginning and ending with a letter or digit; or"
     " name.namespace for a shared ring in another namespace, at most 63 characters in total",
     limit=63,
 )
-CONTAINER = _text(
-    r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?",
-    "a container name",
-    "allowed: the name of a container in this pod",
-    limit=63,
+_DNS_LABEL = r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?"
+CONTAINER = matching(_DNS_LABEL, "a container name", "allowed: the name of a container in this pod", limit=63)
+VOLUME = matching(
+    _DNS_LABEL, "a volume name", "allowed: the name of a volume in this pod, or of a volumeClaimTemplate", limit=63
 )
-VOLUME = _text(
-    r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?",
-    "a volume name",
-    "allowed: the name of a volume in this pod, or of a volumeClaimTemplate",
-    limit=63,
-)
-OBJECT = _text(
-    r"[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?",
+_OBJECT_NAME = r"[a-z0-9](?:[-a-z0-9.]*[a-z0-9])?"
+OBJECT = matching(
+    _OBJECT_NAME,
     "an object name",
     "allowed: at most 253 lowercase letters, digits, - and ., beginning and ending with a letter or digit",
     limit=253,
@@ -134,19 +132,19 @@ OBJECT = _text(
 _PORT_NUMBER = r"(?:[1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
 _HOST_LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 _HOST = rf"(?=[^:]{{1,253}}(?::|$)){_HOST_LABEL}(?:\.{_HOST_LABEL})*\.?"
-PEER = _text(
+PEER = matching(
     _HOST + "(?::" + _PORT_NUMBER + ")?",
     "a peer",
     "allowed: an IPv4 address or a host name, optionally with :port; the Supervisor does not support IPv6 peers",
     limit=260,
 )
-BIND = _text(
+BIND = matching(
     r"[A-Za-z0-9_-]+:[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+(?:@[A-Za-z0-9_-]+)?",
     "a bind",
     "allowed: name:service.group or name:service.group@org",
     limit=255,
 )
-META = _text(
+META = matching(
     r"[A-Za-z0-9][^\s=,$]*=[^\s=,$]+",
     "a key=value pair",
     "allowed: key=value without spaces, $ or a second =",
@@ -283,18 +281,10 @@ CONFIG = ValueKind(
 )
 
 
-def _ring_key(text: str) -> str:
-    try:
-        return OBJECT.parse(text)
-    except ValueError:
-        raise ValueError(f"{shown(text)} is not managed, none or the name of a Secret") from None
-
-
-RING_KEY = ValueKind(
-    "managed, none or a Secret's name",
-    _ring_key,
-    "allowed: managed, none, or the name of a Secret with the key ring-key",
-    OBJECT.schema,
+_KEY_ALLOWED = "allowed: managed, none, or the name of a Secret with the key ring-key"
+RING_KEY = replace(
+    matching(_OBJECT_NAME, "managed, none or the name of a Secret", _KEY_ALLOWED, limit=253),
+    name="managed, none or a Secret's name",
 )
 
 WINDOW = ValueKind(

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from webhook.annotations.kinds import OBJECT
-from webhook.annotations.options import BY_NAME, DEFAULT_PREFIX, ON_WORKLOADS, PREFIX, REGISTRY, WRITTEN
+from webhook.annotations.options import BY_NAME, DEFAULT_PREFIX, ON_WORKLOADS, PREFIX, REGISTRY, set_by_user
 from webhook.annotations.problems import Findings, nearest, shown
 from webhook.annotations.situation import POD
 
@@ -73,8 +73,7 @@ def apply_layer(
 
 def warn_of_unknown(annotations: Mapping[str, Any], findings: Findings) -> None:
     """Warn about habitat.sh/ annotations that do not exist, and suggest similar names."""
-    own = (key[len(PREFIX) :] for key in annotations if key.startswith(PREFIX) and key not in WRITTEN)
-    _warn(POD, [name for name in own if name not in BY_NAME], findings)
+    _warn(POD, [name for name in set_by_user(annotations) if name not in BY_NAME], findings)
 
 
 def _instead(name: str, values: Mapping[str, Any], stronger: Mapping[str, str]) -> str | None:
@@ -95,7 +94,7 @@ def _warn(source: str, unknown: list[str], findings: Findings) -> None:
             continue
         near = nearest(name, known)
         hint = f"; did you mean {prefix if source == POD else ''}{near}?" if near else ""
-        said = f"{prefix}{name}" if _NAME.fullmatch(name) else f"{prefix}{shown(name[:_NAME_SHOWN])}"
-        findings.warn(f"{said}{where} is unknown and has no effect{hint}")
+        key = f"{prefix}{name}" if _NAME.fullmatch(name) else f"{prefix}{shown(name[:_NAME_SHOWN])}"
+        findings.warn(f"{key}{where} is unknown and has no effect{hint}")
     if len(unknown) > _UNKNOWN_SHOWN:
         findings.warn(f"{len(unknown) - _UNKNOWN_SHOWN} more unknown {prefix} annotations{where} have no effect")

@@ -476,3 +476,8 @@ WRITTEN: Mapping[str, str] = {
     CONFIG_GENERATION: "A hash of the mounted configuration. The controller updates it to speed up changes.",
 }
 """Annotations that the webhook and the controller write. Users never set them."""
+
+
+def set_by_user(annotations: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the habitat.sh/ annotations by name without the prefix, except for those in WRITTEN."""
+    return {k[len(PREFIX) :]: v for k, v in annotations.items() if k.startswith(PREFIX) and k not in WRITTEN}

@@ -25,7 +25,7 @@ from webhook.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action
 from webhook.annotations.flagvalues import check_flags
 from webhook.annotations.kinds import MOST_ITEMS, SERVICE
 from webhook.annotations.layers import apply_layer
-from webhook.annotations.options import BY_NAME, FLAGGED, PREFIX, WRITTEN, Option, Options
+from webhook.annotations.options import BY_NAME, FLAGGED, PREFIX, Option, Options, set_by_user
 from webhook.annotations.problems import Findings, shown
 from webhook.annotations.rings import Ring
 from webhook.annotations.situation import ARGS, BUILT_IN, ENV, POD, Situation
@@ -120,11 +120,13 @@ class _Resolution:
         for layer in rules.forced:
             apply_layer(layer.source, layer.values.items(), self.values, self.sources, self.findings)
         forced = {field: (self.sources[field], value) for field, value in self.values.items()}
-        own = {k[len(PREFIX) :]: v for k, v in annotations.items() if k.startswith(PREFIX) and k not in WRITTEN}
         off: set[str] = set()
-        for source, said in ((POD, own), *((layer.source, layer.values) for layer in rules.defaults)):
-            off |= {name for name, text in said.items() if text == "" and name in BY_NAME}
-            entries = [(name, text) for name, text in said.items() if name not in off]
+        for source, texts in (
+            (POD, set_by_user(annotations)),
+            *((layer.source, layer.values) for layer in rules.defaults),
+        ):
+            off |= {name for name, text in texts.items() if text == "" and name in BY_NAME}
+            entries = [(name, text) for name, text in texts.items() if name not in off]
             apply_layer(source, entries, self.values, self.sources, self.findings)
         self._own_flags()
         self._own_addresses()
@@ -160,15 +162,14 @@ class _Resolution:
             self.findings.problem(field, text, "correct the args, or the Supervisor will not start")
         for place in command.unknown[:_UNKNOWN_SHOWN]:
             self.findings.warn(f"{place} is not a flag of Supervisor 2.1, and may make it exit")
-        if len(command.unknown) > _UNKNOWN_SHOWN:
-            self.findings.warn(
-                f"{len(command.unknown) - _UNKNOWN_SHOWN} more flags in args are not flags of Supervisor 2.1"
-            )
+        if more := command.unknown[_UNKNOWN_SHOWN:]:
+            self.findings.warn(f"{len(more)} more flags in args are not flags of Supervisor 2.1")
         for place in command.dropped:
             self.findings.warn(f"{place}: Supervisor 2 does not support -i, and exits: write --health-check-interval")
-        if command.flags:
-            check_flags(self.container, self.findings)
-        for option, flag in FLAGGED if command.flags else ():
+        if not command.flags:
+            return
+        check_flags(self.container, self.findings)
+        for option, flag in FLAGGED:
             if flag.name not in command.flags:
                 continue
             if flag.switch:
@@ -212,8 +213,8 @@ class _Resolution:
             if not is_unresolved(text):
                 self.findings.problem(where, f"{what}: {quoted} is not {option.kind.name}", option.kind.allowed)
             elif option.field not in self.values:
-                said = f"{what}: the value of {quoted} is not known at admission"
-                self.findings.problem(where, said, f"set {option.key} to the same value: probes and labels need it")
+                unknown = f"{what}: the value of {quoted} is not known at admission"
+                self.findings.problem(where, unknown, f"set {option.key} to the same value: probes and labels need it")
             return
         if self.sources.get(option.field) == POD and self.values[option.field] != value:
             self.findings.warn(f"{what} in args overrides the annotation {option.key}")
@@ -233,14 +234,13 @@ class _Resolution:
             if text is None and variable not in self.container.env:
                 continue
             host, _, port = (text or "").rpartition(":")
+            name = flag if source == ARGS else variable
             if text is None or is_unresolved(port):
-                said = flag if source == ARGS else variable
                 self.findings.warn(
-                    f"the port in {said} is not known at admission: probes and container ports use {option.key}"
+                    f"the port in {name} is not known at admission: probes and container ports use {option.key}"
                 )
                 self.elsewhere[field] = source
                 continue
-            where = f"{self.container.field}.{'args' if source == ARGS else 'env'}"
             try:
                 value = option.kind.parse(port)
                 if ":" in host and not host.startswith("["):
@@ -249,8 +249,8 @@ class _Resolution:
                     ip_address(host.strip("[]"))
             except ValueError:
                 quoted = self.container.command.quote(text) if source == ARGS else "its value"
-                what = f"{flag if source == ARGS else variable}: {quoted} is not an IP address with a port"
-                self.findings.problem(where, what, "allowed: IP:PORT")
+                what = f"{name}: {quoted} is not an IP address with a port"
+                self.findings.problem(f"{self.container.field}.{source}", what, "allowed: IP:PORT")
                 continue
             if self.sources.get(field) == POD and self.values[field] != value:
                 self.findings.warn(f"the container's own {variable} or {flag} overrides the annotation {option.key}")
@@ -260,11 +260,11 @@ class _Resolution:
 
     def _service(self) -> str | None:
         """Return the package name from the args, or else from the annotations."""
-        said: str | None = self.values.get("service")
+        annotated: str | None = self.values.get("service")
         package: str | None = self.values.get("package")
         ident = self.container.command.ident
-        if package and said and _name(package) != said:
-            what = f"{shown(said)}, but habitat.sh/package is {shown(package)}"
+        if package and annotated and _name(package) != annotated:
+            what = f"{shown(annotated)}, but habitat.sh/package is {shown(package)}"
             self.findings.problem(
                 PREFIX + "service", what, "the service is the name of the package: set only one of them"
             )
@@ -281,15 +281,12 @@ class _Resolution:
             if _name(known) is None:
                 self.elsewhere["service"] = ARGS
         if ident is None or _name(ident) is None:
-            service = said or _name(package)
+            service = annotated or _name(package)
             if service is None and not any(self.findings.has_problem(PREFIX + name) for name in ("service", "package")):
-                self.findings.problem(
-                    PREFIX + "service",
-                    "the name of the Habitat package is not known",
-                    f"set {PREFIX}service or {PREFIX}package",
-                )
+                what = "the name of the Habitat package is not known"
+                self.findings.problem(PREFIX + "service", what, f"set {PREFIX}service or {PREFIX}package")
             return service
-        if said and _name(ident) != said and not package:
+        if annotated and _name(ident) != annotated and not package:
             self.findings.warn(f"the package in args overrides the annotation {PREFIX}service")
         try:
             return SERVICE.parse(_name(ident) or "")
@@ -302,13 +299,13 @@ class _Resolution:
         """Derive the kind of discovery from the user's own flags and from the list of peers."""
         flags = self.container.command.flags
         source = self.sources.get("discovery", BUILT_IN)
-        said = self.values.get("discovery")
+        wanted = self.values.get("discovery")
         flag = next((flag for flag in _OWN_DISCOVERY if flag in flags), None)
         if flag == "--peer-watch-file" and self.container.command.value(flag) == PEERS_FILE:
             flag = None  # injected, in a copy of a pod that has lost its record
         if flag:
             mode = _OWN_DISCOVERY[flag]
-            if source == POD and said != mode:
+            if source == POD and wanted != mode:
                 self.findings.warn(f"{flag} in args overrides the annotation {PREFIX}discovery")
             if self.sources.get("peer") not in (None, ARGS):
                 self.findings.warn(f"{flag} in args overrides the annotation {PREFIX}peer")
@@ -317,26 +314,26 @@ class _Resolution:
             if flag == "--peer-watch-file":  # its peers are not in the pod
                 self.elsewhere["peer"] = ARGS
         elif self.values.get("peer"):
-            self._peers(source, said)
-        elif said == "external" and not self.findings.has_problem(PREFIX + "peer"):
+            self._peers(source, wanted)
+        elif wanted == "external" and not self.findings.has_problem(PREFIX + "peer"):
             what = "external requires peers, and none are set"
             self.findings.problem(PREFIX + "discovery", what, f"set {PREFIX}peer: host[:port]")
 
-    def _peers(self, source: str, said: str | None) -> None:
+    def _peers(self, source: str, wanted: str | None) -> None:
         """Use discovery external if peers are listed, and report a problem if the pod also asks for another kind."""
-        if said in (None, "external") or source != POD:
+        if wanted in (None, "external") or source != POD:
             self.values["discovery"], self.sources["discovery"] = "external", self.sources["peer"]
         elif self.sources["peer"] == POD:
-            what = f"peers are set, but {PREFIX}discovery is {said}"
+            what = f"peers are set, but {PREFIX}discovery is {wanted}"
             self.findings.problem(PREFIX + "peer", what, "set discovery to external, or remove the peers")
         else:  # from --peer in args: the pod's `discovery` overrides it if --peer-watch-file is ours
             del self.values["peer"], self.sources["peer"]
 
     def _takes_key(self) -> bool:
         """Return False if the pod gets no managed key: it sets one, cannot store one, or is in no managed ring."""
-        said, stores = self.values.get("ring_key"), self.container.stores_key
-        if said is not None:
-            if said != "none" and not stores:
+        wanted, stores = self.values.get("ring_key"), self.container.stores_key
+        if wanted is not None:
+            if wanted != "none" and not stores:
                 what = f"a read-only volume is mounted at {KEYS}, where the Supervisor writes the ring's key"
                 self.findings.problem(PREFIX + "ring-key", what, "remove that mount, or set ring-key: none")
             return True
@@ -352,9 +349,8 @@ class _Resolution:
         """Return whether the pod's ring runs without a key. A policy that requires one prevails."""
         ring = Ring.of(self.values.get("ring", BY_NAME["ring"].default), self.situation.namespace)
         enforced = (demand for demand in self.situation.rules.demands if demand.action is Action.ENFORCE)
-        if str(ring) not in self.situation.keyless_rings or any(
-            demand.refuses("ring-key", "none") for demand in enforced
-        ):
+        required = (demand.refuses("ring-key", "none") for demand in enforced)
+        if str(ring) not in self.situation.keyless_rings or any(required):
             return False
         self.findings.warn(
             f"no ring key, because the ring {ring.name} runs without one: `habitat-webhook status` has advice"
@@ -366,26 +362,26 @@ class _Resolution:
 
         Rings in the pod's own namespace get their short name.
         """
-        said: str = self.values.get("ring", "")
-        if "." not in said:
+        name: str = self.values.get("ring", "")
+        if "." not in name:
             return
         here, shared = self.situation.namespace, self.situation.settings.shared_rings
-        ring = Ring.of(said, here)
+        ring = Ring.of(name, here)
         self.values["ring"] = ring.label_in(here)
-        if ring.namespace == here or (shared is not None and said in shared):
+        if ring.namespace == here or (shared is not None and name in shared):
             return
         if shared is None:
-            self.findings.warn(f"{PREFIX}ring: the webhook refuses {said} unless its --shared-rings lists it")
+            self.findings.warn(f"{PREFIX}ring: the webhook refuses {name} unless its --shared-rings lists it")
             return
         source = self.sources["ring"]
-        what = f"{shown(said)} is a ring in namespace {ring.namespace} that is not shared"
+        what = f"{shown(name)} is a ring in namespace {ring.namespace} that is not shared"
         known = sorted(shared)[:_RINGS_SHOWN] + ["…"] * (len(shared) > _RINGS_SHOWN)
         self.findings.problem(
             PREFIX + "ring",
             what if source == POD else f"{what} (from {source})",
             f"allowed: a ring in this namespace, such as {ring.name}"
             + (f", or a shared one: {', '.join(known)}" if shared else "")
-            + f"; to share it, ask the platform team to list {said} in the webhook's --shared-rings",
+            + f"; to share it, ask the platform team to list {name} in the webhook's --shared-rings",
         )
 
 

@@ -108,7 +108,7 @@ def maybe_missing(env: Iterable[Mapping[str, Any]]) -> frozenset[str]:
     for variable in env:
         name, value = variable["name"], variable.get("value") or ""
         names.add(name)
-        if _has_text(value, sure) if value else _always_leads(variable.get("valueFrom") or {}):
+        if _has_text(value, sure) if value else _always_resolves(variable.get("valueFrom") or {}):
             sure.add(name)
         else:
             sure.discard(name)
@@ -122,7 +122,7 @@ def _has_text(value: str, sure: set[str]) -> bool:
     return bool("".join((*texts, value[end:])).strip()) or any(name is None or name in sure for name in references)
 
 
-def _always_leads(source: Mapping[str, Any]) -> bool:
+def _always_resolves(source: Mapping[str, Any]) -> bool:
     if any(isinstance(of, dict) and of.get("optional") for of in source.values()):
         return False
     path = (source.get("fieldRef") or {}).get("fieldPath") or ""

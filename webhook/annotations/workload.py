@@ -15,14 +15,14 @@ def workload_settings(annotations: Mapping[str, Any]) -> tuple[dict[str, Any], l
     values: dict[str, Any] = {}
     problems = []
     for key in annotations.keys() & ON_WORKLOADS.keys():
-        kind, said = ON_WORKLOADS[key].kind, annotations[key]
-        if said == "":
+        kind, text = ON_WORKLOADS[key].kind, annotations[key]
+        if text == "":
             continue
-        if problem := type_problem(said, str, key):
+        if problem := type_problem(text, str, key):
             problems.append(problem)
             continue
         try:
-            values[key] = kind.parse(said)
+            values[key] = kind.parse(text)
         except ValueError as error:
             problems.append(Problem(key, str(error), kind.allowed))
     return values, problems

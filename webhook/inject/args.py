@@ -7,7 +7,7 @@ its own package before them. An explicit package always follows `run`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from webhook.annotations.commandline import PEERS_FILE
@@ -29,10 +29,10 @@ def flags(spec: SupervisorSpec, dns_peer: str, *, address: bool) -> list[str]:
     address: whether POD_IP is the pod's address.
     """
     own: Mapping[str, tuple[str, ...]] = spec.command.flags
-    said = spec.options.__dict__
+    values = spec.options.__dict__  # without the built-in defaults
     texts = []
     for option, flag in FLAGGED:
-        value = said.get(option.field)
+        value = values.get(option.field)
         if value is None:
             continue
         if flag.repeat:
@@ -109,13 +109,11 @@ def write(patch: Patch, path: str, container: Mapping[str, Any], wanted: list[st
             patch.added[USERS_ARGS] = [text] * wanted[:index].count(text)
 
 
-def _insertions(present: list[str], wanted: list[str]) -> list[tuple[int, str]]:
-    """Return what to insert at which index, in ascending order. `present` is a subsequence of `wanted`."""
-    added = []
+def _insertions(present: list[str], wanted: list[str]) -> Iterator[tuple[int, str]]:
+    """Yield what to insert at which index, in ascending order. `present` is a subsequence of `wanted`."""
     at = 0
     for index, text in enumerate(wanted):
         if at < len(present) and present[at] == text:
             at += 1
         else:
-            added.append((index, text))
-    return added
+            yield index, text

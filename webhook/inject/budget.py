@@ -30,8 +30,11 @@ def size(pod: Mapping[str, Any]) -> int:
     containers = containers_of(pod)
     args = (len(arg) for c in containers for name in ("command", "args") for arg in sequence(c, name))
     env = (len(variable.get("value") or "") for c in containers for variable in sequence(c, "env"))
-    entries = sum(len(container.get(name) or ()) for container in containers for name in _OF_CONTAINERS)
-    return sum(map(len, annotations.values())) + sum(args) + sum(env) + _ENTRY * entries
+    return sum(map(len, annotations.values())) + sum(args) + sum(env) + _ENTRY * _entries(containers)
+
+
+def _entries(containers: list[Any]) -> int:
+    return sum([len(container.get(name) or ()) for container in containers for name in _OF_CONTAINERS])
 
 
 def too_many_containers(pod: Mapping[str, Any]) -> bool:
@@ -51,22 +54,16 @@ def over_budget(pod: Mapping[str, Any]) -> Problem | None:
         )
     containers = containers_of(pod)
     if len(containers) > CONTAINERS:
-        return Problem(
-            "spec.containers", f"the pod has {len(containers)} containers", f"at most {CONTAINERS} are allowed"
-        )
+        what = f"the pod has {len(containers)} containers"
+        return Problem("spec.containers", what, f"at most {CONTAINERS} are allowed")
     seen: set[str] = set()
     for name in (container.get("name") or "" for container in containers):
         if name in seen or len(name) > _NAME_LENGTH:
-            return Problem(
-                "spec.containers",
-                f"{shown(name)} is too long or used twice",
-                f"use unique names of at most {_NAME_LENGTH} characters",
-            )
+            what = f"{shown(name)} is too long or used twice"
+            return Problem("spec.containers", what, f"use unique names of at most {_NAME_LENGTH} characters")
         seen.add(name)
     count = len(containers) + len(annotations) + len(mapping(metadata, "labels")) + len(sequence(spec, "volumes"))
-    for container in containers:
-        for name in _OF_CONTAINERS:
-            count += len(container.get(name) or ())
+    count += _entries(containers)
     if count > ITEMS:
         lists = "containers, command, args, env, ports, mounts, volumes, labels, annotations"
         what = f"its lists have {count} entries ({lists})"

@@ -29,7 +29,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from webhook.annotations.options import PREFIX, WRITTEN
+from webhook.annotations.options import PREFIX, set_by_user
 from webhook.annotations.situation import Situation
 from webhook.inject.reasons import Reason
 from webhook.objects.raw import annotations_of, mapping, sequence
@@ -56,30 +56,29 @@ def decide(pod: Any, situation: Situation) -> Reason | None:
         return Reason.MIRROR_POD
     if _windows(mapping(pod, "spec")):
         return Reason.WINDOWS_POD
-    wish = annotations.get(PREFIX + "inject") or None  # an empty value counts as none
-    if wish == "false":
+    opt_in = annotations.get(PREFIX + "inject") or None  # an empty value counts as none
+    if opt_in == "false":
         return Reason.OPTED_OUT
-    return _unwanted(annotations, wish, situation)
+    return _unwanted(annotations, opt_in, situation)
 
 
-def _unwanted(annotations: Mapping[str, Any], wish: Any, situation: Situation) -> Reason | None:
+def _unwanted(annotations: Mapping[str, Any], opt_in: Any, situation: Situation) -> Reason | None:
     labels = situation.namespace_labels
     if labels is not None and labels.get(INJECTION_LABEL) == "disabled":
         return Reason.NAMESPACE_DISABLED
     if situation.rules.never:
         return Reason.POLICY_NEVER
-    if wish == "true":
+    if opt_in == "true":
         return None
     if labels is not None and labels.get(INJECTION_LABEL) != "enabled":
         return Reason.NAMESPACE_NOT_ENABLED
-    asked = wish is not None or PREFIX + "service" in annotations or PREFIX + "package" in annotations
-    return None if asked or situation.rules.opt_in else Reason.NOT_ANNOTATED
+    annotated = opt_in is not None or PREFIX + "service" in annotations or PREFIX + "package" in annotations
+    return None if annotated or situation.rules.opt_in else Reason.NOT_ANNOTATED
 
 
 def configured(pod: Mapping[str, Any]) -> bool:
-    """Return whether the pod has any habitat.sh/ annotation, so that its author expects to hear about mistakes."""
-    annotations = annotations_of(pod)
-    return any(name.startswith(PREFIX) and name not in WRITTEN for name in annotations)
+    """Return whether the pod has any habitat.sh/ annotation, so that its author expects mistakes to be reported."""
+    return bool(set_by_user(annotations_of(pod)))
 
 
 def _windows(spec: Mapping[str, Any]) -> bool:

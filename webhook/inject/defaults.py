@@ -23,7 +23,7 @@ Finding one conflict among eight defaults takes four to eight attempts. Defaults
 _CHARACTERS = 64 * 1024
 """The size of all attempts in total. A very large pod is tried only once more, without any defaults."""
 
-_MISFIT = "it conflicts with the pod's own settings"
+_CONFLICT = "it conflicts with the pod's own settings"
 
 Default = tuple[str, str]
 """The source of a layer, and the name of an option in it."""
@@ -45,17 +45,17 @@ def drop_conflicting(
     suspects = {problem.where.removeprefix(PREFIX) for problem in refused.problems}
     defaults = [(layer.source, name) for layer in layers for name in layer.values if name in BY_NAME]
     others = search.add([default for default in defaults if default[1] not in suspects])
-    misfits = search.add([default for default in defaults if default[1] in suspects])
+    conflicting = search.add([default for default in defaults if default[1] in suspects])
     if len(others) > 1:
         others = search.add(others)  # one may need another that was added later, as event-stream-url does
-    misfits += others
+    conflicting += others
     if search.outcome.problems and len(search.outcome.problems) >= len(refused.problems):
         return refused
-    said = [
-        caution(f"the default {name} of {source} is ignored: {search.why.get((source, name), _MISFIT)}")
-        for source, name in misfits
+    warnings = [
+        caution(f"the default {name} of {source} is ignored: {search.why.get((source, name), _CONFLICT)}")
+        for source, name in conflicting
     ]
-    return replace(search.outcome, warnings=(*search.outcome.warnings, *said))
+    return replace(search.outcome, warnings=(*search.outcome.warnings, *warnings))
 
 
 class _Search:
@@ -88,16 +88,13 @@ class _Search:
             half = len(defaults) // 2
             return self.add(defaults[:half]) + self.add(defaults[half:])
         about = (problem.what for problem in outcome.problems if problem.where == PREFIX + defaults[0][1])
-        self.why[defaults[0]] = next(about, _MISFIT)
+        self.why[defaults[0]] = next(about, _CONFLICT)
         return defaults
 
     def _with(self, kept: set[Default]) -> Outcome:
         self._left -= 1
-        return self._attempt(
-            tuple(
-                replace(
-                    layer, values={name: text for name, text in layer.values.items() if (layer.source, name) in kept}
-                )
-                for layer in self._layers
-            )
+        layers = (
+            Layer(layer.source, {name: text for name, text in layer.values.items() if (layer.source, name) in kept})
+            for layer in self._layers
         )
+        return self._attempt(tuple(layers))

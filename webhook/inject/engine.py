@@ -39,27 +39,22 @@ def inject(pod: Pod, situation: Situation | None = None) -> Outcome:
     situation = situation or Situation()
     reason = decide(pod, situation)
     if reason is not None:
-        return _left_alone(pod, reason, situation.rules)
-    outcome = _checked(pod, situation)
+        return _skipped(pod, reason, situation.rules)
+    try:
+        outcome = _inject(pod, situation)
+    except Exception:
+        # The engine relies on the types that the API server's decoder guarantees, so report a malformed pod.
+        problems = tuple(problems_of(pod, ""))
+        if not problems:
+            raise
+        outcome = Outcome(Reason.INVALID, [], problems=problems, docs_url=situation.settings.docs_url)
     if outcome.reason is Reason.INVALID and not configured(pod):
         places = ", ".join(dict.fromkeys(problem.where for problem in outcome.problems))
         return Outcome(Reason.UNSUITABLE, [], audit=(f"not injected because of {places}",))
     return outcome
 
 
-def _checked(pod: Pod, situation: Situation) -> Outcome:
-    """Inject the pod. If that fails because the pod is malformed, report the fields that are wrong."""
-    try:
-        return _inject(pod, situation)
-    except Exception:
-        # The engine relies on the types that the API server's decoder guarantees.
-        problems = tuple(problems_of(pod, ""))
-        if not problems:
-            raise
-        return Outcome(Reason.INVALID, [], problems=problems, docs_url=situation.settings.docs_url)
-
-
-def _left_alone(pod: Pod, reason: Reason, rules: Rules) -> Outcome:
+def _skipped(pod: Pod, reason: Reason, rules: Rules) -> Outcome:
     """Skip the pod, but report misspelled annotations and rules that are not enforced yet."""
     if reason is not Reason.NOT_ANNOTATED:
         return Outcome(reason, [])
@@ -93,13 +88,13 @@ def _inject(pod: Pod, situation: Situation) -> Outcome:
     if too_much is not None:
         return Outcome(Reason.INVALID, [], problems=(too_much,), docs_url=situation.settings.docs_url)
     annotations = annotations_of(pod)
-    said = record.read(annotations)
+    stored = record.read(annotations)
     stray = {PEERS: ""} if annotations.get(PEERS) else {}
-    if said is None and not stray:
+    if stored is None and not stray:
         outcome = _fresh(pod, situation)
         rehearse(pod, outcome.operations)
         return outcome
-    before = with_current_container(said, pod) if said else None
+    before = with_current_container(stored, pod) if stored else None
     if before and copies.is_debug_copy(pod, before):
         operations = copies.leave_ring(pod, before)
         rehearse(pod, operations)
@@ -116,7 +111,7 @@ def _inject(pod: Pod, situation: Situation) -> Outcome:
         wanted = Merge(before, outcome.record, findings).pod(pod, wanted)
     operations = operations_between(pod, wanted)
     members = stray
-    if operations or said is None or (said.container, said.ports) != (outcome.container, outcome.record.ports):
+    if operations or stored is None or (stored.container, stored.ports) != (outcome.container, outcome.record.ports):
         members = stray | {INJECTED: wanted["metadata"]["annotations"][INJECTED]}
     patch = Patch()
     patch.update(mapping(pod, "metadata"), "/metadata", "annotations", members)
@@ -153,11 +148,11 @@ class _Injection:
         self.spec = mapping(pod, "spec")
         self.findings = Findings([], [caution(note) for note in situation.rules.notes])
         self.patch = Patch()
-        self.custom = self._said("entrypoint") == "custom"
+        self.custom = self._unresolved("entrypoint") == "custom"
 
     def run(self) -> Outcome:
         sidecars = self.situation.settings.sidecars
-        target = find(self.spec, self._said("container"), self.annotations, self.before, sidecars)
+        target = find(self.spec, self._unresolved("container"), self.annotations, self.before, sidecars)
         if isinstance(target, Problem):
             self.findings.problems.append(target)
             self._read(Target("", "", "spec", {}))  # also report mistakes in the annotations
@@ -176,10 +171,10 @@ class _Injection:
         if self.findings.problems:
             return self._invalid(target.name)
         made = self._record(spec, target)
-        about: dict[str, Any] = {"container": target.name, "spec": spec, "record": made}
-        return _outcome(Reason.INJECTED, self.patch.operations, self.findings, **about)
+        operations = self.patch.operations
+        return _outcome(Reason.INJECTED, operations, self.findings, container=target.name, spec=spec, record=made)
 
-    def _said(self, name: str) -> Any:
+    def _unresolved(self, name: str) -> Any:
         """Return the text of an option that is needed before the others are resolved, with the same precedence."""
         rules, key = self.situation.rules, PREFIX + name
         for layer in rules.forced:

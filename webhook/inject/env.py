@@ -89,12 +89,9 @@ def write(patch: Patch, path: str, container: Mapping[str, Any], wanted: list[Va
         existing = present.get(name)
         if existing is None:
             missing.append(variable)
-        elif covers(existing, variable):
-            continue
-        elif existing.get("valueFrom") is not None:
-            findings.warn(f"env {name} is already set by the container, from valueFrom, and stays unchanged")
-        else:
-            findings.warn(f"env {name} is already set by the container and stays unchanged")
+        elif not covers(existing, variable):
+            source = "" if existing.get("valueFrom") is None else ", from valueFrom,"
+            findings.warn(f"env {name} is already set by the container{source} and stays unchanged")
     patch.append(container, path, "env", missing)
 
 

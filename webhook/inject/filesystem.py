@@ -66,14 +66,14 @@ def identity(spec: Mapping[str, Any], container: Mapping[str, Any]) -> Identity:
     """Return the user and group from the container's securityContext, then the pod's. The image's default is root."""
     pod, own = mapping(spec, "securityContext"), mapping(container, "securityContext")
 
-    def said(name: str) -> Any:
+    def effective(name: str) -> Any:
         value = own.get(name)
         return pod.get(name) if value is None else value
 
-    user, group = said("runAsUser"), said("runAsGroup")
+    user, group = effective("runAsUser"), effective("runAsGroup")
     if user == SERVICE_USER and group is None:
         group = SERVICE_USER  # the runtime looks up the user's group in the image's /etc/passwd
-    root = user == 0 or (user is None and said("runAsNonRoot") is not True)
+    root = user == 0 or (user is None and effective("runAsNonRoot") is not True)
     return Identity(user, group, root, own.get("readOnlyRootFilesystem") is True)
 
 

@@ -51,17 +51,17 @@ def labels(spec: SupervisorSpec) -> dict[str, str]:
 
     Only pods in a managed ring get its name, because the controller connects all pods that have it.
     """
-    said = {
+    common = {
         PREFIX + "service": spec.service,
         PREFIX + "group": spec.options.group,
         PREFIX + "topology": spec.options.topology,
     }
     if spec.options.leader_appointment == "none":
-        said[APPOINTMENT_LABEL] = "none"
+        common[APPOINTMENT_LABEL] = "none"
     if spec.options.leader_unhealthy_after is not None:
-        said[UNHEALTHY_AFTER_LABEL] = str(spec.options.leader_unhealthy_after)
+        common[UNHEALTHY_AFTER_LABEL] = str(spec.options.leader_unhealthy_after)
     names = {"managed": PREFIX + "ring", "dns": JOINS_LABEL}
-    return {names[spec.options.discovery]: spec.options.ring} | said if spec.in_ring else said
+    return {names[spec.options.discovery]: spec.options.ring} | common if spec.in_ring else common
 
 
 def write_labels(patch: Patch, metadata: Mapping[str, Any], wanted: Mapping[str, str], findings: Findings) -> None:

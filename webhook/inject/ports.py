@@ -10,7 +10,7 @@ from webhook.annotations.problems import Findings
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Patch
 from webhook.inject.target import Target
-from webhook.objects.raw import sequence
+from webhook.objects.raw import running_containers, sequence
 
 
 def chosen(spec: SupervisorSpec) -> dict[str, int]:
@@ -51,8 +51,7 @@ def write(patch: Patch, target: Target, spec: SupervisorSpec, findings: Findings
 
 def check_neighbors(pod_spec: Mapping[str, Any], target: Target, spec: SupervisorSpec, findings: Findings) -> None:
     """Warn if another container declares a port of the Supervisor. All containers of a pod share one network."""
-    sidecars = [c for c in sequence(pod_spec, "initContainers") if c.get("restartPolicy") == "Always"]
-    neighbors = [c for c in (*sequence(pod_spec, "containers"), *sidecars) if c is not target.container]
+    neighbors = [c for c in running_containers(pod_spec) if c is not target.container]
     if not neighbors:
         return
     ours = {(number, protocol): option for _, number, protocol, option in _exposed(spec)}

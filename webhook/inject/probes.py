@@ -56,8 +56,8 @@ def write(patch: Patch, target: Target, spec: SupervisorSpec, findings: Findings
             timing = _EXEC_READINESS if name == "readiness" and "exec" in action else _TIMING[name]
             patch.member(container, target.path, field, {**action, **timing})
             patch.parts[field] = [action, timing]
-        elif trouble := _trouble(present, container, spec, token=token):
-            findings.warn(f"the container's {field} {trouble}")
+        elif failure := _failure(present, container, spec, token=token):
+            findings.warn(f"the container's {field} {failure}")
         elif name != "readiness" and _waits(spec) and _path(present) == _health(spec):
             what = "kills a pod that waits for a leader or for binds: use the path /"
             findings.warn(f"the container's {field} {what}")
@@ -73,7 +73,7 @@ def _path(probe: Any) -> Any:
     return mapping(probe, "httpGet").get("path") if isinstance(probe, dict) else None
 
 
-def _trouble(probe: Any, container: Fields, spec: SupervisorSpec, *, token: bool) -> str:
+def _failure(probe: Any, container: Fields, spec: SupervisorSpec, *, token: bool) -> str:
     """Return why the user's own probe fails on the gateway, or "" if it works or does not use the gateway."""
     http = mapping(probe, "httpGet") if isinstance(probe, dict) else {}
     port, path = http.get("port"), str(http.get("path") or "")
@@ -81,9 +81,9 @@ def _trouble(probe: Any, container: Fields, spec: SupervisorSpec, *, token: bool
     numbers = (p.get("containerPort") for p in sequence(container, "ports") if port and p.get("name") == port)
     if port != "hab-http" and next(numbers, port) != spec.options.http_port:
         return f"uses port {shown(port)}, but the gateway listens on {spec.options.http_port}" if health else ""
-    said, speaks = http.get("scheme") or "HTTP", _scheme(spec).upper()
-    if said != speaks:
-        return f"uses {shown(said)}, but the gateway uses {speaks}"
+    uses, expected = http.get("scheme") or "HTTP", _scheme(spec).upper()
+    if uses != expected:
+        return f"uses {shown(uses)}, but the gateway uses {expected}"
     if token and "authorization" not in {str(h.get("name")).lower() for h in sequence(http, "httpHeaders")}:
         return "does not send the gateway's token, so it gets 401"
     if health and path != _health(spec):

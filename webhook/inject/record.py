@@ -49,10 +49,10 @@ class Record:
 
     def text(self) -> str:
         """Return the value of the annotation. Equal records have equal text."""
-        said = {name: getattr(self, name) for name in _TEXTS}
-        said |= {"added": self.added, "created": self.created, "sums": self.sums}
-        said |= {name: value for name in ("ports", "commit") if (value := getattr(self, name))}
-        return orjson.dumps(said).decode()
+        fields = {name: getattr(self, name) for name in _TEXTS}
+        fields |= {"added": self.added, "created": self.created, "sums": self.sums}
+        fields |= {name: value for name in ("ports", "commit") if (value := getattr(self, name))}
+        return orjson.dumps(fields).decode()
 
     def members(self, collection: str) -> dict[str, int | None]:
         """Return the checksum of each entry that was added to a collection, or None for records without checksums."""
@@ -75,22 +75,22 @@ def read(annotations: Mapping[str, Any]) -> Record | None:
     if not isinstance(text, str):
         return None
     try:
-        said = orjson.loads(text)
+        fields = orjson.loads(text)
     except orjson.JSONDecodeError:
         return None
-    if not isinstance(said, dict) or not all(isinstance(said.get(name), str) for name in _TEXTS):
+    if not isinstance(fields, dict) or not all(isinstance(fields.get(name), str) for name in _TEXTS):
         return None
-    added: Any = said.get("added")
-    created: Any = said.get("created")
-    sums = said.get("sums", {})
+    added: Any = fields.get("added")
+    created: Any = fields.get("created")
+    sums = fields.get("sums", {})
     if not isinstance(added, dict) or not all(_list_of(str, names) for names in (created, *added.values())):
         return None
     if not isinstance(sums, dict) or not all(_list_of(int, values) for values in sums.values()):
         return None
-    ports = {name: port for name, port in mapping(said, "ports").items() if is_port(port)}
-    commit = said.get("commit")
+    ports = {name: port for name, port in mapping(fields, "ports").items() if is_port(port)}
+    commit = fields.get("commit")
     written = added, created, sums, ports, commit if isinstance(commit, str) else ""
-    return Record(said["version"], said["container"], said["digest"], *written)
+    return Record(fields["version"], fields["container"], fields["digest"], *written)
 
 
 def is_port(value: Any) -> TypeGuard[int]:

@@ -69,7 +69,7 @@ def without_injection(pod: Pod, record: Record) -> Pod:
 
 
 def belongs(collection: str, record: Record) -> Callable[[Any], bool]:
-    """Return a test that tells whether an entry of a list was injected."""
+    """Return a predicate for whether an entry of a list was injected."""
     key, ours = KEYS[collection], record.members(collection)
     if collection == "env":
         return lambda item: item.get(key) in ours and is_unchanged(item, ours[item[key]])
@@ -83,19 +83,23 @@ def belongs(collection: str, record: Record) -> Callable[[Any], bool]:
 
 def is_unchanged(part: Any, checksum: int | None) -> bool:
     """Return whether a part still has the checksum with which it was written, or has none."""
-    return checksum is None or checksums([_said(part)]) == [checksum]
+    return checksum is None or checksums([_without_defaults(part)]) == [checksum]
 
 
 def is_same(part: Any, wanted: Any) -> bool:
     """Return whether two parts are equal, apart from the defaults that the API server adds."""
-    return bool(_said(part) == _said(wanted))
+    return bool(_without_defaults(part) == _without_defaults(wanted))
 
 
-def _said(value: Any) -> Any:
+def _without_defaults(value: Any) -> Any:
     """Return a value without the defaults that the API server adds."""
     if not isinstance(value, dict):
         return value
-    return {key: _said(inner) for key, inner in value.items() if key not in _FILLED_IN or _FILLED_IN[key] != inner}
+    return {
+        key: _without_defaults(inner)
+        for key, inner in value.items()
+        if key not in _FILLED_IN or _FILLED_IN[key] != inner
+    }
 
 
 def split(probe: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:

@@ -33,19 +33,19 @@ class Namespace:
     def of(cls, raw: Mapping[str, Any]) -> Self:
         """Read a Namespace from the API. Only its metadata is needed."""
         metadata = mapping(raw, "metadata")
-        said = {
+        texts = {
             key[len(DEFAULT_PREFIX) :]: value
             for key, value in mapping(metadata, "annotations").items()
             if key.startswith(DEFAULT_PREFIX)
         }
-        misplaced = tuple(name for name in said if name in BY_NAME and "namespace" not in BY_NAME[name].scope)
+        misplaced = tuple(name for name in texts if name in BY_NAME and "namespace" not in BY_NAME[name].scope)
         defaults, left = {}, MOST_CHARACTERS
-        for name, value in said.items():
+        for name, value in texts.items():
             if name not in misplaced:
                 left -= len(name) + len(value)
                 if left >= 0:
                     defaults[name] = value
-        excess = tuple(name for name in said if name not in misplaced and name not in defaults)
+        excess = tuple(name for name in texts if name not in misplaced and name not in defaults)
         return cls(metadata["name"], dict(mapping(metadata, "labels")), defaults, misplaced, excess)
 
     @property

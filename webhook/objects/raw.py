@@ -40,3 +40,11 @@ def containers_of(pod: Mapping[str, Any]) -> list[Any]:
     """Return the containers, and then the init containers."""
     spec = mapping(pod, "spec")
     return sequence(spec, "containers") + sequence(spec, "initContainers")
+
+
+def running_containers(spec: Mapping[str, Any]) -> list[Any]:
+    """Return the containers that run as long as the pod: the ordinary ones, and then the native sidecars."""
+    sidecars = [
+        c for c in sequence(spec, "initContainers") if isinstance(c, dict) and c.get("restartPolicy") == "Always"
+    ]
+    return [c for c in sequence(spec, "containers") if isinstance(c, dict)] + sidecars

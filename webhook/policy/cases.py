@@ -60,9 +60,9 @@ def _texts(what: str, patterns: tuple[str, ...] | None, texts: tuple[str, ...]) 
     for glob in globs:
         if not any(map(glob.matches, texts)):
             yield what, str(glob), "\n".join(texts) or "none"
-    for said in texts:
-        if not any(glob.matches(said) for glob in globs):
-            yield what, "nothing like it", said
+    for found in texts:
+        if not any(glob.matches(found) for glob in globs):
+            yield what, "nothing like it", found
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ from webhook.policy.shapes import Key, Many, Map, Mistakes, Object, Place, Shape
 from webhook.policy.values import NAME, OptionSet, OptionValue, by_option
 
 MOST_RULES = 10_000
-"""The first decision about a namespace looks at each rule: this takes milliseconds with so many."""
+"""The first decision about a namespace checks each rule: this takes milliseconds with so many."""
 
 _MESSAGE_LIMIT = 200
 
@@ -141,7 +141,7 @@ _INJECT = {True: True, "never": False}
 
 
 def _rule(values: Mapping[str, Any], place: Place, _report: Mistakes) -> Rule:
-    def said(key: str) -> dict[str, Any]:
+    def valid(key: str) -> dict[str, Any]:
         return {name: value for name, value in (values.get(key) or {}).items() if value is not None}
 
     node = place.of("name")
@@ -150,11 +150,11 @@ def _rule(values: Mapping[str, Any], place: Place, _report: Mistakes) -> Rule:
         match=values.get("match") or RuleMatch(),
         action=Action(values.get("action") or "enforce"),
         inject=_INJECT.get(values.get("inject") or ""),
-        defaults=said("defaults"),
-        force=said("force"),
+        defaults=valid("defaults"),
+        force=valid("force"),
         require=tuple(filter(None, values.get("require") or ())),
-        allow=said("allow"),
-        deny=said("deny"),
+        allow=valid("allow"),
+        deny=valid("deny"),
         refuse=values.get("refuse") or "",
         message=values.get("message") or "",
         line=node.line + 1,

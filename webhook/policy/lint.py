@@ -22,7 +22,7 @@ OPT_IN = (
 
 def warnings(document: PolicyDocument) -> Iterator[Issue]:
     """Yield warnings for the author of a policy, in the order of the rules."""
-    said_before: dict[tuple[str, str], list[Rule]] = {}
+    set_before: dict[tuple[str, str], list[Rule]] = {}
     limits: dict[tuple[RuleMatch, str], list[Rule]] = {}
     for rule in document.rules:
         for name in {**rule.allow, **rule.deny} if rule.enforced else ():
@@ -30,14 +30,14 @@ def warnings(document: PolicyDocument) -> Iterator[Issue]:
     for rule in document.rules:
         for text in (
             *_never_matches(rule.match),
-            *_says_nothing(rule),
-            *_shadowed(rule, said_before),
+            *_without_effect(rule),
+            *_shadowed(rule, set_before),
             *_refused(rule, limits),
         ):
             yield Issue(rule.line, rule.column, f"{rule.source}: {text}")
         if rule.enforced:
-            for kind, name in _said(rule):
-                earlier = said_before.setdefault((kind, name), [])
+            for kind, name in _sets(rule):
+                earlier = set_before.setdefault((kind, name), [])
                 if len(earlier) < _COMPARED:
                     earlier.append(rule)
 
@@ -89,7 +89,7 @@ def contradiction(selector: Selector) -> str | None:
     return None
 
 
-def _says_nothing(rule: Rule) -> Iterator[str]:
+def _without_effect(rule: Rule) -> Iterator[str]:
     gives = bool(rule.force or rule.defaults)
     demands = bool(rule.require or rule.allow or rule.deny or rule.refuse)
     if not gives and not demands and rule.inject is None:
@@ -128,7 +128,7 @@ def _refused(rule: Rule, limits: dict[tuple[RuleMatch, str], list[Rule]]) -> Ite
                 yield f"force.{name}: {text} is not allowed by rule {other.name}"
 
 
-def _said(rule: Rule) -> Iterator[tuple[str, str]]:
+def _sets(rule: Rule) -> Iterator[tuple[str, str]]:
     yield from (("force", name) for name in rule.force)
     yield from (("defaults", name) for name in rule.defaults)
     if rule.inject is not None:
@@ -139,7 +139,7 @@ def _shadowed(rule: Rule, before: dict[tuple[str, str], list[Rule]]) -> Iterator
     """Yield values that an earlier rule sets for the same pods."""
     if not rule.enforced:
         return
-    for kind, name in _said(rule):
+    for kind, name in _sets(rule):
         winner = next((other for other in before.get((kind, name), ()) if _covers(other.match, rule.match)), None)
         if winner:
             what = f"{kind}.{name}" if name else kind

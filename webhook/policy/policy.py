@@ -18,7 +18,7 @@ from webhook.policy.reader import read, read_bytes, source_of
 from webhook.policy.shapes import Issue
 from webhook.policy.subject import Criteria, RuleSubject
 
-_KEPT = 32_000_000
+_CACHE_BYTES = 32_000_000
 """Size of the cache in bytes, roughly."""
 
 _RESULT_BYTES, _RULE_BYTES = 1_000, 100
@@ -31,8 +31,8 @@ class Policy:
     def __init__(self, document: PolicyDocument, generation: str, warnings: tuple[Issue, ...] = ()) -> None:
         self.document, self.generation, self.warnings = document, generation, warnings
         self._criteria = Criteria(document.rules)
-        self._remembered: dict[Hashable, Rules] = {}
-        self._weight = 0
+        self._cache: dict[Hashable, Rules] = {}
+        self._cache_bytes = 0
         self._settings = (EngineSettings(), EngineSettings())
 
     @classmethod
@@ -66,13 +66,13 @@ class Policy:
         """
         subject = self._criteria.subject(pod, namespace, namespace_labels)
         key = subject.key
-        found = self._remembered.get(key)
+        found = self._cache.get(key)
         if found is None:
             found = self._combined(subject)
-            if self._weight > _KEPT:
-                self._remembered, self._weight = {}, 0
-            self._remembered[key] = found
-            self._weight += _RESULT_BYTES + subject.size + _RULE_BYTES * (len(found.matched) + len(found.notes))
+            if self._cache_bytes > _CACHE_BYTES:
+                self._cache, self._cache_bytes = {}, 0
+            self._cache[key] = found
+            self._cache_bytes += _RESULT_BYTES + subject.size + _RULE_BYTES * (len(found.matched) + len(found.notes))
         return found
 
     def about(self, situation: Situation, pod: Any) -> Situation:
@@ -114,11 +114,11 @@ class Policy:
 _NOTE = "{} is not applied, because the labels of the namespace are not known here"
 
 
-def _layers(rules: list[Rule], said: list[Mapping[str, str]]) -> tuple[Layer, ...]:
+def _layers(rules: list[Rule], texts: list[Mapping[str, str]]) -> tuple[Layer, ...]:
     """Return a layer for each rule, without values that an earlier rule sets."""
     taken: set[str] = set()
     layers = []
-    for rule, values in zip(rules, said, strict=True):
+    for rule, values in zip(rules, texts, strict=True):
         own = {name: text for name, text in values.items() if name not in taken}
         if own:
             layers.append(Layer(rule.source, own))

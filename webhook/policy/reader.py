@@ -67,10 +67,10 @@ def read(content: bytes, source: str) -> tuple[PolicyDocument, tuple[Issue, ...]
     if embedded is None:
         raise PolicyError(source, report.issues)
     try:
-        document, said = _policy(_root(embedded.text, source, DOCUMENT), embedded.text, source)
+        document, found = _policy(_root(embedded.text, source, DOCUMENT), embedded.text, source)
     except PolicyError as error:
         raise PolicyError(source, [*map(embedded.in_file, error.issues)], error.left_out) from None
-    return document, tuple(map(embedded.in_file, said))
+    return document, tuple(map(embedded.in_file, found))
 
 
 def read_object(content: bytes, source: str, shape: Object) -> Any:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
+from webhook.annotations.kinds import matching
 from webhook.annotations.problems import nearest, shown
 from webhook.manifests.nodes import Node
 
@@ -72,7 +73,7 @@ class Shape(Protocol):
         """Return the value of a node, None if a mistake was reported."""
 
 
-def _is(node: Node) -> str:
+def _described(node: Node) -> str:
     """Return what a node is, for a message."""
     if node.kind != "scalar":
         return {"sequence": "a list", "mapping": "a map", "alias": "an alias"}[node.kind]
@@ -87,11 +88,8 @@ def _is(node: Node) -> str:
 def plain(node: Node, report: Mistakes) -> bool:
     """Return whether a node has no alias, anchor or tag. Report one that has."""
     if node.kind == "alias" or node.opaque:
-        report.wrong(
-            node,
-            "anchors, aliases and tags are not allowed here",
-            "write the value out, in quotes if it begins with ! & or *",
-        )
+        advice = "write the value out, in quotes if it begins with ! & or *"
+        report.wrong(node, "anchors, aliases and tags are not allowed here", advice)
         return False
     return True
 
@@ -118,7 +116,9 @@ class Text:
         value = node.value
         if node.kind != "scalar" or not isinstance(value, str):
             quote = "quote it" if node.kind == "scalar" and value is not None else "write one"
-            report.wrong(node, f"here has to be {self.said}, and this is {_is(node)}", f"{quote} ({self.allowed})")
+            report.wrong(
+                node, f"here has to be {self.said}, and this is {_described(node)}", f"{quote} ({self.allowed})"
+            )
             return None
         try:
             self.check(value)
@@ -130,14 +130,8 @@ class Text:
 
 def text(said: str, pattern: str, allowed: str, *, limit: int = 0) -> Text:
     """Return the shape of a text that matches a regular expression."""
-    compiled = re.compile(pattern)
-
-    def check(value: str) -> None:
-        if (limit and len(value) > limit) or not compiled.fullmatch(value):
-            raise ValueError(f"{shown(value)} is not {said}")
-
-    schema: dict[str, Any] = {"type": "string", "pattern": f"^(?:{pattern})$"}
-    return Text(said, allowed, check, schema | ({"maxLength": limit} if limit else {}))
+    kind = matching(pattern, said, allowed, limit=limit, flags=re.UNICODE)
+    return Text(said, allowed, kind.parse, kind.schema)
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +156,9 @@ class Word:
                 return word
         meant = nearest(str(node.value), [w for w in self.words if isinstance(w, str)])
         hint = f"did you mean {meant}? " if meant else ""
-        report.wrong(node, f"{_is(node)} is not known here", f"{hint}allowed: {', '.join(map(_word, self.words))}")
+        report.wrong(
+            node, f"{_described(node)} is not known here", f"{hint}allowed: {', '.join(map(_word, self.words))}"
+        )
         return None
 
 
@@ -183,7 +179,9 @@ class Number:
         if type(node.value) is int and node.kind == "scalar" and node.value >= 0:
             check_decimal(node, report, "write it in decimal, without leading zeros")
             return node.value
-        report.wrong(node, f"here has to be a whole number, and this is {_is(node)}", "write digits, without quotes")
+        report.wrong(
+            node, f"here has to be a whole number, and this is {_described(node)}", "write digits, without quotes"
+        )
         return None
 
 
@@ -209,7 +207,7 @@ class Many:
             return None
         if node.kind != "sequence":
             report.wrong(
-                node, f"here has to be a list, and this is {_is(node)}", "write - before each entry, or [a, b]"
+                node, f"here has to be a list, and this is {_described(node)}", "write - before each entry, or [a, b]"
             )
             return None
         if not node.items and not self.empty:
@@ -309,7 +307,7 @@ def entries(node: Node, report: Mistakes, said: str) -> dict[str, tuple[Node, No
     if not plain(node, report):
         return None
     if node.kind != "mapping":
-        report.wrong(node, f"here has to be {said}, and this is {_is(node)}", "write key: value")
+        report.wrong(node, f"here has to be {said}, and this is {_described(node)}", "write key: value")
         return None
     found: dict[str, tuple[Node, Node]] = {}
     for key, value in node.pairs:
@@ -318,7 +316,7 @@ def entries(node: Node, report: Mistakes, said: str) -> dict[str, tuple[Node, No
         if key.merge:
             report.wrong(key, "<< is not allowed here", "write the keys out")
         elif key.kind != "scalar" or not isinstance(key.value, str):
-            report.wrong(key, f"a key has to be a text, and this is {_is(key)}", "quote it")
+            report.wrong(key, f"a key has to be a text, and this is {_described(key)}", "quote it")
         elif key.value in found:
             first = found[key.value][0]
             report.wrong(

@@ -1,13 +1,13 @@
-"""The part of a pod and its namespace that the rules of a policy look at."""
+"""The part of a pod and its namespace that the rules of a policy can match."""
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import mapping, running_containers
 from webhook.objects.selectors import Selector
 from webhook.policy.document import Rule
 
@@ -41,11 +41,9 @@ class RuleSubject:
             return False
         if match.images is not None and not any(map(match.images.matches, self.images)):
             return False
-        if match.namespace_selector is None:
+        selector = match.namespace_selector
+        if selector is None:
             return True
-        return self._namespace_meets(match.namespace_selector)
-
-    def _namespace_meets(self, selector: Selector) -> bool | None:
         if self.namespace_labels is not None:
             return selector.matches(self.namespace_labels)
         by_name = Selector(tuple(r for r in selector.requirements if r.key == NAME_LABEL))
@@ -79,7 +77,7 @@ class RuleSubject:
 
 
 class Criteria:
-    """The labels that any rule looks at, and whether any rule looks at images."""
+    """The labels that any rule selects by, and whether any rule matches images."""
 
     def __init__(self, rules: tuple[Rule, ...]) -> None:
         self._pod_keys = _keys(rule.match.pod_selector for rule in rules)
@@ -95,17 +93,9 @@ class Criteria:
             labels = _of({NAME_LABEL: namespace, **namespace_labels}, self._namespace_keys)
         images: tuple[str, ...] = ()
         if self._images:
-            found = (container.get("image") for container in _lasting(mapping(pod, "spec")))
+            found = (container.get("image") for container in running_containers(mapping(pod, "spec")))
             images = tuple(image for image in found if isinstance(image, str))
         return RuleSubject(namespace, labels, _of(mapping(mapping(pod, "metadata"), "labels"), self._pod_keys), images)
-
-
-def _lasting(spec: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
-    """Yield the containers that run as long as the pod. Each, also a native sidecar, can run the Supervisor."""
-    yield from (c for c in sequence(spec, "containers") if isinstance(c, dict))
-    yield from (
-        c for c in sequence(spec, "initContainers") if isinstance(c, dict) and c.get("restartPolicy") == "Always"
-    )
 
 
 def _of(labels: Mapping[str, Any], keys: tuple[str, ...]) -> Labels:

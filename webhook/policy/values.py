@@ -112,11 +112,8 @@ class OptionGlob:
         if glob.literal is not None:
             _check(self.option, text, node, report)
         elif _is_number(self.option):
-            report.wrong(
-                node,
-                f"{self.option.name} is a number, and {shown(text)} a pattern",
-                "write {min: 1, max: 8}, or numbers",
-            )
+            what = f"{self.option.name} is a number, and {shown(text)} a pattern"
+            report.wrong(node, what, "write {min: 1, max: 8}, or numbers")
         elif words and not any(glob.matches(word) for word in words):
             report.wrong(
                 node, f"{self.option.name}: {shown(text)} matches none of its values", f"they are: {', '.join(words)}"
