@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import json
 from typing import Any
 
@@ -11,11 +10,10 @@ import pytest
 from tests.admission.workloads import CASES, LEADER, MISTAKES, SERVICE, workload
 from tests.policy.making import policy
 from tests.support.reviews import encoded, review
-from webhook.admission.advice import CODES, answer
-from webhook.admission.cautions import CAUTIONS
+from tests.unit.making import patched
+from webhook.admission.advice import answer
 from webhook.admission.review import Answer, ReviewError, read_workload
 from webhook.annotations.situation import Situation
-from webhook.inject import apply, inject
 
 ENABLED = {"habitat.sh/injection": "enabled"}
 
@@ -29,45 +27,61 @@ def answered(made: dict[str, Any], *, before: dict[str, Any] | None = None, **la
     return answer(request, situation)
 
 
-def codes(made: dict[str, Any], **labels: str) -> tuple[str, ...]:
-    return answered(made, **labels).decision.cautions
+def from_image(image: str, annotations: dict[str, str] = SERVICE) -> dict[str, Any]:
+    return workload(annotations=annotations, pod={"containers": [{"name": "web", "image": image}]})
 
 
-ONE_EACH = {
-    "NamespaceNotEnabled": (workload(), {"team": "a"}),
-    "MisplacedAnnotation": (CASES["annotated on the workload"], {}),
-    "NotAnnotated": (CASES["no service named"], {}),
-    "LeaderLosesQuorum": (CASES["a leader whose update ends half"], {}),
-    "FirstPodWaits": (CASES["a leader with a key of its own"], {}),
-    "JobNeverCompletes": (CASES["a job"], {}),
-    "OtherPackage": (CASES["an image of another package"], {}),
-    "GraceTooShort": (CASES["too little time to stop"], {}),
-}
+def rolling(kind: str, replicas: int, **strategy: Any) -> dict[str, Any]:
+    strategy = strategy if "type" in strategy else {"rollingUpdate": strategy}
+    field = "strategy" if kind == "Deployment" else "updateStrategy"
+    return workload(kind, LEADER, replicas=replicas, **{field: strategy})
 
 
-@pytest.mark.parametrize("code", [caution.code for caution in CAUTIONS])
-def test_each_caution_is_found(code: str) -> None:
-    made, labels = ONE_EACH[code]
-    assert codes(made, **labels) == (code,)
+@pytest.mark.parametrize(
+    ("code", "made"),
+    [
+        ("MisplacedAnnotation", CASES["annotated on the workload"]),
+        ("NotAnnotated", CASES["no service named"]),
+        ("LeaderLosesQuorum", rolling("Deployment", 3, maxUnavailable=2)),
+        ("LeaderLosesQuorum", rolling("Deployment", 5, maxUnavailable="60%")),
+        ("LeaderLosesQuorum", rolling("StatefulSet", 3, maxUnavailable=2)),
+        ("JobNeverCompletes", CASES["a job"]),
+        ("OtherPackage", CASES["an image of another package"]),
+        ("GraceTooShort", CASES["too little time to stop"]),
+    ],
+)
+def test_caution_is_found(code: str, made: dict[str, Any]) -> None:
+    assert set(answered(made).decision.cautions) == {code}
 
 
-def from_image(image: str, **annotations: str) -> dict[str, Any]:
-    return workload(
-        annotations=SERVICE | {f"habitat.sh/{name}": value for name, value in annotations.items()},
-        pod={"containers": [{"name": "web", "image": image}]},
-    )
+def test_caution_names_a_namespace_that_is_not_enabled() -> None:
+    assert answered(workload(), team="a").decision.cautions == ("NamespaceNotEnabled",)
+
+
+INJECTED = workload("StatefulSet", LEADER, replicas=3)
+INJECTED["spec"]["template"] = patched(INJECTED["spec"]["template"])
 
 
 @pytest.mark.parametrize(
     "made",
     [
+        *map(workload, ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet")),
+        *(workload(annotations=LEADER, replicas=count) for count in (0, 1, 2, 3, 5)),
+        *(workload(own={f"habitat.sh/{name}": "x"}) for name in ("injected", "peers", "unrelated-to-anything")),
+        workload(own=SERVICE),
+        INJECTED,
         from_image("acme/web:1.3.2-20261020083000"),
         from_image("acme/billing:1.3.2"),
-        from_image("acme/web-mirror:1.3.2-20261020083000", package="acme/web"),
+        from_image("acme/web-mirror:1.3.2-20261020083000", SERVICE | {"habitat.sh/package": "acme/web"}),
+        rolling("Deployment", 3, type="Recreate"),
+        rolling("Deployment", 3, maxUnavailable=1),
+        rolling("Deployment", 5, maxUnavailable="59%"),
+        rolling("StatefulSet", 3, type="OnDelete"),
     ],
 )
-def test_image_that_may_have_the_package_is_not_warned_of(made: dict[str, Any]) -> None:
-    assert codes(made) == ()
+def test_sound_workload_gets_neither_a_warning_nor_a_patch(made: dict[str, Any]) -> None:
+    response = json.loads(answered(made).body)["response"]
+    assert (response["allowed"], response.keys()) == (True, {"uid", "allowed", "auditAnnotations"})
 
 
 def test_misspelled_annotation_on_the_workload_itself_is_answered_with_the_right_name() -> None:
@@ -83,36 +97,6 @@ def test_few_unknown_annotations_of_a_workload_are_looked_up(monkeypatch: pytest
     said = answered(workload(own=names | {"habitat.sh/topology": "leader"}))
     assert len(looked_up) <= 5
     assert any("habitat.sh/topology has no effect" in text for text in said.decision.warnings)
-
-
-def test_codes_are_distinct() -> None:
-    assert len(CODES) == len(CAUTIONS) + 1
-
-
-@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"])
-def test_workload_that_is_well_has_nothing_said_of_it(kind: str) -> None:
-    result = answered(workload(kind))
-    response = json.loads(result.body)["response"]
-    assert (response["allowed"], "warnings" in response, "patch" in response) == (True, False, False)
-    assert result.decision.cautions == ()
-
-
-ROLLING: list[tuple[str, dict[str, Any], bool]] = [
-    ("Deployment", {"replicas": 3}, False),
-    ("Deployment", {"replicas": 3, "strategy": {"type": "Recreate"}}, False),
-    ("Deployment", {"replicas": 3, "strategy": {"rollingUpdate": {"maxUnavailable": 1}}}, False),
-    ("Deployment", {"replicas": 3, "strategy": {"rollingUpdate": {"maxUnavailable": 2}}}, True),
-    ("Deployment", {"replicas": 5, "strategy": {"rollingUpdate": {"maxUnavailable": "59%"}}}, False),
-    ("Deployment", {"replicas": 5, "strategy": {"rollingUpdate": {"maxUnavailable": "60%"}}}, True),
-    ("StatefulSet", {"replicas": 3}, False),
-    ("StatefulSet", {"replicas": 3, "updateStrategy": {"rollingUpdate": {"maxUnavailable": 2}}}, True),
-    ("StatefulSet", {"replicas": 3, "updateStrategy": {"type": "OnDelete"}}, False),
-]
-
-
-@pytest.mark.parametrize(("kind", "spec", "loses"), ROLLING)
-def test_update_has_to_leave_a_majority(kind: str, spec: dict[str, Any], loses: bool) -> None:
-    assert codes(workload(kind, LEADER, **copy.deepcopy(spec))) == (("LeaderLosesQuorum",) if loses else ())
 
 
 TOKEN = {"habitat.sh/gateway-auth-secret": "gateway"}
@@ -138,7 +122,7 @@ PARALLEL, TWO = ["set podManagementPolicy: Parallel"], ["run two or more"]
         ({}, {"args": ["--peer=web-0.web", "--peer=192.0.2.1"]}, []),
     ],
 )
-def test_first_pod_that_cannot_be_told_that_it_leads_keeps_the_others_from_being_created(
+def test_first_pod_waits_if_the_controller_cannot_appoint_it(
     annotations: dict[str, str], container: dict[str, Any], advice: list[str]
 ) -> None:
     pods = {"containers": [{"name": "web", "image": "i", **container}]}
@@ -157,27 +141,6 @@ def waiting(made: dict[str, Any]) -> list[str]:
     """What is advised for a pod that waits alone."""
     said = (text.partition(" cannot become the leader here: ") for text in answered(made).decision.warnings)
     return [advice for _, found, advice in said if found]
-
-
-def test_injected_template_gets_no_other_warnings() -> None:
-    made = workload("StatefulSet", LEADER, replicas=3)
-    template = made["spec"]["template"]
-    made["spec"]["template"] = apply(template, inject(template, Situation()).operations)
-    assert answered(made).decision.cautions == ()
-
-
-@pytest.mark.parametrize("count", [0, 1, 2, 3, 5])
-def test_leader_group_may_have_any_size(count: int) -> None:
-    assert codes(workload(annotations=LEADER, replicas=count)) == ()
-
-
-@pytest.mark.parametrize("name", ["habitat.sh/injected", "habitat.sh/peers", "habitat.sh/unrelated-to-anything"])
-def test_annotations_of_the_systems_own_and_of_strangers_may_stand_anywhere(name: str) -> None:
-    assert codes(workload(own={name: "x"})) == ()
-
-
-def test_annotation_that_stands_in_both_places_is_no_mistake() -> None:
-    assert codes(workload(own=SERVICE)) == ()
 
 
 def test_update_that_brings_a_mistake_is_refused_and_another_is_not() -> None:
@@ -246,6 +209,6 @@ def test_rule_that_selects_pods_by_a_label_of_their_controller_holds_for_the_wor
     assert under(f"- {{name: a, match: {{podSelector: {rule}}}, inject: never}}", workload(kind)) == "PolicyNever"
 
 
-def test_workload_that_nobody_annotated_is_not_refused_because_a_policy_opts_it_in() -> None:
+def test_workload_that_only_a_policy_opts_in_is_not_refused() -> None:
     made = workload("CronJob", {}, pod={"containers": [{"name": "a", "image": "i", "command": ["/bin/backup"]}]})
     assert under("- {name: a, inject: true, defaults: {service: web}}", made) == "Unsuitable"

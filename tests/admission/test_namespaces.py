@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import contextlib
 import io
 import threading
 from collections.abc import Iterator
 from concurrent.futures import Future
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tests.support.reviews import encoded, pod, review
-from tests.support.server import WebhookServer
 from webhook.admission import namespaces as module
 from webhook.admission.lookups import NamespaceError, NamespacePending
 from webhook.admission.namespaces import FAILED_SECONDS, KEPT_SECONDS, Namespaces
@@ -26,7 +23,7 @@ from webhook.objects.namespaces import Namespace
 from webhook.runtime.log import Log
 
 ENABLED = {INJECTION_LABEL: "enabled"}
-PATIENCE = 20.0
+TIMEOUT = 20.0
 
 
 class Counting:
@@ -43,7 +40,7 @@ class Counting:
         assert metadata_only
         assert seconds == module.READ_SECONDS
         self.calls.append(path)
-        assert self.gate.wait(PATIENCE)
+        assert self.gate.wait(TIMEOUT)
         name = path.rpartition("/")[2]
         if self.away:
             raise ApiError(NO_ANSWER, "ConnectTimeoutError", "no route", call=f"GET {path}")
@@ -70,15 +67,22 @@ class Known:
         self.informer._run = lambda: None  # type: ignore[method-assign]  # nothing comes but what a test puts there
         self.namespaces.start()
 
-    def watched(self, name: str, labels: dict[str, str]) -> None:
-        self.informer._kept[name] = Namespace(name, labels, {})
+    def pending(self, *names: str) -> list[Future[Namespace | None]]:
+        """Start to read these namespaces, while the client keeps its answers back."""
+        self.client.gate.clear()
+        answers = []
+        for name in names:
+            with pytest.raises(NamespacePending) as pending:
+                self.namespaces.get(name)
+            answers.append(pending.value.answer)
+        return answers
 
     def settled(self, name: str) -> Namespace | None:
         """What comes, waited for."""
         try:
             return self.namespaces.get(name)
         except NamespacePending as missing:
-            return missing.answer.result(PATIENCE)
+            return missing.answer.result(TIMEOUT)
 
 
 @pytest.fixture
@@ -89,21 +93,16 @@ def known() -> Iterator[Known]:
     made.namespaces.stop()
 
 
-def test_one_that_is_not_is_asked_for_once_by_all_who_wait(known: Known) -> None:
-    known.client.gate.clear()
-    waiting: list[Future[Namespace | None]] = []
-    for _ in range(10):
-        with pytest.raises(NamespacePending) as missing:
-            known.namespaces.get("shop")
-        waiting.append(missing.value.answer)
+def test_unknown_namespace_is_read_once_for_all_reviews(known: Known) -> None:
+    waiting = known.pending(*["shop"] * 10)
     known.client.gate.set()
-    assert {found.name for w in waiting if (found := w.result(PATIENCE))} == {"shop"}
+    assert {found.name for w in waiting if (found := w.result(TIMEOUT))} == {"shop"}
     assert (known.client.calls, known.ends) == (["/api/v1/namespaces/shop"], ["found"])
     assert known.namespaces.get("shop") == Namespace("shop", ENABLED, {})
     assert len(known.client.calls) == 1
 
 
-def test_answer_holds_for_a_moment_only_and_so_does_that_there_is_none(known: Known) -> None:
+def test_read_namespace_is_cached_briefly_also_if_absent(known: Known) -> None:
     for name, end in (("shop", "found"), ("nowhere", "absent")):
         known.settled(name)
         known.clock += KEPT_SECONDS - 0.1
@@ -130,21 +129,16 @@ def test_call_that_failed_is_an_error_and_is_tried_again_soon(known: Known) -> N
 
 
 def test_lookup_that_waited_too_long_is_not_sent(known: Known) -> None:
-    known.client.gate.clear()
     names = [f"n{number}" for number in range(10)]
-    waiting = []
-    for name in names:
-        with pytest.raises(NamespacePending) as missing:
-            known.namespaces.get(name)
-        waiting.append(missing.value.answer)
+    waiting = known.pending(*names)
     known.clock += module.QUEUE_SECONDS + 0.1
     known.client.gate.set()
-    late = [w.exception(PATIENCE) for w in waiting]
+    late = [w.exception(TIMEOUT) for w in waiting]
     assert [str(e).count("too many others") for e in late if e] == [1] * (len(names) - len(known.client.calls))
     assert len(known.client.calls) < len(names)
 
 
-def test_stale_picture_is_said_once_and_its_end_too(known: Known) -> None:
+def test_stale_cache_and_its_recovery_are_logged_once(known: Known) -> None:
     known.informer._synced.set()
     known.informer.contact = known.clock
     for age in (0.0, module.STALE_SECONDS + 1, module.STALE_SECONDS + 60):
@@ -162,15 +156,6 @@ def test_stale_picture_is_said_once_and_its_end_too(known: Known) -> None:
 # which reviews have to wait
 
 
-def surrounded(known: Known, annotations: dict[str, str] | None = None) -> Any:
-    request = read(encoded(review(pod(annotations), namespace="shop")))
-    surroundings = SituationBuilder(EngineSettings(), known.namespaces)
-    try:
-        return surroundings.of(request)
-    except NamespacePending as missing:
-        return surroundings.of(request, missing.answer)
-
-
 OPTED_IN = {"habitat.sh/service": "redis", "habitat.sh/inject": "true"}
 OPTED_OUT = {"habitat.sh/service": "redis", "habitat.sh/inject": "false"}
 
@@ -185,47 +170,14 @@ OPTED_OUT = {"habitat.sh/service": "redis", "habitat.sh/inject": "false"}
         ({INJECTION_LABEL: "disabled"}, OPTED_IN, 1),
     ],
 )
-def test_labels_by_which_nobody_would_have_asked_are_looked_at_again(
+def test_labels_that_contradict_the_review_are_read_again(
     known: Known, labels: dict[str, str], annotations: dict[str, str] | None, calls: int
 ) -> None:
-    known.watched("shop", labels)
-    situation = surrounded(known, annotations)
+    known.informer._kept["shop"] = Namespace("shop", labels, {})
+    request, builder = read(encoded(review(pod(annotations)))), SituationBuilder(EngineSettings(), known.namespaces)
+    try:
+        situation = builder.of(request)
+    except NamespacePending as pending:
+        situation = builder.of(request, pending.answer)
     assert len(known.client.calls) == calls
     assert situation.namespace_labels == (ENABLED if calls else labels)
-
-
-# who waits meanwhile
-
-
-@pytest.fixture
-def faulty(tmp_path: Path) -> Iterator[WebhookServer]:
-    with WebhookServer(tmp_path, faulty=True) as server:
-        yield server
-
-
-@pytest.mark.parametrize("padding", [0, 70_000], ids=["answered by the poller", "answered in a thread"])
-def test_others_are_answered_while_a_review_waits(faulty: WebhookServer, padding: int) -> None:
-    body = encoded(review(uid="wait-1")) + b" " * padding
-    with contextlib.closing(faulty.client()) as waiting:
-        waiting.request("POST", "/mutate", body, {"Content-Type": "application/json"})
-        for uid in ("a", "b", "free-1"):
-            assert faulty.post(encoded(review(uid=uid)))[0] == 200
-        response = waiting.getresponse()
-        assert (response.status, b'"uid":"wait-1"' in response.read()) == (200, True)
-        # the connection goes on
-        waiting.request("POST", "/mutate", encoded(review(uid="c")), {"Content-Type": "application/json"})
-        assert waiting.getresponse().status == 200
-    uids = [line["uid"] for line in faulty.lines() if line["message"] == "review"]
-    assert sorted(uids) == ["a", "b", "c", "free-1", "wait-1"]
-    # free-1 itself may be written after it: what it sets free goes on in another thread.
-    assert uids.index("wait-1") > max(uids.index("a"), uids.index("b"))
-
-
-def test_client_that_goes_while_it_waits_harms_nobody(faulty: WebhookServer) -> None:
-    with contextlib.closing(faulty.client()) as waiting:
-        waiting.request("POST", "/mutate", encoded(review(uid="wait-1")), {"Content-Type": "application/json"})
-        assert faulty.post(encoded(review(uid="a")))[0] == 200
-    assert faulty.post(encoded(review(uid="free-1")))[0] == 200
-    faulty.wait_for_line("review", uid="wait-1")
-    assert faulty.post(encoded(review(uid="b")))[0] == 200
-    assert [line for line in faulty.lines() if "exception" in line] == []

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-import base64
 import json
+from pathlib import Path
 from typing import Any
 
-import orjson
 import pytest
 
+from tests.policy.making import text_of
 from tests.support.reviews import SERVICE, answered, encoded, pod, review
+from tests.unit.making import a_pod
 from webhook.admission.review import MOST_VALUES, Answer, ReviewError, TooMuchError, read
+from webhook.admission.situations import SituationBuilder
 from webhook.annotations.options import PREFIX
 from webhook.annotations.situation import EngineSettings
-from webhook.inject import Situation, inject
-from webhook.server.settings import ServeSettings
+from webhook.inject.budget import CONTAINERS
+from webhook.policy.loaded import LoadedPolicy
 
 SETTINGS = EngineSettings(own_namespace="habitat-system")
 
@@ -24,22 +26,10 @@ def answer(obj: Any = None, **request: Any) -> Answer:
 
 
 def response(obj: Any = None, **request: Any) -> dict[str, Any]:
-    document = json.loads(answer(obj, **request).body)
-    assert document.keys() == {"kind", "apiVersion", "response"}
-    result: dict[str, Any] = document["response"]
+    document = json.loads(answer(obj, uid="705ab4f5", **request).body)
+    result: dict[str, Any] = document.pop("response")
+    assert (document, result["uid"]) == ({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview"}, "705ab4f5")
     return result
-
-
-def test_answer_echoes_uid_version_and_kind() -> None:
-    document = json.loads(answer(uid="705ab4f5").body)
-    assert (document["apiVersion"], document["kind"]) == ("admission.k8s.io/v1", "AdmissionReview")
-    assert document["response"]["uid"] == "705ab4f5"
-
-
-def test_answer_has_the_patch_of_the_engine() -> None:
-    result, outcome = response(), inject(pod(), Situation(namespace="shop", settings=SETTINGS))
-    assert json.loads(base64.b64decode(result["patch"])) == outcome.operations
-    assert (result["patchType"], result["allowed"], "status" in result) == ("JSONPatch", True, False)
 
 
 @pytest.mark.parametrize(
@@ -51,6 +41,7 @@ def test_answer_has_the_patch_of_the_engine() -> None:
         (pod(), {"namespace": "kube-system"}, "NamespaceExcluded"),
         (pod(), {"namespace": "habitat-system"}, "NamespaceExcluded"),
         (pod(), {"operation": "UPDATE"}, "NotCreated"),
+        (None, {"operation": "DELETE", "object": None}, "NotCreated"),
         (pod(), {"operation": "UPDATE", "subResource": "ephemeralcontainers"}, "EphemeralUpdate"),
         ({"kind": "Deployment", "apiVersion": "apps/v1"}, {}, "NotAPod"),
         ({"kind": "Binding", "apiVersion": "v1"}, {"subResource": "binding"}, "NotAPod"),
@@ -63,13 +54,6 @@ def test_skipped_pod_is_allowed_without_patch(obj: Any, request_fields: dict[str
     assert result["auditAnnotations"] == {"reason": reason}
 
 
-def test_deletion_has_no_object_and_is_allowed() -> None:
-    body = review(operation="DELETE")
-    body["request"]["object"] = None
-    result = json.loads(answered(encoded(body), SETTINGS).body)["response"]
-    assert (result["allowed"], result["auditAnnotations"]) == (True, {"reason": "NotCreated"})
-
-
 def test_object_that_is_no_pod_is_allowed_with_a_warning() -> None:
     result = response({"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "x"}})
     assert result["allowed"] is True
@@ -77,9 +61,10 @@ def test_object_that_is_no_pod_is_allowed_with_a_warning() -> None:
     assert len(result["warnings"][0]) <= 120
 
 
-def test_audit_annotations_say_what_was_decided_and_what_nobody_may_have_read() -> None:
+def test_audit_annotations_have_the_decision_and_its_warnings() -> None:
     quiet = response(pod(SERVICE | {"habitat.sh/license": "accept"}))
     assert quiet["auditAnnotations"] == {"reason": "Injected", "container": "redis"}
+    assert (quiet["patchType"], quiet["allowed"], "status" in quiet) == ("JSONPatch", True, False)
     warned = response(pod(SERVICE | {"habitat.sh/topologie": "leader"}))
     assert warned["auditAnnotations"]["warnings"].split("\n") == warned["warnings"]
     refused = response(pod(SERVICE | {"habitat.sh/topology": "ring", "habitat.sh/group": "a b"}))
@@ -110,16 +95,6 @@ def test_there_are_at_most_a_handful_of_warnings() -> None:
     warnings = response(pod(SERVICE | unknown))["warnings"]
     assert 1 < len(warnings) <= 8
     assert all(len(warning) <= 120 for warning in warnings)
-
-
-@pytest.mark.parametrize("value", ["a\nb", "a\0b", "🦀", "x" * 200 * 1024, "$(HOME)", ""])
-@pytest.mark.parametrize("name", ["service", "group", "topology", "bind", "config", "peer", "gossip-port", "inject"])
-def test_strange_values_are_answered_whatever_they_are(name: str, value: str) -> None:
-    result = response(pod(SERVICE | {PREFIX + name: value}))
-    assert isinstance(result["allowed"], bool)
-    assert len(orjson.dumps(result)) < 1024 * 1024
-    if not result["allowed"]:
-        assert len(result["status"]["message"]) < 2000, "a value is shortened where it is shown"
 
 
 def test_dry_run_is_answered_alike_and_told_in_the_decision() -> None:
@@ -198,20 +173,23 @@ def test_malformed_parts_of_a_pod_are_answered_not_raised(field: str, value: Any
     [
         (b"", "not JSON"),
         (b"{", "not JSON"),
-        (b"[" * 2000, "not JSON"),
+        (b"[" * 50_000 + b"]" * 50_000, "not JSON"),
         (b"\0", "not JSON"),
+        (b'{"kind": "\xff\xfe"}', "not JSON"),
+        (b'{"kind":"AdmissionReview","request":' + b'{"a":' * 5000 + b"1" + b"}" * 5001, "not JSON"),
         (b"null", "not a JSON object"),
         (encoded([]), "not a JSON object"),
         (encoded({}), "kind AdmissionReview, apiVersion admission.k8s.io/v1"),
         (encoded(review() | {"apiVersion": "admission.k8s.io/v1beta1"}), 'admissionReviewVersions: ["v1"]'),
         (encoded(review() | {"kind": "Pod"}), "AdmissionReview"),
-        (encoded(review() | {"request": None}), "no request"),
+        (encoded(review() | {"request": []}), "no request"),
         (encoded(review() | {"request": {}}), "request.uid"),
         (encoded(review() | {"request": {"uid": 7}}), "request.uid"),
         (encoded(review() | {"request": {"uid": "x"}}), "request.object"),
         (encoded(review({})), "request.object"),
         (encoded(review("pod")), "request.object"),
     ],
+    ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_invalid_review_is_an_error_that_says_why(document: bytes, words: str) -> None:
     with pytest.raises(ReviewError) as raised:
@@ -246,12 +224,10 @@ def test_text_in_strings_counts_as_one_value(text: str) -> None:
     read(encoded(review(pod(SERVICE | {"example.com/data": text * MOST_VALUES}))))
 
 
-def test_engine_settings_come_from_the_servers() -> None:
-    settings = ServeSettings(own_namespace="hab", cluster_domain="k8s.test", docs_url="https://docs.test/").engine()
-    assert (settings.own_namespace, settings.cluster_domain) == ("hab", "k8s.test")
-    assert settings.docs_url == "https://docs.test"
-
-
-@pytest.mark.parametrize(("listen", "ipv6"), [("0.0.0.0:8443", False), ("[::]:8443", True)])
-def test_pods_have_the_address_family_that_the_server_listens_on(listen: str, ipv6: bool) -> None:
-    assert ServeSettings(listen=listen).engine().ipv6 is ipv6
+@pytest.mark.parametrize(("count", "matched"), [(CONTAINERS, ("a",)), (CONTAINERS + 1, ())])
+def test_rules_check_no_more_containers_than_allowed(tmp_path: Path, count: int, matched: tuple[str, ...]) -> None:
+    (tmp_path / "policy.yaml").write_text(text_of("- {name: a, require: [service]}"))
+    policy = LoadedPolicy(tmp_path / "policy.yaml", loaded=lambda _: None, refused=pytest.fail)
+    policy.read()
+    request = read(encoded(review(a_pod(spec={"containers": [{"name": str(n)} for n in range(count)]}))))
+    assert SituationBuilder(EngineSettings(), policy=policy).of(request).rules.matched == matched

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from webhook.annotations.commandline import CommandLine, parse
-from webhook.annotations.variables import Expansion
 
 
 def read(*args: str, custom: bool = False) -> CommandLine:
@@ -13,19 +12,11 @@ def read(*args: str, custom: bool = False) -> CommandLine:
 
 
 @pytest.mark.parametrize(
-    "args",
-    [
-        ["-t", "leader"],
-        ["-tleader"],
-        ["-t=leader"],
-        ["--topology", "leader"],
-        ["--topology=leader"],
-        ["-vIt", "leader"],
-    ],
+    "args", ["-t leader", "-tleader", "-t=leader", "--topology leader", "--topology=leader", "-vIt leader"]
 )
-def test_every_spelling_of_a_flag_is_the_same_flag(args: list[str]) -> None:
-    assert read(*args).value("--topology") == "leader"
-    assert not read(*args).problems
+def test_every_spelling_of_a_flag_is_the_same_flag(args: str) -> None:
+    line = read(*args.split())
+    assert (line.value("--topology"), line.problems) == ("leader", ())
 
 
 def test_repeatable_flags_gather_and_split_at_spaces() -> None:
@@ -104,21 +95,3 @@ def test_variable_in_the_command_is_shown_by_its_name() -> None:
     line = parse([], {"A": "hunter2"}, command=["hab", "sup", "run", "core/redis", "--group=$(A)"])
     assert line.flags["--group"] == ("hunter2",)
     assert line.quote("hunter2") == '"$(A)"'
-
-
-@pytest.mark.parametrize(
-    ("text", "result"),
-    [
-        ("$(A)", "1"),
-        ("x$(A)y", "x1y"),
-        ("$$(A)", "$(A)"),
-        ("$(B)", "$(B)"),
-        ("$A", "$A"),
-        ("a$", "a$"),
-        ("$(A", "$(A"),
-        ("$$$$", "$$"),
-        ("$(A)$(B$$", "1$(B$"),
-    ],
-)
-def test_expansion_is_the_kubelets(text: str, result: str) -> None:
-    assert Expansion({"A": "1"}).text(text) == result

@@ -8,11 +8,12 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from tests.unit.making import a_pod, env, injected, with_redis
+from tests.support.annotation_sets import BAD
+from tests.unit.making import a_pod, env, injected, patched, with_redis
 from webhook.annotations.kinds import RING
 from webhook.annotations.rings import Ring, shared_rings
 from webhook.annotations.situation import Layer, Rules
-from webhook.inject import EngineSettings, Situation, apply, inject
+from webhook.inject import EngineSettings, Situation, inject
 
 LABEL_VALUE = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")
 """apimachinery's IsValidLabelValue."""
@@ -21,15 +22,15 @@ OBJECT_NAME = re.compile(r"(?=.{1,253}$)[a-z0-9](?:[-a-z0-9]*[a-z0-9])?(?:\.[a-z
 
 
 def dns_labels(longest: int) -> st.SearchStrategy[str]:
-    return st.from_regex(rf"[a-z0-9](?:[-a-z0-9]{{0,{longest - 2}}}[a-z0-9])?", fullmatch=True)
+    return st.from_regex(rf"[a-z0-9](?:[-a-z0-9]{{0,{longest - 2}}}[a-z0-9])?", fullmatch=True, alphabet="abz09-")
 
 
 NAMES, NAMESPACES = dns_labels(50), dns_labels(63)
 
 
-def joining(*rings: str, namespace: str = "shop") -> Situation:
+def joining(*rings: str) -> Situation:
     """A pod's namespace, in an installation that shares these rings."""
-    return Situation(namespace=namespace, settings=EngineSettings(shared_rings=frozenset(rings)))
+    return Situation(namespace="shop", settings=EngineSettings(shared_rings=frozenset(rings)))
 
 
 # names ----------------------------------------------------------------------------------------------------------------
@@ -48,9 +49,7 @@ def test_ring_round_trips_through_a_pod(name: str, home: str, elsewhere: str) ->
     assert len(ring.service) <= 63
 
 
-@pytest.mark.parametrize(
-    "label", ["", ".", "shared.", ".infra", "a.b.c", "Shared", "a_b", "a.B", "-a", "a" * 51, "a" * 50 + "." + "b" * 13]
-)
+@pytest.mark.parametrize("label", ["", *BAD["ring"]])
 def test_label_set_by_hand_may_be_no_ring(label: str) -> None:
     with pytest.raises(ValueError, match="is not the name of a ring"):
         Ring.of(label, "shop")
@@ -92,62 +91,33 @@ def test_shared_ring_without_its_namespace_is_refused_by_name(word: str) -> None
 # pods -----------------------------------------------------------------------------------------------------------------
 
 
-def test_rings_own_namespace_needs_no_list_and_may_use_either_name() -> None:
-    here = Situation(namespace="infra")
-    results = []
-    for name in ("shared.infra", "shared"):
-        pod = a_pod(with_redis(ring=name, ring_key="managed"))
-        after = apply(pod, injected(pod, here)[1].operations)
-        assert after["metadata"]["labels"]["habitat.sh/ring"] == "shared"
-        del after["metadata"]["annotations"]["habitat.sh/ring"]
-        results.append(after)
-    assert results[0] == results[1]  # the record's digest, too: changing the name restarts nothing twice
+def test_ring_has_either_name_in_its_own_namespace() -> None:
+    long, short = (patched(a_pod(with_redis(ring=name)), Situation("infra")) for name in ("shared.infra", "shared"))
+    assert long["metadata"]["labels"]["habitat.sh/ring"] == "shared"
+    long["metadata"]["annotations"]["habitat.sh/ring"] = "shared"
+    assert long == short  # the record's digest, too: changing the name restarts nothing twice
 
 
-def test_without_shared_rings_the_refusal_names_none() -> None:
-    [problem] = inject(a_pod(with_redis(ring="shared.infra"))).problems
-    assert problem.allowed.startswith("allowed: a ring in this namespace, such as shared; to share it, ask")
+@pytest.mark.parametrize("more", [{}, {"discovery": "none"}, {"peer": "10.0.0.1"}, {"discovery": "dns"}])
+@pytest.mark.parametrize(
+    ("count", "listed"), [(0, ""), (9, ", or a shared one: r0.infra, r1.infra, r2.infra, r3.infra, r4.infra, …")]
+)
+def test_ring_that_is_not_shared_is_refused(more: dict[str, str], count: int, listed: str) -> None:
+    pod = a_pod(with_redis(ring="shared.infra", group="a b") | more)
+    group, ring = inject(pod, joining(*(f"r{i}.infra" for i in range(count)))).problems
+    assert (group.where, ring.where) == ("habitat.sh/group", "habitat.sh/ring")
+    assert ring.allowed.startswith(f"allowed: a ring in this namespace, such as shared{listed}; to share it, ask")
 
 
-def test_refusal_shows_a_few_of_many_shared_rings() -> None:
-    many = [f"r{i}.infra" for i in range(9)]
-    [problem] = inject(a_pod(with_redis(ring="shared.infra")), joining(*many)).problems
-    assert "a shared one: r0.infra, r1.infra, r2.infra, r3.infra, r4.infra, …; to share it" in problem.allowed
-
-
-def test_refusal_comes_together_with_all_other_problems_and_in_every_mode() -> None:
-    for more in ({"discovery": "none"}, {"peer": "10.0.0.1"}, {"discovery": "dns"}):
-        outcome = inject(a_pod(with_redis(ring="shared.infra", group="a b") | more))
-        assert [p.where for p in outcome.problems] == ["habitat.sh/group", "habitat.sh/ring"]
-
-
-def test_ring_that_a_namespace_or_a_policy_says_is_held_to_the_same_list() -> None:
-    layer = Layer("namespace shop", {"ring": "shared.infra"})
-    default, forced = Rules(defaults=(layer,)), Rules(forced=(layer,))
+def test_ring_that_a_rule_forces_has_to_be_shared() -> None:
+    forced = Rules(forced=(Layer("policy rule a", {"ring": "shared.infra"}),))
     [problem] = inject(a_pod(), Situation(rules=forced)).problems
-    assert problem.what.endswith("that is not shared (from namespace shop)")
-    container, outcome = injected(a_pod(), Situation(rules=default))
-    assert env(container)["HABITAT_RING"] == "default"
-    said = (
-        'the default ring of namespace shop is ignored: "shared.infra" is a ring in namespace infra that is not shared'
-    )
-    assert outcome.warnings[0].startswith(said)
-    for rules in (default, forced):
-        listed = EngineSettings(shared_rings=frozenset({"shared.infra"}))
-        container, _ = injected(a_pod(), Situation(rules=rules, settings=listed))
-        assert env(container)["HABITAT_RING"] == "shared.infra"
-
-
-def test_where_it_is_not_known_what_is_shared_a_ring_is_taken_with_a_warning() -> None:
-    anywhere = EngineSettings(shared_rings=None)
-    container, outcome = injected(a_pod(with_redis(ring="shared.infra")), Situation(settings=anywhere))
+    assert problem.what.endswith("that is not shared (from policy rule a)")
+    container, _ = injected(a_pod(), Situation(rules=forced, settings=joining("shared.infra").settings))
     assert env(container)["HABITAT_RING"] == "shared.infra"
-    assert outcome.warnings == ("habitat.sh/ring: the webhook refuses shared.infra unless its --shared-rings lists it",)
-    assert injected(a_pod(with_redis(ring="shared")), Situation(settings=anywhere))[1].warnings == ()
 
 
 def test_pod_that_was_injected_is_refused_once_its_ring_is_no_longer_shared() -> None:
-    pod = a_pod(with_redis(ring="shared.infra"))
-    after = apply(pod, inject(pod, joining("shared.infra")).operations)
+    after = patched(a_pod(with_redis(ring="shared.infra")), joining("shared.infra"))
     assert inject(after, joining("shared.infra")).reason.code == "AlreadyCurrent"
     assert inject(after, joining()).reason.code == "Invalid"

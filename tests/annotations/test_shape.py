@@ -12,23 +12,8 @@ import pytest
 from tests.cli.running import DEPLOYMENT, inject, template, uninject
 from webhook.annotations.shape import problems_of
 
-JUNK: list[Any] = [
-    None,
-    [],
-    {},
-    "x",
-    1,
-    1.5,
-    True,
-    [None],
-    ["x"],
-    [{}],
-    [1],
-    {"a": None},
-    "",
-    {"name": 1},
-    [{"name": "x"}],
-]
+_SCALARS: list[Any] = [None, "", "x", 1, 1.5, True]
+JUNK = [*_SCALARS, [], {}, [None], ["x"], [{}], [1], {"a": None}, {"name": 1}, [{"name": "x"}]]
 
 
 def rich_template() -> dict[str, Any]:
@@ -131,7 +116,7 @@ def test_right_types_null_and_unknown_fields_are_no_problem() -> None:
     assert problems_of(right, "") == problems_of({}, "") == []
 
 
-def test_template_that_is_not_annotated_is_none_of_our_business() -> None:
+def test_template_without_annotations_is_not_checked() -> None:
     text = DEPLOYMENT.replace("habitat.sh/service: redis", "note: 5")
     result = inject(text)
     assert (result.exit_code, result.stdout) == (0, text)

@@ -39,21 +39,14 @@ def pod_of(container: dict[str, Any] | None = None, annotations: dict[str, str] 
     return a_pod({name: value for name, value in chosen.items() if value}, spec=spec, **(container or {}))
 
 
-def outcome_of(
-    container: dict[str, Any] | None = None, annotations: dict[str, str] | None = None, **spec: Any
-) -> Outcome:
-    return inject(pod_of(container, annotations, **spec))
+def outcome_of(*parts: Any, **spec: Any) -> Outcome:
+    """Takes what `pod_of` takes."""
+    return inject(pod_of(*parts, **spec))
 
 
-def ready(
-    container: dict[str, Any] | None = None,
-    annotations: dict[str, str] | None = None,
-    *,
-    image: Image = IMAGE,
-    **spec: Any,
-) -> Injected:
-    """Inject, and insist that the model sees a healthy service afterwards."""
-    pod = pod_of(container, annotations, **spec)
+def ready(*parts: Any, image: Image = IMAGE, **spec: Any) -> Injected:
+    """Inject `pod_of(…)`, and insist that the model sees a healthy service afterwards."""
+    pod = pod_of(*parts, **spec)
     outcome = inject(pod)
     assert outcome.reason is Reason.INJECTED, outcome.message()
     after = apply(pod, outcome.operations)

@@ -74,11 +74,6 @@ def test_service_is_inferred_from_the_containers_own_words() -> None:
     assert made.labels["habitat.sh/group"] == "blue"
 
 
-def test_run_without_a_package_is_completed_or_refused() -> None:
-    assert ready(args("run", "--no-color"), {"package": "core/web"}).supervisor.ident == "core/web"
-    assert outcome_of(args("run", "--no-color")).reason is Reason.INVALID
-
-
 LEGACY = Image(ident="core/web", version=(0, 55, 0))
 
 
@@ -93,33 +88,40 @@ def test_images_own_entrypoint_as_a_command_gets_args() -> None:
     assert ready({"command": ["/init.sh"], "args": ["run", "core/web"]}).supervisor.ident == "core/web"
 
 
-# --- the user's own flags win --------------------------------------------------------------------------------------
+# --- the user's own flags and variables win ------------------------------------------------------------------------
+
+ADDRESS = {"apiVersion": "v1", "fieldPath": "status.podIP"}
 
 
 @pytest.mark.parametrize(
-    ("words", "annotations", "flag", "value"),
+    ("container", "annotations", "flag", "value"),
     [
-        (["--group", "blue"], {"group": "green"}, "group", "blue"),
-        (["--group=blue"], {"group": "green"}, "group", "blue"),
-        (["-t", "leader"], {"topology": "standalone"}, "topology", "leader"),
-        (["-tleader"], {"topology": "standalone"}, "topology", "leader"),
-        (["-s", "none"], {"update-strategy": "rolling"}, "strategy", "none"),
-        (["-u", "https://a.example"], {"builder-url": "https://b.example"}, "url", "https://a.example"),
-        (["-vt=leader"], {"topology": "standalone"}, "topology", "leader"),
-        (["--health-check-interval", "9"], {"health-check-interval": "5"}, "health-check-interval", 9),
-        (["--listen-http=0.0.0.0:8080"], {"http-port": "7002"}, "listen-http", ("0.0.0.0", 8080)),
-        (["--listen-gossip=0.0.0.0:8081"], {"gossip-port": "7001"}, "listen-gossip", ("0.0.0.0", 8081)),
-        (["--listen-ctl", "127.0.0.1:8082"], {"ctl-port": "7003"}, "listen-ctl", ("127.0.0.1", 8082)),
-        (["--sys-ip-address=192.0.2.1"], {}, "sys-ip-address", "192.0.2.1"),
-        (["--json-logging"], {"log-format": "json"}, "json-logging", True),
-        (["--channel", "dev"], {"channel": "stable"}, "channel", "dev"),
+        (args("--group", "blue"), {"group": "green"}, "group", "blue"),
+        (args("--group=blue"), {"group": "green"}, "group", "blue"),
+        (args("-t", "leader"), {"topology": "standalone"}, "topology", "leader"),
+        (args("-tleader"), {"topology": "standalone"}, "topology", "leader"),
+        (args("-s", "none"), {"update-strategy": "rolling"}, "strategy", "none"),
+        (args("-u", "https://a.example"), {"builder-url": "https://b.example"}, "url", "https://a.example"),
+        (args("-vt=leader"), {"topology": "standalone"}, "topology", "leader"),
+        (args("--health-check-interval", "9"), {"health-check-interval": "5"}, "health-check-interval", 9),
+        (args("--listen-http=0.0.0.0:8080"), {"http-port": "7002"}, "listen-http", ("0.0.0.0", 8080)),
+        (args("--listen-gossip=0.0.0.0:8081"), {"gossip-port": "7001"}, "listen-gossip", ("0.0.0.0", 8081)),
+        (args("--listen-ctl", "127.0.0.1:8082"), {"ctl-port": "7003"}, "listen-ctl", ("127.0.0.1", 8082)),
+        (args("--sys-ip-address=192.0.2.1"), {}, "sys-ip-address", "192.0.2.1"),
+        (args("--json-logging"), {"log-format": "json"}, "json-logging", True),
+        (args("--channel", "dev"), {"channel": "stable"}, "channel", "dev"),
+        (env(HAB_LISTEN_HTTP="0.0.0.0:8080"), {"http-port": "7002"}, "listen-http", ("0.0.0.0", 8080)),
+        (env(HAB_LISTEN_GOSSIP="0.0.0.0:8081"), {"gossip-port": "7001"}, "listen-gossip", ("0.0.0.0", 8081)),
+        (env(HAB_LISTEN_CTL="127.0.0.1:8082"), {"ctl-port": "7003"}, "listen-ctl", ("127.0.0.1", 8082)),
+        (env(HAB_RING_KEY=RING_KEY), {"ring-key": "other"}, "ring-key", RING_KEY),
+        ({"env": [{"name": "POD_IP", "valueFrom": {"fieldRef": ADDRESS}}]}, {}, "sys-ip-address", World().pod_ip),
     ],
 )
-def test_users_flag_wins_over_the_annotation(
-    words: list[str], annotations: dict[str, str], flag: str, value: object
+def test_users_flag_or_variable_wins_over_the_annotation(
+    container: dict[str, Any], annotations: dict[str, str], flag: str, value: object
 ) -> None:
     for shape in ([], ["run", "core/web"]):
-        made = ready(args(*shape, *words), annotations)
+        made = ready(container | args(*shape, *container.get("args", ())), annotations)
         assert made.supervisor.flags[flag] == value
 
 
@@ -128,32 +130,20 @@ def test_users_binds_and_the_annotated_ones_add_up() -> None:
     assert set(made.supervisor.flags["bind"]) == {"a:b.c", "d:e.f"}
 
 
-@pytest.mark.parametrize(
-    "words",
-    [
-        ["--peer", "10.0.0.1"],
-        ["--peer-watch-file=/etc/peers"],
-        ["--local-gossip-mode"],
-        ["--listen-gossip=0.0.0.0:8638"],
-    ],
-)
-@pytest.mark.parametrize(
-    "annotations",
-    [{"discovery": "none"}, {"discovery": "dns"}, {"discovery": "managed", "gossip-port": "7001"}],
-    ids=str,
-)
-def test_no_two_ways_to_peers_are_ever_given(words: list[str], annotations: dict[str, str]) -> None:
-    """Peer, peer-watch-file and local-gossip-mode exclude each other, the last one listen-gossip too: exit 2."""
-    container = args(*words)
-    if outcome_of(container, annotations).reason is Reason.INJECTED:
-        ready(container, annotations)
+@pytest.mark.parametrize("own", ["--peer=10.0.0.9", "--peer-watch-file=/etc/peers", "--local-gossip-mode"])
+@pytest.mark.parametrize("option", ["discovery=none", "discovery=dns", "discovery=managed", "peer=10.0.0.1"])
+def test_users_way_to_peers_replaces_the_annotated_one_with_a_warning(own: str, option: str) -> None:
+    """The three flags exclude each other: exit 2."""
+    name, value = option.split("=")
+    made = ready(args(own), {name: value})
+    same = (own, value) == ("--local-gossip-mode", "none")
+    assert any(f"overrides the annotation habitat.sh/{name}" in text for text in made.outcome.warnings) is not same
 
 
-@pytest.mark.parametrize("words", [["--peer-watch-file=/etc/peers"], ["--peer=10.0.0.9"], ["--local-gossip-mode"]])
-def test_annotated_peer_yields_to_the_users_own_way_with_a_warning(words: list[str]) -> None:
-    """docs/what-is-injected.md: the user always wins; where that contradicts an annotation a warning says so."""
-    made = ready(args(*words), {"peer": "10.0.0.1"})
-    assert any("peer" in warning or "gossip" in warning for warning in made.outcome.warnings)
+def test_users_gossip_address_is_never_given_together_with_local_gossip() -> None:
+    own = args("--listen-gossip=0.0.0.0:8638")
+    ready(own, {"discovery": "dns"})
+    assert outcome_of(own, {"discovery": "none"}).reason is Reason.INVALID
 
 
 @pytest.mark.parametrize("flag", ["--bind", "--event-meta"])
@@ -162,24 +152,6 @@ def test_ident_that_a_flag_swallows_is_refused(flag: str) -> None:
     value = {"--bind": "a:b.c", "--event-meta": "a=b"}[flag]
     for chosen in ({}, {"package": "core/web"}):
         assert outcome_of(args("run", flag, value, "core/web"), chosen).reason is Reason.INVALID
-
-
-# --- the user's own variables win ----------------------------------------------------------------------------------
-
-
-@pytest.mark.parametrize(
-    ("variable", "value", "annotations", "flag", "seen"),
-    [
-        ("HAB_LISTEN_HTTP", "0.0.0.0:8080", {"http-port": "7002"}, "listen-http", ("0.0.0.0", 8080)),
-        ("HAB_LISTEN_GOSSIP", "0.0.0.0:8081", {"gossip-port": "7001"}, "listen-gossip", ("0.0.0.0", 8081)),
-        ("HAB_LISTEN_CTL", "127.0.0.1:8082", {"ctl-port": "7003"}, "listen-ctl", ("127.0.0.1", 8082)),
-        ("HAB_RING_KEY", RING_KEY, {"ring-key": "other"}, "ring-key", RING_KEY),
-    ],
-)
-def test_users_variable_wins_over_the_annotation(
-    variable: str, value: str, annotations: dict[str, str], flag: str, seen: object
-) -> None:
-    assert ready(env(**{variable: value}), annotations).supervisor.flags[flag] == seen
 
 
 @pytest.mark.parametrize(
@@ -197,11 +169,6 @@ def test_variable_pod_ip_of_the_users_never_breaks_the_command_line(entry: dict[
     """--sys-ip-address takes a bare address only; what the user keeps in POD_IP is the user's affair."""
     made = ready({"env": [entry]})
     assert made.container["env"][0] == entry
-
-
-def test_variable_pod_ip_that_is_the_address_is_used() -> None:
-    entry = {"name": "POD_IP", "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": "status.podIP"}}}
-    assert ready({"env": [entry]}).supervisor.flags["sys-ip-address"] == World().pod_ip
 
 
 def test_ring_and_ring_key_are_never_given_together() -> None:

@@ -8,12 +8,11 @@ from typing import Any
 
 import pytest
 
-from tests.contract.making import Injected, args, env, outcome_of, ready
+from tests.contract.making import Injected, args, env, ready
 from tests.supervisor.startup import Image, container_named, probe_passes
 from tests.supervisor.startup.configuration import env_name, file_at, user_toml_path
 from tests.supervisor.startup.filesystem import place_of
 from tests.supervisor.startup.world import World
-from webhook.inject import Reason
 
 PROBES = ("readinessProbe", "startupProbe", "livenessProbe")
 
@@ -70,13 +69,6 @@ def test_gateway_that_cannot_be_probed_gets_no_probes(words: list[str]) -> None:
     assert not any(kind in made.container for kind in PROBES)
     flag = "--ca-certs" if "--ca-certs=/a" in words else "--http-disable"
     assert any(w.startswith(flag) and w.endswith("no probes are injected") for w in made.outcome.warnings)
-
-
-def test_probe_of_the_users_on_a_guarded_gateway_is_not_passed_over_in_silence() -> None:
-    """With a token every path is 401 without it, so this pod would never be ready."""
-    own = {"httpGet": {"path": "/services/web/default/health", "port": 9631}}
-    outcome = outcome_of({"readinessProbe": own}, {"gateway-auth-secret": "gate"})
-    assert outcome.reason is Reason.INVALID or any("readinessProbe" in warning for warning in outcome.warnings)
 
 
 # --- peers ---------------------------------------------------------------------------------------------------------

@@ -1,4 +1,7 @@
-"""Users, groups and writable paths: what is injected, and whether it is enough (docs/notes/supervisor.md#users)."""
+"""Users, groups and writable paths: whether what is injected is enough (docs/notes/supervisor.md#users).
+
+What exactly each user gets is in tests/golden: user-*, read-only-* and below-service-*.
+"""
 
 from __future__ import annotations
 
@@ -8,50 +11,9 @@ from typing import Any
 import pytest
 
 from tests.contract.making import outcome_of, ready
-from tests.supervisor.startup import filesystem
 from tests.support.pod_parts import HARDENED
 from tests.support.pod_security import violations
-from tests.unit.making import a_pod, env, injected, mounts, problems, with_redis
-from webhook.inject import apply
-
-FIVE = set(filesystem.FIVE)
-SERVICE = "/hab/svc/redis"
-
-
-@pytest.mark.parametrize(
-    ("security", "annotations", "paths", "home", "fs_group"),
-    [
-        ({}, {}, set(), None, None),
-        ({"runAsUser": 1000}, {}, set(), None, None),
-        ({"runAsUser": 1000, "runAsGroup": 0}, {}, set(), None, None),
-        ({"runAsUser": 42}, {}, FIVE, "/tmp", 42),  # observed both Ready and not: it depends on the image's passwd
-        ({"runAsUser": 42, "runAsGroup": 0}, {}, set(), None, None),
-        ({"runAsUser": 1000, "runAsGroup": 1000}, {}, FIVE, "/tmp", 1000),
-        ({"runAsUser": 1000, "runAsGroup": 0, "readOnlyRootFilesystem": True}, {}, FIVE, "/tmp", None),
-        ({"runAsUser": 42, "runAsGroup": 42, "readOnlyRootFilesystem": True}, {}, FIVE, "/tmp", 42),
-        ({"runAsUser": 1000, "runAsGroup": 0}, {"files-secret": "f"}, {SERVICE, f"{SERVICE}/files"}, None, None),
-        ({"runAsUser": 1000, "runAsGroup": 0}, {"data-claim": "d"}, {SERVICE, f"{SERVICE}/data"}, None, 42),
-        (
-            {"runAsUser": 1000, "runAsGroup": 1000},
-            {"data-claim": "d"},
-            FIVE | {SERVICE, f"{SERVICE}/data"},
-            "/tmp",
-            1000,
-        ),
-        ({"readOnlyRootFilesystem": True}, {}, FIVE, None, None),
-        ({"readOnlyRootFilesystem": True}, {"data-claim": "d"}, FIVE | {f"{SERVICE}/data"}, None, 42),
-        ({"runAsNonRoot": True}, {}, set(), None, None),
-    ],
-)
-def test_user_gets_the_volumes_home_and_group_of_its_row(
-    security: dict[str, Any], annotations: dict[str, str], paths: set[str], home: str | None, fs_group: int | None
-) -> None:
-    pod = a_pod(with_redis() | annotations, securityContext=security)
-    container, outcome = injected(pod)
-    assert set(mounts(container)) - {"/habitat"} == paths
-    assert env(container).get("HOME") == home
-    assert apply(pod, outcome.operations)["spec"].get("securityContext", {}).get("fsGroup") == fs_group
-
+from tests.unit.making import a_pod, env, injected, mounts, problems, variable, with_redis
 
 USERS = ("", "0:0", "1000", "42", "1000:0", "42:0", "42:42", "1000:1000")
 STORAGE = (
@@ -107,17 +69,12 @@ def test_option_that_writes_to_a_read_only_folder_is_refused(
 
 @pytest.mark.parametrize("group", [0, 42, 2000])
 def test_own_mounts_and_groups_stay(group: int) -> None:
-    mine = [{"name": "mine", "mountPath": path} for path in ("/hab/sup", "/tmp/")]
+    mine = [{"name": "mine", "mountPath": path} for path in ("/hab/sup", "/tmp/", "/hab/svc/web/hooks")]
     shared = run_as("1000:1000") | {"fsGroup": group, "supplementalGroups": [3000]}
     made = ready({"volumeMounts": mine}, {"data-claim": "d"}, securityContext=shared, volumes=MINE)
-    assert [m for m in made.container["volumeMounts"] if m["mountPath"].rstrip("/") in ("/hab/sup", "/tmp")] == mine
+    assert [m for m in made.container["volumeMounts"] if m["mountPath"].rstrip("/") in ("/hab/sup", "/tmp")] == mine[:2]
+    ready({"volumeMounts": mine[2:]}, securityContext=run_as("1000"), volumes=MINE)
     assert made.pod["spec"]["securityContext"] == shared
-
-
-def test_users_mount_below_the_service_folder_counts() -> None:
-    mine = [{"name": "hooks", "mountPath": "/hab/svc/redis/hooks"}]
-    container, _ = injected(a_pod(securityContext={"runAsUser": 1000}, volumeMounts=mine))
-    assert mounts(container)["/hab/svc/redis"] == "habitat-service"
 
 
 @pytest.mark.parametrize(
@@ -140,45 +97,36 @@ def test_service_that_cannot_write_its_data_is_warned_of(
     assert any(w.startswith("fsGroup 2000") for w in outcome.warnings) is warned
 
 
-def test_home_below_root_cannot_work_for_another_user() -> None:
-    [said] = problems(a_pod(env=[{"name": "HOME", "value": "/root"}], securityContext={"runAsUser": 1000}))
-    assert "HOME" in said
-    injected(a_pod(env=[{"name": "HOME", "value": "/root"}]))
+def test_user_that_only_the_image_knows_gets_no_folders() -> None:
+    container, _ = injected(a_pod(securityContext={"runAsNonRoot": True}))
+    assert (list(mounts(container)), env(container).get("HOME")) == (["/habitat"], None)
 
 
-OWN_GROUP = {"runAsUser": 1000, "runAsGroup": 1000}
-VOLUMES = [{"name": "data", "emptyDir": {}}, {"name": "settings", "configMap": {"name": "c"}}]
-DATA = {"name": "data", "mountPath": "/data/"}
-SETTINGS = {"name": "settings", "mountPath": "/data/settings"}
-
-
-def pod_at_home(home: str, **container: Any) -> dict[str, Any]:
-    entry = {"name": "HOME", "value": home}
-    mounts = [DATA, SETTINGS]
-    return a_pod(env=[entry], securityContext=OWN_GROUP, volumeMounts=mounts, spec={"volumes": VOLUMES}, **container)
+ELSEWHERE = "and the container's user cannot write there; set HOME to /tmp or to a folder on a writable volume"
 
 
 @pytest.mark.parametrize(
-    "home", ["/tmp", "/tmp/x", "/data", "/data/home", "/data/settings-of-mine", "$(DIRECTORY)/home"]
+    ("user", "data", "home", "problem"),
+    [
+        *(
+            ("1000:1000", "/data/", home, "")
+            for home in ("/tmp", "/tmp/x", "/data", "/data/home", "/data/cm2", "$(D)/x")
+        ),
+        *(
+            ("1000:1000", "/data/", home, ELSEWHERE)
+            for home in ("/home/me", "/data2", "/data/cm", "/data/cm/x", "/data/../x")
+        ),
+        ("1000", "/data", "/root", "HOME is in /root"),
+        ("1000", "/root", "/root", ""),
+        ("", "/data", "/root", ""),
+    ],
 )
-def test_home_on_a_writable_volume_stays(home: str) -> None:
-    container, _ = injected(pod_at_home(home))
-    assert env(container)["HOME"] == home
-
-
-@pytest.mark.parametrize("home", ["/home/me", "/datastore", "/data/settings", "/data/settings/x", "/data/../home"])
-def test_home_that_this_user_cannot_write_is_refused(home: str) -> None:
-    [said] = problems(pod_at_home(home))
-    assert "and the container's user cannot write there; set HOME to /tmp or to a folder on a writable volume" in said
-
-
-def test_home_below_root_works_on_a_volume_of_its_own() -> None:
-    at_root = [{"name": "data", "mountPath": "/root"}]
-    home = [{"name": "HOME", "value": "/root"}]
-    injected(a_pod(env=home, securityContext={"runAsUser": 1000}, volumeMounts=at_root, spec={"volumes": VOLUMES}))
-
-
-def test_volumes_that_hide_packages_or_remember_peers_are_warned_of() -> None:
-    for path in ("/hab", "/hab/pkgs", "/hab/sup"):
-        _, outcome = injected(a_pod(volumeMounts=[{"name": "v", "mountPath": path}]))
-        assert any(path in w for w in outcome.warnings)
+def test_own_home_has_to_be_writable(user: str, data: str, home: str, problem: str) -> None:
+    volumes = [*MINE, {"name": "cm", "configMap": {"name": "c"}}]
+    own = [{"name": "mine", "mountPath": data}, {"name": "cm", "mountPath": "/data/cm"}]
+    pod = a_pod(env=[variable("HOME", home)], securityContext=run_as(user), volumeMounts=own, spec={"volumes": volumes})
+    if problem:
+        [found] = problems(pod)
+        assert problem in found
+    else:
+        assert env(injected(pod)[0])["HOME"] == home

@@ -6,13 +6,11 @@ from typing import Any
 
 import pytest
 
+from tests.policy.making import policy
 from tests.support.allocations import allocated
 from tests.support.reviews import SERVICE, pod
-from webhook.annotations.situation import Situation
+from tests.unit.making import a_pod, patched
 from webhook.controller.uninjected import WebhookScope, uninjected
-from webhook.inject import inject
-from webhook.inject.patch import apply
-from webhook.policy.policy import Policy
 
 ENABLED = {"habitat.sh/injection": "enabled"}
 COSTLY = {"habitat.sh/config": ".".join("a" * 4000) + "=1"}
@@ -24,23 +22,9 @@ def found(obj: Any, labels: dict[str, str] | None = None, webhook: WebhookScope 
     return bool(list(uninjected([obj], {"shop": ENABLED if labels is None else labels}, webhook or WebhookScope())))
 
 
-def changed(**parts: Any) -> dict[str, Any]:
-    return pod(SERVICE) | parts
-
-
-def commanded(*command: str) -> dict[str, Any]:
-    obj = pod(SERVICE)
-    obj["spec"]["containers"][0]["command"] = list(command)
-    return obj
-
-
 def test_pod_that_asks_and_has_none_is_found_with_its_owner() -> None:
     [(namespace, owner)] = uninjected([pod(SERVICE, namespace="shop")], {"shop": ENABLED}, WebhookScope())
     assert (namespace, owner.kind, owner.name) == ("shop", "ReplicaSet", "redis-5d8f")
-
-
-def test_injected_pod_is_none() -> None:
-    assert not found(apply(pod(SERVICE), inject(pod(SERVICE), Situation(namespace="shop")).operations))
 
 
 @pytest.mark.parametrize(
@@ -49,12 +33,13 @@ def test_injected_pod_is_none() -> None:
         pod({}),
         pod(SERVICE | {"habitat.sh/inject": "false"}),
         pod(SERVICE, deletionTimestamp="2026-03-01T12:00:00Z"),
-        changed(status={"phase": "Succeeded"}),
-        changed(status={"phase": "Failed"}),
-        commanded("hab", "sup", "run"),
+        pod() | {"status": {"phase": "Succeeded"}},
+        pod() | {"status": {"phase": "Failed"}},
+        a_pod(command=["hab", "sup", "run"]),
+        patched(pod()),
     ],
 )
-def test_pod_that_does_not_ask_or_is_ending_or_has_its_own_supervisor_is_none(obj: Any) -> None:
+def test_pod_that_needs_no_injection_is_not_found(obj: Any) -> None:
     assert not found(obj)
 
 
@@ -62,19 +47,15 @@ def test_namespace_decides_too() -> None:
     assert not found(pod(SERVICE), {})
     assert found(pod(SERVICE | {"habitat.sh/inject": "true"}), {})
     assert not found(pod(SERVICE), {"habitat.sh/injection": "disabled"})
-    assert not list(uninjected([pod(SERVICE, namespace="younger")], {"shop": ENABLED}, WebhookScope()))
-
-
-def test_pod_that_the_webhook_is_never_asked_about_is_none() -> None:
     assert not found(pod(SERVICE), webhook=WebhookScope(own_namespace="shop"))
     assert not found(pod(SERVICE), webhook=WebhookScope(excluded=frozenset({"shop"})))
+    assert not list(uninjected([pod(SERVICE, namespace="younger")], {"shop": ENABLED}, WebhookScope()))
 
 
 @pytest.mark.parametrize(("image", "left_out"), [("registry.example/*", True), ("elsewhere.example/*", False)])
 def test_pod_that_the_policy_leaves_out_is_none(image: str, left_out: bool) -> None:
-    rule = f"{{name: old, match: {{images: ['{image}']}}, inject: never}}"
-    policy = Policy.of(f"apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: [{rule}]\n".encode())
-    assert found(pod(SERVICE), webhook=WebhookScope(policy=policy)) is not left_out
+    rules = policy(f"- {{name: old, match: {{images: ['{image}']}}, inject: never}}")
+    assert found(pod(SERVICE), webhook=WebhookScope(policy=rules)) is not left_out
 
 
 def test_values_of_options_are_not_evaluated() -> None:

@@ -6,17 +6,12 @@ from typing import Any
 
 import pytest
 
-from tests.support.webhook_config import registration, shipped
+from tests.support.webhook_config import shipped
 from webhook.inject.decide import EXCLUDED_NAMESPACES, INJECTION_LABEL
 from webhook.objects.selectors import selector
 
 SHIPPED_WEBHOOKS: list[dict[str, Any]] = shipped()["webhooks"]
 OWN_NAMESPACE = "habitat-webhook"
-
-
-def selects(raw: dict[str, Any], labels: dict[str, str]) -> bool:
-    """Whether a namespaceSelector selects a namespace with these labels."""
-    return selector(raw).matches(labels)
 
 
 @pytest.mark.parametrize("webhook", SHIPPED_WEBHOOKS, ids=lambda w: w["name"])
@@ -35,15 +30,10 @@ def test_every_entry_is_called_as_the_contract_says(webhook: dict[str, Any]) -> 
 @pytest.mark.parametrize("label", ["enabled", "disabled", None])
 def test_no_entry_selects_an_excluded_namespace(webhook: dict[str, Any], name: str, label: str | None) -> None:
     labels = {"kubernetes.io/metadata.name": name} | ({INJECTION_LABEL: label} if label else {})
-    assert not selects(webhook["namespaceSelector"], labels)
+    assert not selector(webhook["namespaceSelector"]).matches(labels)
 
 
 @pytest.mark.parametrize(("label", "entries"), [("enabled", 1), (None, 1), ("other", 1), ("disabled", 0)])
 def test_exactly_one_entry_selects_any_other_namespace(label: str | None, entries: int) -> None:
     labels = {"kubernetes.io/metadata.name": "shop"} | ({INJECTION_LABEL: label} if label else {})
-    assert sum(selects(w["namespaceSelector"], labels) for w in SHIPPED_WEBHOOKS) == entries
-
-
-def test_registration_wants_https() -> None:
-    with pytest.raises(ValueError, match="https"):
-        registration("http://127.0.0.1:8443", b"pem")
+    assert sum(selector(w["namespaceSelector"]).matches(labels) for w in SHIPPED_WEBHOOKS) == entries

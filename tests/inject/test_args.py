@@ -1,113 +1,86 @@
-"""The container's args and the way to its peers: the user's words first, ours behind them."""
+"""The container's args: the user's words stay, and the package and the flags go where the Supervisor reads them."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.unit.making import PEERS, SYS, a_pod, injected, problems, with_redis
-from webhook.inject import apply, uninject
-
-# args -----------------------------------------------------------------------------------------------------------------
-
-
-def test_explicit_package_is_run_before_the_flags() -> None:
-    container, _ = injected(a_pod({"package": "core/redis/7", "license": "accept"}))
-    assert container["args"] == ["run", "core/redis/7", PEERS, SYS]
-    behind_flags, _ = injected(a_pod({"package": "core/redis", "license": "accept"}, args=["-v"]))
-    assert behind_flags["args"] == ["run", "core/redis", "-v", PEERS, SYS]
-    behind_run, _ = injected(a_pod({"package": "core/redis", "license": "accept"}, args=["run", "--no-color"]))
-    assert behind_run["args"] == ["run", "core/redis", "--no-color", PEERS, SYS]
-
-
-def test_flags_go_before_a_lone_double_dash() -> None:
-    container, _ = injected(a_pod(args=["run", "-v", "--", "core/redis"]))
-    assert container["args"] == ["run", "-v", PEERS, SYS, "--", "core/redis"]
-
-
-def test_group_of_the_users_args_reaches_probe_and_label() -> None:
-    pod = a_pod(args=["--group=$(COLOUR)"], env=[{"name": "COLOUR", "value": "blue"}])
-    container, outcome = injected(pod)
-    assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
-    assert apply(pod, outcome.operations)["metadata"]["labels"]["habitat.sh/group"] == "blue"
-
+from tests.unit.making import a_pod, injected, patched, problems, with_redis
+from webhook.inject import Pod, inject, uninject
 
 SCRIPT = 'exec /init.sh "$@"'
+FLAGS = ["--peer-watch-file=/habitat/peers", "--sys-ip-address=$(POD_IP)"]
+REDIS = "core/redis"
+
+WRAPPERS = [
+    (["dumb-init"], ["--", "/init.sh"]),
+    (["/tini"], ["-g", "--", "/init.sh"]),
+    (["/bin/bash"], ["-ec", SCRIPT, "web"]),
+    (["/bin/bash", "-e"], ["-c", SCRIPT, "web"]),
+]
+"""Commands whose words go on in the args."""
+
+
+def pod_of(command: list[str], args: list[str], package: str = "") -> Pod:
+    return a_pod(with_redis(package=package, entrypoint="custom" if command else ""), command=command, args=args)
 
 
 @pytest.mark.parametrize(
-    ("command", "users", "args"),
+    ("command", "own", "package", "args"),
     [
-        (["/bin/sh", "-c", SCRIPT], [], ["sh", PEERS, SYS]),
-        (["bash", "-o", "pipefail", "-ec", SCRIPT], [], ["sh", PEERS, SYS]),
-        (["/bin/sh", "-c"], [SCRIPT], [SCRIPT, "sh", PEERS, SYS]),
-        (["/bin/sh", "-c", SCRIPT, "web"], [], [PEERS, SYS]),
-        (["/bin/sh", "-c", SCRIPT], ["web"], ["web", PEERS, SYS]),
-        (["/bin/sh", "-c", 'exec /init.sh "$0" "$@"'], [], [PEERS, SYS]),
-        (["/sbin/wrap", "-c", "/etc/wrap.conf"], [], [PEERS, SYS]),
+        ([], [], "core/redis/7", ["run", "core/redis/7", *FLAGS]),
+        ([], ["-v"], REDIS, ["run", REDIS, "-v", *FLAGS]),
+        ([], ["run", "--no-color"], REDIS, ["run", REDIS, "--no-color", *FLAGS]),
+        ([], ["run", "-v", "--", REDIS], "", ["run", "-v", *FLAGS, "--", REDIS]),
+        (["hab", "sup", "run", "--no-color"], [], REDIS, [REDIS, *FLAGS]),
+        # A shell takes the first word after the script as the script's name.
+        (["/bin/sh", "-c", SCRIPT], [], "", ["sh", *FLAGS]),
+        (["/bin/sh", "-c", SCRIPT], [], REDIS, ["sh", "run", REDIS, *FLAGS]),
+        (["bash", "-o", "pipefail", "-ec", SCRIPT], [], "", ["sh", *FLAGS]),
+        (["/bin/sh", "-c"], [SCRIPT], "", [SCRIPT, "sh", *FLAGS]),
+        (["/bin/sh", "-c", SCRIPT, "web"], [], "", FLAGS),
+        (["/bin/sh", "-c", SCRIPT], ["web"], "", ["web", *FLAGS]),
+        (["/bin/sh", "-c", 'exec /init.sh "$0" "$@"'], [], "", FLAGS),
+        (["/sbin/wrap", "-c", "/etc/wrap.conf"], [], "", FLAGS),
+        *((command, own, "", [*own, *FLAGS]) for command, own in WRAPPERS),
+        *((command, [*own, "run", REDIS], REDIS, [*own, "run", REDIS, *FLAGS]) for command, own in WRAPPERS),
+        (["/tini"], ["-g", "--", "hab", "sup", "run", REDIS], "", ["-g", "--", "hab", "sup", "run", REDIS, *FLAGS]),
     ],
 )
-def test_shell_script_gets_every_flag(command: list[str], users: list[str], args: list[str]) -> None:
-    """A shell takes the first word after the script as the script's name."""
-    pod = a_pod(with_redis(entrypoint="custom"), command=command, args=users)
+def test_args_get_package_and_flags(command: list[str], own: list[str], package: str, args: list[str]) -> None:
+    pod = pod_of(command, own, package)
     container, outcome = injected(pod)
     assert container["args"] == args
-    assert uninject(apply(pod, outcome.operations)) == pod
-
-
-@pytest.mark.parametrize(
-    ("script", "warned"),
-    [
-        (SCRIPT, False),
-        ('exec hab sup run core/redis "${@}"', False),
-        ("exec hab sup run core/redis $*", False),
-        ("exec hab sup run core/redis --group blue", True),
-    ],
-)
-def test_shell_script_that_drops_its_args_is_warned_of(script: str, warned: bool) -> None:
-    _, outcome = injected(a_pod(with_redis(entrypoint="custom"), command=["/bin/sh", "-c", script]))
-    assert any('"$@"' in w for w in outcome.warnings) is warned
-
-
-def test_shell_script_gets_the_package() -> None:
-    said = {"package": "core/redis", "license": "accept", "entrypoint": "custom"}
-    container, _ = injected(a_pod(said, command=["/bin/sh", "-c", SCRIPT]))
-    assert container["args"] == ["sh", "run", "core/redis", PEERS, SYS]
-    [said_so] = problems(a_pod(said, command=["/bin/sh"], args=["-c", SCRIPT]))
-    assert "add run <package> to the args" in said_so
-
-
-@pytest.mark.parametrize(
-    ("command", "users"),
-    [
-        (["dumb-init"], ["--", "/init.sh"]),
-        (["/tini"], ["-g", "--", "/init.sh"]),
-        (["/tini"], ["-g", "--", "hab", "sup", "run", "core/redis"]),
-        (["/bin/bash"], ["-ec", SCRIPT, "web"]),
-        (["/bin/bash", "-e"], ["-c", SCRIPT, "web"]),
-    ],
-)
-def test_flags_follow_the_words_of_a_wrapper_among_the_args(command: list[str], users: list[str]) -> None:
-    pod = a_pod(with_redis(entrypoint="custom"), command=command, args=users)
-    container, outcome = injected(pod)
-    assert container["args"] == [*users, PEERS, SYS]
     assert not outcome.warnings
-    own = a_pod(with_redis(entrypoint="custom"), command=command, args=[*users, "--group=blue"])
-    assert injected(own)[0]["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
+    assert uninject(patched(pod)) == pod
 
 
-def test_package_is_not_inserted_into_the_words_of_a_wrapper() -> None:
-    said = {"package": "core/redis", "license": "accept", "entrypoint": "custom"}
-    for command, users in ((["dumb-init"], ["--", "/init.sh"]), (["/bin/sh"], ["-c", SCRIPT, "web"])):
-        [advice] = problems(a_pod(said, command=command, args=users))
-        assert advice.endswith("; add run <package> to the args")
-        container, _ = injected(a_pod(said, command=command, args=[*users, "run", "core/redis"]))
-        assert container["args"] == [*users, "run", "core/redis", PEERS, SYS]
+@pytest.mark.parametrize(("command", "own"), [*WRAPPERS, (["hab", "sup", "run", REDIS], [])])
+def test_args_do_not_repeat_a_flag_after_the_words_of_a_wrapper(command: list[str], own: list[str]) -> None:
+    pod = pod_of(command, [*own, "--group=blue"]) if own else pod_of([*command, "--group=blue"], [])
+    pod["metadata"]["annotations"]["habitat.sh/group"] = "green"
+    container, _ = injected(pod)
+    assert "--group=green" not in container["args"]
+    assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
 
 
-# discovery ------------------------------------------------------------------------------------------------------------
+@pytest.mark.parametrize(("command", "own"), [*WRAPPERS, (["/bin/sh"], ["-c", SCRIPT])])
+def test_package_is_not_inserted_into_the_words_of_a_wrapper(command: list[str], own: list[str]) -> None:
+    [problem] = problems(pod_of(command, own, REDIS))
+    assert problem.endswith("; add run <package> to the args")
 
 
-def test_users_own_peers_replace_the_file() -> None:
-    container, outcome = injected(a_pod(with_redis(discovery="managed"), args=["--peer", "10.0.0.1"]))
-    assert PEERS not in container["args"]
-    assert "--peer in args overrides the annotation habitat.sh/discovery" in outcome.warnings
+@pytest.mark.parametrize(
+    ("command", "own"),
+    [
+        ([], ["--group", "run"]),
+        ([], ["--event-stream-application", REDIS]),
+        ([], ["run", "--event-stream-application", REDIS]),
+        (["/launch"], [REDIS, "run"]),
+        (["/launch"], [REDIS, "run", "--event-stream-application", REDIS]),
+        (["/launch", "run"], ["--event-stream-application", REDIS]),
+    ],
+)
+def test_args_that_equal_injected_ones_stay_the_users(command: list[str], own: list[str]) -> None:
+    pod = pod_of(command, own, REDIS)
+    assert inject(patched(pod)).reason.code == "AlreadyCurrent"
+    assert uninject(patched(pod)) == pod

@@ -10,7 +10,7 @@ import pytest
 from tests.unit.making import a_pod, with_redis
 from webhook.annotations.situation import EngineSettings
 from webhook.inject import Situation, inject
-from webhook.inject.reasons import Reason
+from webhook.inject.budget import ITEMS
 
 
 def decided(pod: Any, **situation: Any) -> str:
@@ -62,81 +62,52 @@ def on_nodes(*terms: tuple[str, str, list[str]]) -> dict[str, Any]:
 WINDOWS, LINUX = (("kubernetes.io/os", "In", [name]) for name in ("windows", "linux"))
 
 
-@pytest.mark.parametrize(
-    ("spec", "reason"),
-    [
-        ({"os": {"name": "windows"}}, "WindowsPod"),
-        ({"nodeSelector": {"kubernetes.io/os": "windows"}}, "WindowsPod"),
-        ({"nodeSelector": {"beta.kubernetes.io/os": "windows"}}, "WindowsPod"),
-        ({"nodeSelector": {"node.kubernetes.io/windows-build": "10.0.17763"}}, "WindowsPod"),
-        (on_nodes(WINDOWS), "WindowsPod"),
-        (on_nodes(("beta.kubernetes.io/os", "NotIn", ["linux"])), "WindowsPod"),
-        ({"securityContext": {"windowsOptions": {"runAsUserName": "ContainerUser"}}}, "WindowsPod"),
-        ({"os": {"name": "linux"}, "nodeSelector": {"beta.kubernetes.io/os": "linux"}}, "Injected"),
-        (on_nodes(WINDOWS, LINUX), "Injected"),
-        ({"securityContext": {"windowsOptions": {}}}, "Injected"),
+REASONS: dict[str, list[Any]] = {
+    "WindowsPod": [
+        a_pod(spec={"os": {"name": "windows"}}),
+        a_pod(spec={"nodeSelector": {"kubernetes.io/os": "windows"}}),
+        a_pod(spec={"nodeSelector": {"beta.kubernetes.io/os": "windows"}}),
+        a_pod(spec={"nodeSelector": {"node.kubernetes.io/windows-build": "10.0.17763"}}),
+        a_pod(spec=on_nodes(WINDOWS)),
+        a_pod(spec=on_nodes(("beta.kubernetes.io/os", "NotIn", ["linux"]))),
+        a_pod(spec={"securityContext": {"windowsOptions": {"runAsUserName": "ContainerUser"}}}),
+        a_pod(securityContext={"windowsOptions": {"hostProcess": True}}),
     ],
-)
-def test_windows_pod_is_left_alone_however_it_says_so(spec: dict[str, Any], reason: str) -> None:
-    assert decided(a_pod(spec=spec)) == reason
-
-
-def test_container_with_windows_options_makes_a_windows_pod() -> None:
-    assert decided(a_pod(securityContext={"windowsOptions": {"hostProcess": True}})) == "WindowsPod"
-
-
-@pytest.mark.parametrize(
-    "thing", [{"kind": "Deployment", "apiVersion": "apps/v1"}, [], None, "pod", {"apiVersion": "v2"}]
-)
-def test_object_that_is_no_pod_is_left_alone(thing: Any) -> None:
-    assert decided(thing) == "NotAPod"
-
-
-@pytest.mark.parametrize(
-    ("command", "args"),
-    [
-        (["hab", "sup", "run", "core/redis"], []),
-        (["/bin/hab", "run", "core/redis"], []),
-        (["/bin/sh", "-c", "exec hab sup run core/redis"], []),
-        (["/hab/pkgs/core/hab-launcher/1/2/bin/hab-launch", "run"], []),
-        (["hab"], ["sup", "run", "core/redis"]),
-        (["hab", "sup"], ["run", "core/redis"]),
-        (["/bin/sh", "-c"], ["exec hab sup run core/redis"]),
+    "Injected": [
+        a_pod(spec={"os": {"name": "linux"}, "nodeSelector": {"beta.kubernetes.io/os": "linux"}}),
+        a_pod(spec=on_nodes(WINDOWS, LINUX)),
+        a_pod(spec={"securityContext": {"windowsOptions": {}}}),
+        a_pod(with_redis(inject="")),
     ],
-)
-def test_hand_written_supervisor_is_left_alone(command: list[str], args: list[str]) -> None:
-    assert decided(a_pod(command=command, args=args)) == "HandWrittenSupervisor"
+    "HandWrittenSupervisor": [
+        a_pod(command=["hab", "sup", "run", "core/redis"]),
+        a_pod(command=["/bin/hab", "run", "core/redis"]),
+        a_pod(command=["/bin/sh", "-c", "exec hab sup run core/redis"]),
+        a_pod(command=["/hab/pkgs/core/hab-launcher/1/2/bin/hab-launch", "run"]),
+        a_pod(command=["hab"], args=["sup", "run", "core/redis"]),
+        a_pod(command=["hab", "sup"], args=["run", "core/redis"]),
+        a_pod(command=["/bin/sh", "-c"], args=["exec hab sup run core/redis"]),
+    ],
+    "NotAPod": [{"kind": "Deployment", "apiVersion": "apps/v1"}, [], None, "pod", {"apiVersion": "v2"}],
+    "NotAnnotated": [
+        a_pod({"inject": ""}),
+        a_pod({}, args=["-v"] * ITEMS),
+        *({}, {"metadata": None}, {"metadata": {"annotations": None}}, {"spec": None}, {"spec": []}),
+    ],
+}
 
 
-def test_command_that_starts_something_else_is_not_taken_for_a_supervisor() -> None:
-    assert decided(a_pod(command=["/bin/serve"], args=["run", "core/redis"])) == "Invalid"
+@pytest.mark.parametrize(("reason", "pod"), [(reason, pod) for reason, pods in REASONS.items() for pod in pods])
+def test_reason_follows_from_the_pod(reason: str, pod: Any) -> None:
+    assert decided(pod) == reason
 
 
-def test_empty_inject_counts_as_not_set() -> None:
-    assert decided(a_pod(with_redis(inject=""))) == "Injected"
-    assert decided(a_pod({"inject": ""})) == "NotAnnotated"
+def test_skipped_pod_gets_a_suggestion_for_a_misspelled_annotation() -> None:
+    [warning] = inject(a_pod({"servce": "redis"})).warnings
+    assert warning == "habitat.sh/servce is unknown and has no effect; did you mean habitat.sh/service?"
 
 
-def test_every_reason_has_a_sentence_and_a_stable_code() -> None:
-    codes = [r.code for r in Reason]
-    assert len(set(codes)) == len(codes)
-    assert all(r.sentence.endswith(".") and r.code.isalpha() for r in Reason)
-
-
-@pytest.mark.parametrize(
-    "pod", [{}, {"metadata": None}, {"metadata": {"annotations": None}}, {"spec": None}, {"spec": []}]
-)
-def test_empty_and_half_empty_objects_are_not_annotated(pod: dict[str, Any]) -> None:
-    assert decided(pod) == "NotAnnotated"
-
-
-def test_misspelled_annotation_is_named_with_the_right_one_although_the_pod_is_left_alone() -> None:
-    outcome = inject(a_pod({"servce": "redis"}))
-    assert outcome.reason is Reason.NOT_ANNOTATED
-    assert outcome.warnings == ("habitat.sh/servce is unknown and has no effect; did you mean habitat.sh/service?",)
-
-
-def test_pod_with_nothing_of_ours_is_never_compared_with_our_names(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_skipped_pod_costs_no_comparison_of_foreign_annotations(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("webhook.annotations.layers.nearest", lambda *_: pytest.fail("a foreign name was compared"))
     pod = a_pod({})
     pod["metadata"]["annotations"] = {f"example.com/servce-{n}": "redis" for n in range(1000)}

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.making import a_pod, injected, with_redis
-from webhook.annotations.demands import Demand
+from tests.unit.making import a_pod, in_shop, injected, with_redis
 from webhook.annotations.options import BY_NAME, REGISTRY, Option
 from webhook.annotations.problems import Problem
 from webhook.annotations.situation import Layer
@@ -13,23 +12,12 @@ from webhook.inject import Outcome, Reason, Rules, Situation, inject
 from webhook.inject.defaults import drop_conflicting
 
 
-def under(*demands: Demand, **defaults: str) -> Situation:
-    """A namespace with defaults; underscores stand for dashes."""
-    values = {name.replace("_", "-"): value for name, value in defaults.items()}
-    return Situation(namespace="shop", rules=Rules(defaults=(Layer("namespace shop", values),), demands=demands))
-
-
 @pytest.mark.parametrize(
     ("pod", "name", "value", "why"),
     [
         ({"peer": "10.0.0.1"}, "ring-key", "managed", "managed keys are not available with discovery external"),
         ({"discovery": "none"}, "ring-key", "managed", "managed keys are not available with discovery none"),
-        (
-            {"discovery": "none"},
-            "topology",
-            "leader",
-            "a Supervisor with discovery none has no peers to elect a leader",
-        ),
+        ({"discovery": "none"}, "topology", "leader", "a Supervisor with discovery none has no peers to elect"),
         ({"http-port": "7000"}, "gossip-port", "7000", "7000 is also the value of habitat.sh/http-port"),
         ({}, "discovery", "external", "external requires peers, and none are set"),
         ({}, "ring", "shared.infra", '"shared.infra" is a ring in namespace infra that is not shared'),
@@ -40,7 +28,7 @@ def test_default_that_would_make_the_pod_fail_is_ignored_and_others_hold(
     pod: dict[str, str], name: str, value: str, why: str
 ) -> None:
     defaults = {"channel": "stable", name: value, "org": "acme"}
-    _, outcome = injected(a_pod(with_redis() | pod), under(**defaults))
+    _, outcome = injected(a_pod(with_redis() | pod), in_shop(**defaults))
     assert outcome.spec is not None
     assert (outcome.spec.options.channel, outcome.spec.options.org) == ("stable", "acme")
     assert BY_NAME[name].field not in {field for field, by in outcome.spec.sources.items() if by == "namespace shop"}
@@ -68,13 +56,8 @@ def test_empty_value_turns_every_weaker_default_off(option: Option) -> None:
         assert option.field not in outcome.spec.sources
 
 
-def test_secret_called_none_is_warned_of() -> None:
-    _, outcome = injected(a_pod(with_redis(gateway_auth_secret="none")))
-    assert "habitat.sh/gateway-auth-secret: none is read as the name of an object" in outcome.warnings[0]
-
-
-def test_pod_that_fails_by_itself_hears_of_its_own_mistakes_alone() -> None:
-    outcome = inject(a_pod(with_redis(discovery="none", group="a b")), under(topology="leader"))
+def test_refusal_names_only_the_pods_own_mistakes() -> None:
+    outcome = inject(a_pod(with_redis(discovery="none", group="a b")), in_shop(topology="leader"))
     assert [problem.where for problem in outcome.problems] == ["habitat.sh/group"]
 
 
@@ -82,27 +65,25 @@ def test_defaults_that_need_each_other_stay_together() -> None:
     events = {"url": "automate:4222", "application": "shop", "environment": "lab", "token_secret": "token"}
     defaults = {f"event_stream_{name}": value for name, value in events.items()}
     pod = a_pod(with_redis(discovery="none", http_port="7000"))
-    _, outcome = injected(pod, under(gossip_port="7000", **defaults, topology="leader"))
+    _, outcome = injected(pod, in_shop(gossip_port="7000", **defaults, topology="leader"))
     assert outcome.spec is not None
     assert outcome.spec.options.event_stream_url == "automate:4222"
 
 
-def test_search_for_misfits_is_bounded() -> None:
-    """Each attempt costs as much as an injection, and whoever writes the namespace chooses how many defaults it has."""
+@pytest.mark.parametrize(
+    ("size", "text", "most"),
+    [(1000, "x", 12), (100_000, "x", 1), (1000, "x" * 10_000, 1)],
+    ids=["small", "large pod", "long defaults"],
+)
+def test_search_for_conflicts_is_bounded(size: int, text: str, most: int) -> None:
+    """Each attempt costs as much as an injection, and a tenant can choose how many defaults a namespace has."""
     attempts = []
 
     def attempt(layers: tuple[Layer, ...]) -> Outcome:
         attempts.append(layers)
-        said = [name for layer in layers for name in layer.values]
-        return Outcome(Reason.INVALID, [], problems=tuple(Problem(name, "it is wrong", "") for name in said))
+        names = [name for layer in layers for name in layer.values]
+        return Outcome(Reason.INVALID, [], problems=tuple(Problem(name, "it is wrong", "") for name in names))
 
-    every = (Layer("namespace shop", dict.fromkeys(BY_NAME, "x")),)
-    assert drop_conflicting(attempt(every), every, 1000, attempt).problems == ()
-    assert len(attempts) <= 13
-    attempts.clear()
-    assert drop_conflicting(attempt(every), every, 100_000, attempt).problems == ()
-    assert len(attempts) == 2, "a large pod is tried once more"
-    attempts.clear()
-    long = (Layer("namespace shop", dict.fromkeys(BY_NAME, "x" * 10_000)),)
-    assert drop_conflicting(attempt(long), long, 1000, attempt).problems == ()
-    assert len(attempts) == 2, "long defaults count, too"
+    every = (Layer("namespace shop", dict.fromkeys(BY_NAME, text)),)
+    assert drop_conflicting(attempt(every), every, size, attempt).problems == ()
+    assert len(attempts) <= 1 + most

@@ -1,4 +1,4 @@
-"""What goes into a pod, part by part, and how the user's own settings win."""
+"""Pods that are refused, pods that get a warning, and similar pods that get neither."""
 
 from __future__ import annotations
 
@@ -6,203 +6,186 @@ from typing import Any
 
 import pytest
 
-from tests.unit.making import PEERS, a_pod, injected, problems, with_redis
-from webhook.inject import Situation, apply, inject, uninject
+from tests.unit.making import a_pod, injected, problems, variable, with_redis
+from webhook.inject import Pod
+from webhook.inject.budget import ANNOTATIONS, CONTAINERS, ITEMS
 
-# environment ----------------------------------------------------------------------------------------------------------
+HEALTH = {"httpGet": {"path": "/services/redis/default/health", "port": 9631}}
+BY_NAME = {"httpGet": HEALTH["httpGet"] | {"port": "status"}}
+BIND = "db:postgresql.default"
+STREAM = with_redis(
+    event_stream_url="nats://a:4222", event_stream_environment="production", event_stream_token_secret="token"
+)
+DNS, CUSTOM = with_redis(discovery="dns"), with_redis(entrypoint="custom")
 
 
-def test_users_listen_address_moves_ports_and_probes() -> None:
-    container, _ = injected(a_pod(env=[{"name": "HAB_LISTEN_HTTP", "value": "0.0.0.0:8080"}]))
-    assert container["readinessProbe"]["httpGet"]["port"] == 8080
-    by_flag, outcome = injected(a_pod(with_redis(http_port="7000"), args=["--listen-http=0.0.0.0:8081"]))
-    assert by_flag["livenessProbe"]["httpGet"]["port"] == 8081
-    assert {p["containerPort"] for p in by_flag["ports"]} == {9638, 8081}
-    assert any("overrides the annotation habitat.sh/http-port" in w for w in outcome.warnings)
+def named(*names: str) -> Pod:
+    return a_pod(spec={"containers": [{"name": name} for name in names]})
+
+
+def labeled(name: str, value: str) -> Pod:
+    pod = a_pod(with_redis(topology="leader"))
+    pod["metadata"]["labels"] = {f"habitat.sh/{name}": value}
+    return pod
+
+
+def beside(kind: str, port: dict[str, Any], *, moved: str = "", **fields: str) -> Pod:
+    """A pod with another container, which declares a port. moved: the option of a port that is set to another one."""
+    pod = a_pod(with_redis(container="app") | ({moved: "9700"} if moved else {}))
+    pod["spec"].setdefault(kind, []).append({"name": "metrics", "image": "exporter", "ports": [port], **fields})
+    return pod
+
+
+def script(text: str) -> Pod:
+    return a_pod(CUSTOM, command=["/bin/sh", "-c", text])
+
+
+def text_only(value: object) -> str:
+    return value if isinstance(value, str) else ""
+
+
+PROBLEMS = [
+    # annotations that contradict each other
+    (a_pod(with_redis(data_claim="a", data_volume="b")), "habitat.sh/data-volume: data-claim is also set"),
+    (a_pod(with_redis(package="core/postgresql")), 'habitat.sh/service: "redis", but habitat.sh/package is'),
+    *(
+        (a_pod(with_redis(peer="10.0.0.1", discovery=kind)), "habitat.sh/peer: peers are set, but")
+        for kind in ("managed", "none", "dns")
+    ),
+    (a_pod(with_redis(discovery="external")), "habitat.sh/discovery: external requires peers"),
+    (a_pod(with_redis(http_port="7000", ctl_port="7000")), "habitat.sh/ctl-port: 7000 is also"),
+    (a_pod(with_redis(gossip_port="9631")), "habitat.sh/gossip-port: 9631 is also"),
+    (a_pod(with_redis(bind="db:a.b db:c.d")), "habitat.sh/bind: the bind db has two providers"),
+    (a_pod(STREAM), "habitat.sh/event-stream-application: it is missing"),
+    (a_pod(with_redis(service="license", config="a = 1")), "HAB_LICENSE, which the Supervisor uses itself"),
+    # an invalid value is not also reported as missing
+    (a_pod(STREAM | {"event-stream-application": "my shop"}), 'habitat.sh/event-stream-application: "my shop"'),
+    (a_pod(with_redis(discovery="external", peer="[::1]:9638")), 'habitat.sh/peer: "[::1]:9638" is not'),
+    # values
+    (a_pod(with_redis(config="a = 1\nb = [1,\nc = }")), "line 3 column"),
+    (a_pod(with_redis(config="a = 1\nb =")), "line 2 column"),
+    (a_pod(with_redis(config="[1, 2]")), "the TOML is invalid"),
+    (a_pod(with_redis(config="a = '" + "x" * 200_000)), "Linux allows 131071 bytes"),
+    (a_pod(with_redis(bind=",".join(f"bad{i}" for i in range(200)))), "and 197 more"),
+    # the pod's own parts
+    (a_pod(with_redis(data_volume="data")), 'no volume "data"'),
+    (a_pod(with_redis(container="a"), spec={"initContainers": [{"name": "a"}]}), "must end before the pod starts"),
+    (a_pod(command=["/bin/serve"], args=["run", "core/redis"]), "own command replaces the image's entrypoint"),
+    (a_pod(env=[variable("T", "e")], args=["--group=a", "--group=$(T)"]), "--group is set twice"),
+    (a_pod(args=["run", "--no-color"]), "`run` without a package"),
+    (a_pod(args=["--key=/k"]), "--key needs --certs"),
+    (a_pod(args=["--certs=/c"]), "--certs needs --key"),
+    (a_pod(args=["--ca-certs=/c"]), "--ca-certs needs --certs"),
+    (labeled("ring", "other"), 'metadata.labels[habitat.sh/ring]: it is "other"'),
+    # labels that the controller trusts, or that a policy limits through their annotations
+    (labeled("leader", "true"), "metadata.labels[habitat.sh/leader]: the controller sets this label"),
+    (labeled("leader-appointment", "none"), "remove the label, or set the annotation habitat.sh/leader-appointment"),
+    (labeled("leader-unhealthy-after", "5"), "metadata.labels[habitat.sh/leader-unhealthy-after]: the webhook sets"),
+    # beyond the budget (docs/security.md)
+    (a_pod(args=["-v"] * ITEMS), f"at most {ITEMS} are allowed"),
+    (a_pod(with_redis(config="#" * ANNOTATIONS)), f"Kubernetes allows {ANNOTATIONS} bytes"),
+    (named(*map(str, range(CONTAINERS + 1))), f"at most {CONTAINERS} are allowed"),
+    (named("app", "app"), '"app" is too long or used twice'),
+    (named("a" * 100_000), "is too long or used twice"),
+]
+
+
+@pytest.mark.parametrize(("pod", "text"), PROBLEMS, ids=text_only)
+def test_inject_reports_one_short_problem(pod: Pod, text: str) -> None:
+    [problem] = problems(pod)
+    assert text in problem
+    assert len(problem) < 600
 
 
 @pytest.mark.parametrize("name", ["HAB_RING_KEY", "HAB_LISTEN_GOSSIP", "HAB_LISTEN_HTTP", "HAB_LISTEN_CTL"])
-def test_empty_variable_that_stops_the_supervisor_is_refused(name: str) -> None:
-    assert f"{name} is empty" in problems(a_pod(env=[{"name": name, "value": ""}]))[-1]
+def test_inject_refuses_an_empty_variable_that_stops_the_supervisor(name: str) -> None:
+    assert f"{name} is empty" in problems(a_pod(env=[variable(name, "")]))[-1]
+
+
+WARNINGS = [
+    (a_pod(with_redis(gateway_auth_secret="none")), "gateway-auth-secret: none is read as the name of an object"),
+    (a_pod(with_redis(discovery="managed"), args=["--peer", "a"]), "overrides the annotation habitat.sh/discovery"),
+    (a_pod(with_redis(http_port="7000"), args=["--listen-http=0.0.0.0:1"]), "overrides the annotation habitat.sh/http"),
+    (a_pod(args=["--verbose"]), "args[0] is not a flag"),
+    (a_pod(CUSTOM, command=["/entry.sh"], args=["--strategy=x"]), "--strategy has an invalid value"),
+    (script("exec hab sup run core/redis --group blue"), 'add "$@"'),
+    (a_pod(env=[variable("HAB_REDIS", "a = = 1")]), "env HAB_REDIS is neither TOML nor"),
+    (a_pod(env=[variable("HAB_KEEP_LATEST_PACKAGES", "x")]), "env HAB_KEEP_LATEST_PACKAGES is not a whole number"),
+    (a_pod(spec={"restartPolicy": "Never"}), "restartPolicy Never"),
+    (a_pod(spec={"shareProcessNamespace": True}), "process namespace"),
+    (a_pod(DNS, spec={"hostNetwork": True}), "set dnsPolicy: ClusterFirstWithHostNet"),
+    (a_pod(DNS, spec={"hostNetwork": True, "dnsPolicy": "ClusterFirst"}), "set dnsPolicy: ClusterFirstWithHostNet"),
+    (a_pod(DNS, spec={"dnsPolicy": "Default"}), "set dnsPolicy: ClusterFirstWithHostNet"),
+    *(
+        (a_pod(volumeMounts=[{"name": "v", "mountPath": path}]), f"a volume at {path} ")
+        for path in ("/hab", "/hab/pkgs", "/hab/sup")
+    ),
+    # All containers of a pod share one network, so the second one to listen on a port fails.
+    (beside("containers", {"containerPort": 9631}), "metrics also uses port 9631/TCP: set habitat.sh/http-port"),
+    (beside("containers", {"containerPort": 9638, "protocol": "UDP"}), "9638/UDP: set habitat.sh/gossip-port"),
+    (beside("containers", {"containerPort": 9632, "protocol": "TCP"}), "9632/TCP: set habitat.sh/ctl-port"),
+    (beside("initContainers", {"containerPort": 9631}, restartPolicy="Always"), "set habitat.sh/http-port"),
+    (a_pod(ports=[{"name": "status", "containerPort": 6379}], readinessProbe=BY_NAME), "the gateway listens on 9631"),
+    (a_pod(with_redis(gateway_auth_secret="g"), readinessProbe=HEALTH), "readinessProbe does not send the gateway's"),
+    # The service's health is 500 while it waits for a leader or for its binds.
+    (a_pod(with_redis(topology="leader"), livenessProbe=HEALTH), "the container's livenessProbe kills a pod"),
+    (a_pod(with_redis(bind=BIND), startupProbe=HEALTH), "the container's startupProbe kills a pod"),
+]
+
+
+@pytest.mark.parametrize(("pod", "text"), WARNINGS, ids=text_only)
+def test_inject_warns_once(pod: Pod, text: str) -> None:
+    _, outcome = injected(pod)
+    assert sum(text in warning for warning in outcome.warnings) == 1, outcome.warnings
+
+
+HARMLESS = [
+    a_pod(with_redis(config="a = '" + "x" * 130_000 + "'")),
+    a_pod(with_redis(config='{"a": 1}')),
+    a_pod(env=[variable("HAB_REDIS", '{"a": 1}')]),
+    a_pod(env=[variable("HAB_LICENSE", "accept-no-persist")]),
+    a_pod({"service": "redis"}, env=[variable("HAB_LICENSE", "accept-no-persist")]),
+    a_pod(args=["-v"]),
+    script('exec /init.sh "$@"'),
+    script('exec hab sup run core/redis "${@}"'),
+    script("exec hab sup run core/redis $*"),
+    a_pod(DNS),
+    a_pod(DNS, spec={"dnsPolicy": "ClusterFirst"}),
+    a_pod(spec={"dnsPolicy": "Default"}),
+    beside("initContainers", {"containerPort": 9631}),
+    beside("containers", {"containerPort": 9631, "protocol": "UDP"}),
+    beside("containers", {"containerPort": 9631}, moved="http-port"),
+    beside("containers", {"containerPort": 9638, "protocol": "UDP"}, moved="gossip-port"),
+    beside("containers", {"containerPort": 9632}, moved="ctl-port"),
+    a_pod(ports=[{"name": "status", "containerPort": 9631}], readinessProbe=BY_NAME),
+    a_pod(with_redis(bind=BIND, binding_mode="relaxed"), livenessProbe=HEALTH),
+    a_pod(with_redis(topology="leader"), readinessProbe=HEALTH),
+    a_pod(livenessProbe=HEALTH),
+]
+
+
+@pytest.mark.parametrize("pod", HARMLESS)
+def test_inject_does_not_warn(pod: Pod) -> None:
+    assert injected(pod)[1].warnings == ()
+
+
+def test_inject_does_not_warn_of_dns_that_host_network_keeps() -> None:
+    [warning] = injected(a_pod(DNS, spec={"hostNetwork": True, "dnsPolicy": "ClusterFirstWithHostNet"}))[1].warnings
+    assert warning.startswith("hostNetwork: ")
 
 
 @pytest.mark.parametrize("value", ["", "yes", "deny"])
-def test_variable_that_does_not_accept_the_license_is_warned_of(value: str) -> None:
+@pytest.mark.parametrize("annotations", [{"service": "redis"}, with_redis()])
+def test_inject_warns_of_a_variable_that_does_not_accept_the_license(annotations: dict[str, str], value: str) -> None:
     """The variable stays, so an annotation would not help."""
-    for said in ({"service": "redis"}, with_redis()):
-        _, outcome = injected(a_pod(said, env=[{"name": "HAB_LICENSE", "value": value}]))
-        [warning] = [w for w in outcome.warnings if "exits with 1" in w]
-        assert warning.startswith("env HAB_LICENSE does not accept Chef's license")
-        _, corrected = injected(a_pod(said, env=[{"name": "HAB_LICENSE", "value": "accept-no-persist"}]))
-        assert not corrected.warnings
+    _, outcome = injected(a_pod(annotations, env=[variable("HAB_LICENSE", value)]))
+    [warning] = [w for w in outcome.warnings if "exits with 1" in w]
+    assert warning.startswith("env HAB_LICENSE does not accept Chef's license")
 
 
-def test_no_message_holds_the_value_of_a_variable() -> None:
-    variables = [{"name": n, "value": v} for n, v in {"PW": "swordfish", "URL": "https://me:hunter2@b"}.items()]
-    many = (
-        ["--url=$(URL)", "--group=$(PW)", "--$(PW)"],
-        ["run", "core/$(PW)"],
-        ["$(PW)"],
-        ["--group=a $(PW)"],
-        ["--bind=$(PW)"],
-    )
-    for args in (*many, ["--listen-http=$(PW)"], ["--org=$(PW)", "core/$(PW)"]):
-        outcome = inject(
-            a_pod(with_redis(group="x", channel="stable", builder_url="https://b"), args=args, env=variables)
-        )
-        said = repr((outcome.warnings, outcome.message()))
-        assert "swordfish" not in said
-        assert "hunter2" not in said
-
-
-# configuration, files, data -------------------------------------------------------------------------------------------
-
-
-def test_data_volume_must_exist_or_come_from_a_claim_template() -> None:
-    pod = a_pod(with_redis(data_volume="data"))
-    [said] = problems(pod)
-    assert 'no volume "data"' in said
-    _, outcome = injected(pod, Situation(claim_templates=frozenset({"data"})))
-    assert apply(pod, outcome.operations)["spec"]["securityContext"] == {"fsGroup": 42}
-
-
-def test_users_mount_of_the_same_volume_may_end_with_a_slash() -> None:
-    own = [{"name": "data", "mountPath": "/hab/svc/redis/data/"}]
-    volumes = {"volumes": [{"name": "data", "emptyDir": {}}]}
-    container, _ = injected(a_pod(with_redis(data_volume="data"), spec=volumes, volumeMounts=own))
-    assert [m for m in container["volumeMounts"] if m["name"] == "data"] == own
-
-
-# target ---------------------------------------------------------------------------------------------------------------
-
-
-def many(*names: str) -> dict[str, Any]:
-    return {"containers": [{"name": n, "image": "i"} for n in names]}
-
-
-def test_target_by_annotation_then_by_kubectls_default() -> None:
-    _, named = injected(a_pod(with_redis(container="b"), spec=many("a", "b")))
-    assert named.container == "b"
-    default = with_redis() | {"kubectl.kubernetes.io/default-container": "a"}
-    assert injected(a_pod(default, spec=many("a", "b")))[1].container == "a"
-
-
-def test_ambiguous_target_lists_the_containers() -> None:
-    [said] = problems(a_pod(spec=many("a", "b")))
-    assert said.endswith("set it to one of: a, b")
-    assert "no container" in problems(a_pod(with_redis(container="c"), spec=many("a", "b")))[0]
-
-
-def test_plain_init_container_is_never_the_target() -> None:
-    spec = {"initContainers": [{"name": "setup", "image": "i"}]}
-    [said] = problems(a_pod(with_redis(container="setup"), spec=spec))
-    assert "must end before the pod starts" in said
-
-
-# membership, record, again --------------------------------------------------------------------------------------------
-
-
-def test_labels_are_complete_and_a_foreign_value_is_a_problem() -> None:
-    pod = a_pod(with_redis(topology="leader", ring="r", group="g"))
-    _, outcome = injected(pod)
-    labels = apply(pod, outcome.operations)["metadata"]["labels"]
-    said = {"ring": "r", "service": "redis", "group": "g", "topology": "leader"}
-    assert labels == {f"habitat.sh/{name}": value for name, value in said.items()}
-    pod["metadata"]["labels"] = {"habitat.sh/ring": "other"}
-    assert problems(pod)[0].startswith("metadata.labels[habitat.sh/ring]:")
-
-
-def test_new_pod_must_not_have_the_label_of_a_leader() -> None:
-    """A Service that selects the label would lead to all pods of such a template."""
-    pod = a_pod(with_redis(topology="leader"))
-    pod["metadata"]["labels"] = {"habitat.sh/leader": "true"}
-    assert problems(pod)[0].startswith("metadata.labels[habitat.sh/leader]: the controller sets this label")
-
-
-def test_template_copied_from_a_live_pod_is_injected_anew() -> None:
-    pod = a_pod(with_redis(group="old"))
-    live = apply(pod, inject(pod).operations)
-    live["metadata"]["labels"]["habitat.sh/leader"] = "true"
-    live["metadata"]["annotations"] |= {"habitat.sh/group": "new", "habitat.sh/peers": "10.0.0.9\n"}
-    container, outcome = injected(live)
-    assert container["args"].count("--group=new") == 1
-    assert "--group=old" not in container["args"]
-    assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/new/health"
-    after = apply(live, outcome.operations)
-    assert after["metadata"]["annotations"]["habitat.sh/peers"] == ""
-    assert after["metadata"]["labels"]["habitat.sh/group"] == "new"
-    assert any("was set on a new pod" in w for w in outcome.warnings)
-    assert inject(after).reason.code == "AlreadyCurrent"
-
-
-def test_defaults_filled_in_between_do_not_cause_a_second_patch() -> None:
-    pod = a_pod()
-    live = apply(pod, inject(pod).operations)
-    app = live["spec"]["containers"][0]
-    for variable in app["env"]:
-        if "fieldRef" in variable.get("valueFrom", {}):
-            variable["valueFrom"]["fieldRef"]["apiVersion"] = "v1"
-    app["livenessProbe"]["successThreshold"] = 1
-    live["spec"]["volumes"][0]["downwardAPI"]["defaultMode"] = 420
-    assert inject(live).reason.code == "AlreadyCurrent"
-
-
-def test_uninject_gives_back_what_was_there() -> None:
-    every = with_redis(ring_key="k", config="a = 1", config_map="c", files_secret="f", data_volume="v", org="o")
-    pod = a_pod(
-        every,
-        spec={"volumes": [{"name": "v", "emptyDir": {}}], "securityContext": {}},
-        args=["-v"],
-        env=[],
-        livenessProbe=None,
-    )
-    assert uninject(apply(pod, inject(pod).operations)) == pod
-    bare = a_pod()
-    assert uninject(bare) is bare
-
-
-def test_forged_record_does_not_stop_an_injection() -> None:
-    for text in ("{}", "not json", '{"version":1}', "null", '{"version":"9","container":"app","digest":"0"}'):
-        container, _ = injected(a_pod(with_redis() | {"injected": text}))
-        assert PEERS in container["args"]
-
-
-# surroundings ---------------------------------------------------------------------------------------------------------
-
-
-@pytest.mark.parametrize(
-    ("spec", "said"),
-    [
-        ({"hostNetwork": True}, "hostNetwork"),
-        ({"restartPolicy": "Never"}, "restartPolicy Never"),
-        ({"shareProcessNamespace": True}, "process namespace"),
-    ],
-)
-def test_pods_that_work_otherwise_than_expected_are_warned_of(spec: dict[str, Any], said: str) -> None:
-    _, outcome = injected(a_pod(spec=spec))
-    assert any(said in w for w in outcome.warnings)
-
-
-@pytest.mark.parametrize(
-    ("spec", "warned"),
-    [
-        ({"hostNetwork": True}, True),
-        ({"hostNetwork": True, "dnsPolicy": "ClusterFirst"}, True),
-        ({"hostNetwork": True, "dnsPolicy": "ClusterFirstWithHostNet"}, False),
-        ({"dnsPolicy": "Default"}, True),
-        ({"dnsPolicy": "ClusterFirst"}, False),
-        ({}, False),
-    ],
-)
-def test_pod_that_needs_the_clusters_dns_and_does_not_use_it_is_warned_of(spec: dict[str, Any], warned: bool) -> None:
-    _, outcome = injected(a_pod(with_redis(discovery="dns"), spec=spec))
-    assert any("dnsPolicy: ClusterFirstWithHostNet" in w for w in outcome.warnings) is warned
-    _, managed = injected(a_pod(spec=spec))
-    assert not any("dnsPolicy" in w for w in managed.warnings)
-
-
-def test_warnings_fit_into_120_characters() -> None:
-    odd = with_redis(ring="r" * 50, update_strategy="rolling", shutdown_timeout="100", discovery="none")
-    pod = a_pod(odd | {"x" * 300: "y"}, args=["--" + "z" * 300, "--event-stream-site=a b"], spec={"hostNetwork": True})
-    outcome = inject(pod)
+def test_inject_limits_the_number_and_length_of_warnings() -> None:
+    _, outcome = injected(a_pod(with_redis() | {f"zz{i}": "x" for i in range(200)}))
+    assert len(outcome.warnings) == 6
+    assert "195 more" in outcome.warnings[-1]
+    _, outcome = injected(beside("containers", {"containerPort": 9631, "protocol": "TCP"}, name="m" * 63))
     assert max(map(len, outcome.warnings)) == 120

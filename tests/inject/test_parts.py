@@ -1,101 +1,89 @@
-"""Ports and probes, and how those of the user win."""
+"""The target container, its ports, probes and mounts, and how the user's own take precedence."""
 
 from __future__ import annotations
 
+import subprocess
+from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.unit.making import a_pod, env, injected, problems, with_redis
+from tests.unit.making import a_pod, env, from_secret, injected, problems, variable, with_redis
 from webhook.inject import EngineSettings, Situation
 
 
-def test_ports_that_are_there_are_not_added_again() -> None:
-    users = [{"containerPort": 9631}, {"containerPort": 9638, "protocol": "UDP", "name": "gossip"}]
-    container, _ = injected(a_pod(ports=users))
-    assert container["ports"] == [*users, {"name": "hab-gossip-tcp", "containerPort": 9638, "protocol": "TCP"}]
+def test_target_is_the_annotated_container_before_the_default_of_kubectl() -> None:
+    spec = {"containers": [{"name": name, "image": "i"} for name in "ab"]}
+    default = with_redis() | {"kubectl.kubernetes.io/default-container": "a"}
+    assert injected(a_pod(default, spec=spec))[1].container == "a"
+    assert injected(a_pod(default | {"container": "b"}, spec=spec))[1].container == "b"
 
 
-def test_users_port_under_our_name_is_a_problem() -> None:
-    [said] = problems(a_pod(ports=[{"containerPort": 80, "name": "hab-http"}]))
-    assert "hab-http" in said
+def test_mount_of_the_same_volume_may_end_with_a_slash() -> None:
+    own = [{"name": "data", "mountPath": "/hab/svc/redis/data/"}]
+    volumes = {"volumes": [{"name": "data", "emptyDir": {}}]}
+    container, _ = injected(a_pod(with_redis(data_volume="data"), spec=volumes, volumeMounts=own))
+    assert [m for m in container["volumeMounts"] if m["name"] == "data"] == own
 
 
-@pytest.mark.parametrize(
-    ("kind", "port", "option"),
-    [
-        ("containers", {"containerPort": 9631}, "http-port"),
-        ("containers", {"containerPort": 9638, "protocol": "UDP"}, "gossip-port"),
-        ("containers", {"containerPort": 9632, "protocol": "TCP"}, "ctl-port"),
-        ("native", {"containerPort": 9631}, "http-port"),
-        ("initContainers", {"containerPort": 9631}, ""),
-        ("containers", {"containerPort": 9631, "protocol": "UDP"}, ""),
-        ("containers", {"containerPort": 9121}, ""),
-    ],
-)
-def test_port_that_another_container_has_is_warned_of(kind: str, port: dict[str, Any], option: str) -> None:
-    """All containers of a pod share one network, so the second one to listen on a port fails."""
-    metrics = {"name": "metrics", "image": "exporter", "ports": [port]}
-    if kind == "native":
-        kind, metrics["restartPolicy"] = "initContainers", "Always"
-    pod = a_pod(with_redis(container="app"))
-    pod["spec"].setdefault(kind, []).append(metrics)
-    _, outcome = injected(pod)
-    said = [w for w in outcome.warnings if "container metrics also uses port" in w]
-    assert [w.endswith(f": set habitat.sh/{option}") for w in said] == [True] * bool(option)
-    if option:
-        pod["metadata"]["annotations"][f"habitat.sh/{option}"] = "9700"
-        _, moved = injected(pod)
-        assert not any("also uses port" in w for w in moved.warnings)
+@pytest.mark.parametrize(("probes", "fields"), [("none", []), ("startup", ["startupProbe"])])
+def test_probes_are_those_of_the_annotation(probes: str, fields: list[str]) -> None:
+    container, _ = injected(a_pod(with_redis(probes=probes)))
+    assert [name for name in container if name.endswith("Probe")] == fields
 
 
-@pytest.mark.parametrize(
-    ("users", "listens", "probe"),
-    [
-        (None, "[::]:9631", "httpGet"),
-        ("[::]:9631", "[::]:9631", "httpGet"),
-        ("0.0.0.0:9631", "0.0.0.0:9631", "exec"),
-    ],
-)
-def test_kubelet_can_probe_a_pod_whose_first_address_is_ipv6(users: str | None, listens: str, probe: str) -> None:
-    own = [{"name": "HAB_LISTEN_HTTP", "value": users}] if users else []
-    container, _ = injected(a_pod(env=own), Situation(settings=EngineSettings(ipv6=True)))
-    assert env(container)["HAB_LISTEN_HTTP"] == listens
+@pytest.mark.parametrize(("own", "probe"), [(None, "httpGet"), ("[::]:9631", "httpGet"), ("0.0.0.0:9631", "exec")])
+def test_probes_reach_a_pod_whose_first_address_is_ipv6(own: str | None, probe: str) -> None:
+    pod = a_pod(env=[variable("HAB_LISTEN_HTTP", own)] if own else [])
+    container, _ = injected(pod, Situation(settings=EngineSettings(ipv6=True)))
+    assert env(container)["HAB_LISTEN_HTTP"] == (own or "[::]:9631")
     assert all(probe in container[f"{name}Probe"] for name in ("readiness", "startup", "liveness"))
 
 
-def test_users_probe_stays_and_none_means_none() -> None:
-    mine = {"tcpSocket": {"port": 6379}}
-    container, _ = injected(a_pod(readinessProbe=mine))
-    assert container["readinessProbe"] == mine
-    bare, _ = injected(a_pod(with_redis(probes="none")))
-    assert not any(name.endswith("Probe") for name in bare)
-    only, _ = injected(a_pod(with_redis(probes="startup")))
-    assert [name for name in only if name.endswith("Probe")] == ["startupProbe"]
+@pytest.mark.parametrize(
+    ("address", "annotated", "warned"),
+    [("0.0.0.0:$(PORT)", "", False), ("$(S):8631", "", False), ("0.0.0.0:$(S)", "8631", True)],
+)
+@pytest.mark.parametrize("place", ["args", "env"])
+def test_probes_and_ports_follow_an_address_with_variables(
+    place: str, address: str, annotated: str, warned: bool
+) -> None:
+    own: dict[str, list[Any]] = {"env": [variable("PORT", "8631"), from_secret("S")], "args": []}
+    own[place].append(f"--listen-http={address}" if place == "args" else variable("HAB_LISTEN_HTTP", address))
+    container, outcome = injected(a_pod(with_redis(http_port=annotated), **own))
+    assert container["livenessProbe"]["httpGet"]["port"] == 8631
+    assert {port["containerPort"] for port in container["ports"]} == {9638, 8631}
+    assert any("is not known at admission" in warning for warning in outcome.warnings) is warned
 
 
-@pytest.mark.parametrize(("number", "warned"), [(9631, False), (6379, True)])
-def test_users_probe_may_name_the_gateways_port(number: int, warned: bool) -> None:
-    probe = {"httpGet": {"path": "/services/redis/default/health", "port": "status"}}
-    pod = a_pod(ports=[{"name": "status", "containerPort": number}], readinessProbe=probe)
-    _, outcome = injected(pod)
-    assert any("the gateway listens on 9631" in w for w in outcome.warnings) is warned
+def test_probes_follow_a_group_from_a_variable_or_else_its_annotation() -> None:
+    known, unknown = ({"env": [one], "args": ["--group=$(G)"]} for one in (variable("G", "blue"), from_secret("G")))
+    [problem] = problems(a_pod(**unknown))
+    assert "set habitat.sh/group to the same value" in problem
+    for pod in (a_pod(**known), a_pod(with_redis(group="blue"), **unknown)):
+        assert injected(pod)[0]["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
 
 
 @pytest.mark.parametrize(
-    ("annotations", "kind", "warned"),
+    ("listens", "asked"),
     [
-        ({"topology": "leader"}, "livenessProbe", True),
-        ({"bind": "db:postgresql.default"}, "startupProbe", True),
-        ({"bind": "db:postgresql.default", "binding-mode": "relaxed"}, "livenessProbe", False),
-        ({"topology": "leader"}, "readinessProbe", False),
-        ({}, "livenessProbe", False),
+        ("$(IP)", "10.0.0.7"),
+        ("10.0.0.$(LAST)", "10.0.0.7"),
+        ("[$(IP)]", "[10.0.0.7]"),
+        ("$(my.ip)", "10.0.0.8"),
+        ("[$(my.ip)]", "[10.0.0.8]"),
+        ('$(IP)"; touch hacked; "', "10.0.0.8"),
+        ("$(IP)`touch hacked`", "10.0.0.8"),
     ],
 )
-def test_users_probe_that_kills_a_waiting_pod_is_warned_of(
-    annotations: dict[str, str], kind: str, warned: bool
-) -> None:
-    """The service's health is 500 while it waits for a leader or for its binds."""
-    probe = {"httpGet": {"path": "/services/redis/default/health", "port": 9631}}
-    _, outcome = injected(a_pod(with_redis() | annotations, **{kind: probe}))
-    assert any(w.startswith(f"the container's {kind} kills a pod") for w in outcome.warnings) is warned
+def test_exec_probe_finds_an_address_that_only_the_container_knows(tmp_path: Path, listens: str, asked: str) -> None:
+    variables = [*map(from_secret, ("IP", "LAST", "my.ip")), variable("HAB_LISTEN_HTTP", f"{listens}:8631")]
+    container, _ = injected(a_pod(with_redis(gateway_auth_secret="gw"), env=variables))
+    shell, flag, line = container["livenessProbe"]["exec"]["command"]
+    (tmp_path / "wget").write_text('#!/bin/sh\nfor word; do :; done; printf %s "$word"\n')
+    (tmp_path / "wget").chmod(0o755)
+    known = {"PATH": f"{tmp_path}:/usr/bin:/bin", "IP": "10.0.0.7", "LAST": "7", "POD_IP": "10.0.0.8"}
+    done = subprocess.run([shell, flag, line], env=known, cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert (done.stdout, done.stderr) == (f"http://{asked}:8631/", "")
+    assert "$(" not in line, "a command to the shell, and a kubelet replaces it only at times"
+    assert not (tmp_path / "hacked").exists()

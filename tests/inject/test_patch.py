@@ -8,7 +8,7 @@ from typing import Any
 
 import jsonpatch
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 from jsonpath import JSONPatch
 
@@ -37,15 +37,16 @@ def outcome(call: Any) -> Any:
     """The result of an implementation, or that it refused."""
     try:
         return call()
-    except Exception as error:  # noqa: BLE001 -- each library refuses in a way of its own
-        return type(error).__name__ and "refused"
+    except Exception:  # noqa: BLE001 -- each library refuses in a way of its own
+        return "refused"
 
 
+@example(document={}, operations=[{"op": "add", "path": path, "value": {}} for path in ("/a", "/a/b")])
 @given(document=DOCUMENTS, operations=OPERATIONS)
 def test_rehearsal_agrees_with_two_other_implementations(document: Any, operations: list[dict[str, Any]]) -> None:
-    before = copy.deepcopy(document)
+    before = copy.deepcopy((document, operations))
     mine = outcome(lambda: rehearse(document, operations))
-    assert document == before
+    assert (document, operations) == before
     assert mine == outcome(lambda: apply(document, operations))
     assert mine == outcome(lambda: JSONPatch(copy.deepcopy(operations)).apply(copy.deepcopy(document)))
 
@@ -65,12 +66,6 @@ def test_rehearsal_agrees_with_two_other_implementations(document: Any, operatio
 def test_patch_that_does_not_apply_is_an_internal_error(operation: dict[str, Any]) -> None:
     with pytest.raises(PatchError):
         rehearse({"list": [1], "text": "t"}, [operation])
-
-
-def test_values_of_the_patch_are_not_written_into() -> None:
-    operations = [{"op": "add", "path": "/labels", "value": {}}, {"op": "add", "path": "/labels/a", "value": 1}]
-    assert rehearse({}, operations) == {"labels": {"a": 1}}
-    assert operations[0]["value"] == {}
 
 
 @given(st.text())

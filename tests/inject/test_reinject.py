@@ -1,153 +1,197 @@
-"""Injecting into a pod that was edited after it had been injected."""
+"""Pods that were injected before: changed by other webhooks, edited, or copied."""
 
 from __future__ import annotations
 
+import copy
 import json
 from collections.abc import Callable
+from typing import Any
 
 import pytest
 
 from tests.support.alike import alike
+from tests.support.pods import fill_in_defaults
 from tests.support.work import counted, steps
-from tests.unit.making import a_pod, app_of, changed, env, live, mounts, with_redis
-from webhook.annotations.situation import Layer
-from webhook.inject import Pod, Rules, Situation, apply, inject, uninject
+from tests.unit.making import a_pod, env, in_shop, injected, mounts, patched, variable, with_redis
+from webhook.annotations.options import INJECTED, PEERS
+from webhook.inject import Pod, Reason, inject, uninject
 
-ELSEWHERE = Situation(namespace="shop")
-OTHER_DEFAULT = Situation(rules=Rules(defaults=(Layer("namespace default", {"ring": "other"}),)))
-
-
-def mount_scratch(pod: Pod) -> None:
-    """The user's own volume at /tmp, in the place of what is mounted there."""
-    pod["spec"].setdefault("volumes", []).append({"name": "mine", "emptyDir": {"medium": "Memory"}})
-    others = [m for m in app_of(pod).get("volumeMounts", []) if m["mountPath"] != "/tmp"]
-    app_of(pod)["volumeMounts"] = [*others, {"name": "mine", "mountPath": "/tmp"}]
+EVERYTHING = with_redis(
+    group="blue", config="a = 1", config_map="c", files_secret="f", data_claim="d", ring_key="managed", org="o"
+)
+GREEN = "/services/redis/green/health"
 
 
-@pytest.mark.parametrize("situation", [ELSEWHERE, OTHER_DEFAULT], ids=["namespace", "default"])
-def test_variable_that_uses_one_of_ours_stays_behind_it(situation: Situation) -> None:
-    pod = live()
-    app = app_of(pod)
-    app["env"].append({"name": "ADVERTISED", "value": "$(POD_IP):80"})
-    before = [v["name"] for v in app["env"]]
-    outcome = inject(pod, situation)
-    assert outcome.reason.code == "Injected"
-    assert [v["name"] for v in app_of(apply(pod, outcome.operations))["env"]] == before
+def live(annotations: dict[str, str] | None = None, **container: Any) -> Pod:
+    return patched(a_pod(annotations, **container))
 
 
-def test_new_variables_stand_before_what_the_user_has_added_since() -> None:
-    pod = live(with_redis(discovery="none"))
-    app_of(pod)["env"].append({"name": "RING", "value": "$(HABITAT_RING)"})
-    names = [v["name"] for v in app_of(changed(pod, discovery=None))["env"]]
-    assert names.index("HABITAT_RING") < names.index("RING")
+def changed(pod: Pod, **annotations: str) -> Pod:
+    """The pod injected again with other annotations. An empty one counts as removed."""
+    pod = copy.deepcopy(pod)
+    pod["metadata"]["annotations"] |= {f"habitat.sh/{k.replace('_', '-')}": v for k, v in annotations.items()}
+    return patched(pod)
 
 
-def test_changed_timing_of_a_probe_stays_and_its_question_follows_the_settings() -> None:
-    pod = live()
-    app_of(pod)["readinessProbe"]["periodSeconds"] = 30
-    probe = app_of(changed(pod, group="green"))["readinessProbe"]
-    assert probe["httpGet"]["path"] == "/services/redis/green/health"
-    assert (probe["periodSeconds"], probe["timeoutSeconds"]) == (30, 5)
+def app_of(pod: Pod) -> dict[str, Any]:
+    """The container that runs the Supervisor, to be changed in place."""
+    return next(c for c in pod["spec"]["containers"] if c["name"] == "app")
 
 
-def test_probe_that_asks_something_else_by_now_stays() -> None:
-    pod = live()
-    app_of(pod)["readinessProbe"] = own = {"tcpSocket": {"port": 6379}, "periodSeconds": 1}
-    after = changed(pod, group="green")
-    assert app_of(after)["readinessProbe"] == own
-    assert app_of(after)["startupProbe"] == app_of(pod)["startupProbe"]
-    assert app_of(uninject(after))["readinessProbe"] == own
+def volumes(pod: Pod) -> dict[str, Any]:
+    return {volume["name"]: volume for volume in pod["spec"]["volumes"]}
 
 
-def test_changed_probe_that_cannot_work_any_more_is_warned_of() -> None:
-    pod = live()
-    app_of(pod)["readinessProbe"]["httpGet"]["httpHeaders"] = [{"name": "X-Mine", "value": "1"}]
-    pod["metadata"]["annotations"]["habitat.sh/group"] = "green"
-    assert any("readinessProbe" in w and "/services/redis/green/health" in w for w in inject(pod).warnings)
+def is_current(pod: Pod) -> bool:
+    return inject(pod).reason is Reason.ALREADY_CURRENT
 
 
-def test_changed_variable_is_the_users_and_probes_follow_it() -> None:
-    pod = live()
-    next(v for v in app_of(pod)["env"] if v["name"] == "HAB_LISTEN_HTTP")["value"] = "0.0.0.0:7001"
-    after = changed(pod)
-    assert env(app_of(after))["HAB_LISTEN_HTTP"] == "0.0.0.0:7001"
-    assert app_of(after)["readinessProbe"]["httpGet"]["port"] == 7001
+def test_reinjection_keeps_changes_of_other_webhooks() -> None:
+    """A mesh rewrites probes, a mirror rewrites images, and the API server adds a token."""
+    pod = live(EVERYTHING)
+    app, [init] = app_of(pod), pod["spec"]["initContainers"]
+    app["readinessProbe"]["httpGet"] |= {"path": "/app-health/redis/readyz", "port": 15020}
+    init["volumeMounts"].append({"name": "kube-api-access-x", "mountPath": "/var/run/secrets/kubernetes.io"})
+    init |= {"image": "mirror.example.com/redis:7", "terminationMessagePath": "/dev/termination-log"}
+    assert is_current(pod)
+    app["image"] = init["image"]
+    assert is_current(pod)
 
 
-def test_changed_label_is_refused_as_on_any_other_pod() -> None:
-    pod = live()
-    pod["metadata"]["labels"]["habitat.sh/group"] = "green"
-    [problem] = inject(pod).problems
-    assert problem.where == "metadata.labels[habitat.sh/group]"
+def test_injection_is_current_and_reversible_after_the_api_server_has_added_defaults() -> None:
+    pod = live(env=[], livenessProbe=None)
+    fill_in_defaults(pod)
+    assert is_current(pod)
+    assert uninject(pod) == a_pod(env=[], livenessProbe=None)
 
 
-def test_volume_of_ours_stays_while_another_container_mounts_it() -> None:
-    pod = live(with_redis(config_map="c"))
-    mount = {"name": "habitat-config", "mountPath": "/conf"}
-    pod["spec"]["containers"].append({"name": "istio-proxy", "image": "i", "volumeMounts": [mount]})
-    after = changed(pod, config_map=None)
-    assert "habitat-config" in {v["name"] for v in after["spec"]["volumes"]}
-    assert "habitat-config" not in mounts(app_of(after)).values()
-    other = changed(pod, config_map="d")
-    assert {"name": "d", "items": [{"key": "user.toml", "path": "user.toml"}]} in [
-        v.get("configMap") for v in other["spec"]["volumes"]
+def test_reinjection_keeps_the_first_target() -> None:
+    pod = live(spec={"containers": [{"name": "fluent-bit", "image": "i"}, {"name": "redis", "image": "i"}]})
+    pod["metadata"]["annotations"]["kubectl.kubernetes.io/default-container"] = "fluent-bit"
+    assert is_current(pod)
+
+
+def test_reinjection_into_another_target_restores_the_first() -> None:
+    containers = [{"name": "a", "image": "i"}, {"name": "b", "image": "i", "args": ["-v"]}]
+    one, other = changed(live(with_redis(container="b"), spec={"containers": containers}), container="a")["spec"][
+        "containers"
     ]
-
-
-def test_volume_of_ours_follows_its_annotation_and_keeps_what_was_added_to_it() -> None:
-    """A record that was written by hand must not carry a volume past a policy."""
-    pod = live(with_redis(data_claim="d", config_map="c"))
-    volumes = {v["name"]: v for v in pod["spec"]["volumes"]}
-    volumes["habitat-config"]["configMap"]["optional"] = True
-    assert inject(pod).reason.code == "AlreadyCurrent"
-    volumes["habitat-data"]["persistentVolumeClaim"]["claimName"] = "other"
-    outcome = inject(pod)
-    assert any("habitat-data was edited" in w for w in outcome.warnings)
-    after = {v["name"]: v for v in apply(pod, outcome.operations)["spec"]["volumes"]}
-    assert after["habitat-data"]["persistentVolumeClaim"]["claimName"] == "d"
-    assert after["habitat-config"]["configMap"]["optional"] is True
-
-
-def test_mount_of_the_users_own_volume_in_the_place_of_ours_stays() -> None:
-    pod = live(with_redis(), securityContext={"readOnlyRootFilesystem": True})
-    mount_scratch(pod)
-    after = changed(pod, group="green")
-    assert mounts(app_of(after))["/tmp"] == "mine"
-    assert mounts(app_of(uninject(after))) == {"/tmp": "mine"}
+    assert env(one)["HABITAT_RING"] == "default"
+    assert alike(other, containers[1])
 
 
 @pytest.mark.parametrize(
-    ("command", "args"),
+    "change",
     [
-        ([], ["--group", "run"]),
-        ([], ["--event-stream-application", "core/redis"]),
-        ([], ["run", "--event-stream-application", "core/redis"]),
-        (["/launch"], ["core/redis", "run"]),
-        (["/launch"], ["core/redis", "run", "--event-stream-application", "core/redis"]),
-        (["/launch", "run"], ["--event-stream-application", "core/redis"]),
+        {"discovery": "none", "ring-key": ""},
+        {"peer": "10.0.0.1", "ring-key": ""},
+        {"gossip-port": "7000", "http-port": "7001"},
+        {"config-map": "", "config-secret": "s"},
+        {"group": "green", "topology": "leader", "ring": "other", "org": ""},
+        *({name: ""} for name in ("license", "config", "files-secret", "data-claim", "ring-key")),
+        {"service": "web"},
+        {"probes": "none"},
+        {"gateway-auth-secret": "gw"},
+        {"package": "core/redis"},
     ],
+    ids=str,
 )
-def test_args_that_equal_ours_stay_the_users(command: list[str], args: list[str]) -> None:
-    said = {"package": "core/redis"} | ({"entrypoint": "custom"} if command else {})
-    pod = a_pod(said, args=args, **({"command": command} if command else {}))
-    after = apply(pod, inject(pod).operations)
-    assert inject(after).reason.code == "AlreadyCurrent"
-    assert uninject(after) == pod
+def test_reinjection_of_a_changed_copy_equals_a_fresh_injection(change: dict[str, str]) -> None:
+    for container in ({}, {"args": ["-v"], "env": [variable("A", "1")], "ports": [{"containerPort": 80}]}):
+        pod = live(EVERYTHING, **container)
+        pod["metadata"]["labels"]["habitat.sh/leader"] = "true"
+        after = changed(pod, **change)
+        assert alike(after, live(EVERYTHING | change, **container))
+        assert is_current(after)
 
 
-def test_uninject_takes_out_args_in_linear_time() -> None:
-    """A tenant can write the record."""
-    pod, args = live(), [f"--x={n}" for n in range(500)]
-    record = json.loads(pod["metadata"]["annotations"]["habitat.sh/injected"])
-    record["added"]["args"] = args
-    pod["metadata"]["annotations"]["habitat.sh/injected"] = json.dumps(record)
-    app_of(pod)["args"] = counted(args)
-    assert "args" not in app_of(uninject(pod))
-    assert steps(lambda: uninject(pod)) <= 100 * len(args)
+def test_reinjection_clears_copied_peers_and_nothing_else() -> None:
+    pod = live()
+    pod["metadata"]["annotations"][PEERS] = "10.0.0.9\n"
+    assert inject(pod).operations == [{"op": "replace", "path": "/metadata/annotations/habitat.sh~1peers", "value": ""}]
 
 
-def run_as_user(pod: Pod) -> None:
-    pod["spec"]["securityContext"] = {"runAsUser": 1000}
+@pytest.mark.parametrize("changes", [{}, {"command": ["sh"], "args": None}], ids=["as it is", "shell"])
+@pytest.mark.parametrize(
+    "annotations", [{"topology": "leader"}, {"discovery": "dns"}, {"peer": "10.0.0.9", "entrypoint": "custom"}]
+)
+def test_debug_copy_starts_outside_the_ring(changes: dict[str, Any], annotations: dict[str, str]) -> None:
+    pod = live(with_redis() | annotations)
+    pod["metadata"]["annotations"][PEERS] = "10.0.0.9\n"
+    del pod["metadata"]["labels"]
+    app_of(pod).update(changes)
+    after = patched(pod)
+    assert (inject(pod).reason, inject(after).reason) == (Reason.DEBUG_COPY, Reason.OPTED_OUT)
+    assert app_of(after)["args"] == (None if changes else ["--sys-ip-address=$(POD_IP)"])
+    assert not any(app_of(after).get(f"{name}Probe") for name in ("readiness", "startup", "liveness"))
+    assert after["metadata"]["annotations"][PEERS] == ""
+    assert "labels" not in after["metadata"]
+
+
+# edited parts
+
+
+def test_variables_that_the_user_added_stay_behind_injected_ones() -> None:
+    pod = live(with_redis(discovery="none"))
+    app_of(pod)["env"].append(variable("ADVERTISED", "$(POD_IP):80 $(HABITAT_RING)"))
+    after = changed(pod, discovery="")
+    names = list(env(app_of(after)))
+    assert ("HABITAT_RING" in names, names[-1]) == (True, "ADVERTISED")
+    assert list(env(injected(after, in_shop(ring="other"))[0])) == names
+
+
+def test_probe_keeps_its_edited_timing_and_follows_the_settings() -> None:
+    pod = live()
+    app_of(pod)["readinessProbe"]["periodSeconds"] = 30
+    probe = app_of(changed(pod, group="green"))["readinessProbe"]
+    assert (probe["httpGet"]["path"], probe["periodSeconds"], probe["timeoutSeconds"]) == (GREEN, 30, 5)
+
+
+def test_probe_with_an_edited_action_is_the_users() -> None:
+    pod = live()
+    own = app_of(pod)["readinessProbe"]
+    own["httpGet"]["httpHeaders"] = [{"name": "X-Mine", "value": "1"}]
+    after = changed(pod, group="green")
+    assert app_of(after)["readinessProbe"] == app_of(uninject(after))["readinessProbe"] == own
+    assert app_of(after)["startupProbe"] == app_of(pod)["startupProbe"]
+    assert any("readinessProbe" in warning and GREEN in warning for warning in inject(after).warnings)
+
+
+def test_edited_label_is_refused() -> None:
+    pod = live()
+    pod["metadata"]["labels"]["habitat.sh/group"] = "green"
+    assert [problem.where for problem in inject(pod).problems] == ["metadata.labels[habitat.sh/group]"]
+
+
+def test_volume_stays_while_another_container_mounts_it() -> None:
+    pod = live(with_redis(config_map="c"))
+    mount = {"name": "habitat-config", "mountPath": "/conf"}
+    pod["spec"]["containers"].append({"name": "istio-proxy", "image": "i", "volumeMounts": [mount]})
+    after = changed(pod, config_map="")
+    assert "habitat-config" in volumes(after)
+    assert "habitat-config" not in mounts(app_of(after)).values()
+    assert volumes(changed(pod, config_map="d"))["habitat-config"]["configMap"]["name"] == "d"
+
+
+def test_volume_follows_its_annotation_and_keeps_added_fields() -> None:
+    """A record that was written by hand must not carry a volume past a policy."""
+    pod = live(with_redis(data_claim="d", config_map="c"))
+    volumes(pod)["habitat-config"]["configMap"]["optional"] = True
+    assert is_current(pod)
+    volumes(pod)["habitat-data"]["persistentVolumeClaim"]["claimName"] = "other"
+    assert any("habitat-data was edited" in warning for warning in inject(pod).warnings)
+    assert volumes(patched(pod))["habitat-data"]["persistentVolumeClaim"]["claimName"] == "d"
+    assert volumes(patched(pod))["habitat-config"]["configMap"]["optional"] is True
+
+
+def test_volume_of_the_user_stays_in_the_place_of_an_injected_one() -> None:
+    pod = live(securityContext={"readOnlyRootFilesystem": True})
+    pod["spec"]["volumes"].append({"name": "habitat-mine", "emptyDir": {"medium": "Memory"}})
+    next(mount for mount in app_of(pod)["volumeMounts"] if mount["mountPath"] == "/tmp")["name"] = "habitat-mine"
+    after = changed(pod, group="green")
+    assert mounts(app_of(after))["/tmp"] == "habitat-mine"
+    assert mounts(app_of(uninject(after))) == {"/tmp": "habitat-mine"}
+    assert list(volumes(uninject(after))) == ["habitat-mine"]
 
 
 @pytest.mark.parametrize(
@@ -156,7 +200,7 @@ def run_as_user(pod: Pod) -> None:
         lambda pod: app_of(pod).pop("resources"),
         lambda pod: app_of(pod).pop("imagePullPolicy"),
         lambda pod: app_of(pod).pop("securityContext"),
-        run_as_user,
+        lambda pod: pod["spec"].update(securityContext={"runAsUser": 1000}),
     ],
     ids=["resources", "pull policy", "container's user", "pod's user"],
 )
@@ -164,44 +208,68 @@ def run_as_user(pod: Pod) -> None:
 def test_init_container_loses_what_the_target_has_lost(change: Callable[[Pod], None], user: dict[str, int]) -> None:
     resources = {"limits": {"cpu": "1"}}
     original = a_pod(with_redis(files_secret="f"), resources=resources, imagePullPolicy="Always", securityContext=user)
-    after = apply(original, inject(original).operations)
-    assert after["spec"]["initContainers"][0]["imagePullPolicy"] == "Always"
-    after["spec"]["initContainers"][0]["securityContext"]["privileged"] = False
+    edited = patched(original)
+    assert edited["spec"]["initContainers"][0]["imagePullPolicy"] == "Always"
+    edited["spec"]["initContainers"][0]["securityContext"]["privileged"] = False
     change(original)
-    change(after)
-    mended = apply(after, inject(after).operations)
-    [init] = mended["spec"]["initContainers"]
-    assert init["securityContext"].pop("privileged") is False, "what another webhook has added stays"
-    assert alike(mended, apply(original, inject(original).operations))
+    change(edited)
+    after = patched(edited)
+    assert after["spec"]["initContainers"][0]["securityContext"].pop("privileged") is False, "another webhook's"
+    assert alike(after, patched(original))
 
 
-def test_renamed_container_is_recognized() -> None:
+# the record
+
+
+def test_record_finds_a_renamed_container() -> None:
     pod = live(with_redis(group="blue"))
-    pod["spec"]["containers"][0]["name"] = "redis"
-    after = changed(pod, group="green")
-    [container] = after["spec"]["containers"]
-    assert "--group=green" in container["args"]
-    assert "--group=blue" not in container["args"]
-    assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/green/health"
-    assert '"container":"redis"' in changed(pod)["metadata"]["annotations"]["habitat.sh/injected"]
+    app_of(pod)["name"] = "redis"
+    assert alike(changed(pod, group="green"), live(with_redis(group="green"), name="redis"))
+    assert '"container":"redis"' in patched(pod)["metadata"]["annotations"][INJECTED]
 
 
-def test_container_without_a_name_is_the_same_the_second_time() -> None:
+def test_record_finds_a_container_without_a_name() -> None:
     """The template of a Knative Service may have one."""
     pod = a_pod()
-    del pod["spec"]["containers"][0]["name"]
-    after = apply(pod, inject(pod).operations)
-    assert inject(after).reason.code == "AlreadyCurrent"
-    assert uninject(after) == pod
+    del app_of(pod)["name"]
+    assert is_current(patched(pod))
+    assert uninject(patched(pod)) == pod
 
 
-def test_record_without_checksums_is_read() -> None:
-    """Then what goes by our names is ours."""
+def test_record_without_its_parts_does_not_pass_for_an_injection() -> None:
+    assert alike(live(live()["metadata"]["annotations"]), live())
+
+
+@pytest.mark.parametrize(
+    "text", ["{}", "not json", '{"version":1}', "null", '{"version":"9","container":"app","digest":"0"}']
+)
+def test_record_that_is_invalid_is_ignored(text: str) -> None:
+    assert live(with_redis(injected=text)) == live()
+
+
+def test_record_that_is_lost_leaves_the_pod_in_its_ring() -> None:
     pod = live()
-    record = json.loads(pod["metadata"]["annotations"]["habitat.sh/injected"])
+    del pod["metadata"]["annotations"][INJECTED], pod["metadata"]["labels"]
+    assert alike(patched(pod), live())
+
+
+def test_record_without_checksums_goes_by_names() -> None:
+    pod = live()
+    record = json.loads(pod["metadata"]["annotations"][INJECTED])
     del record["sums"]
-    pod["metadata"]["annotations"]["habitat.sh/injected"] = json.dumps(record)
-    assert inject(pod).reason.code == "AlreadyCurrent"
+    pod["metadata"]["annotations"][INJECTED] = json.dumps(record)
+    assert is_current(pod)
     after = changed(pod, group="green")
-    assert app_of(after)["readinessProbe"]["httpGet"]["path"] == "/services/redis/green/health"
+    assert app_of(after)["readinessProbe"]["httpGet"]["path"] == GREEN
     assert uninject(after) == a_pod(with_redis(group="green"))
+
+
+def test_uninject_takes_out_args_in_linear_time() -> None:
+    """A tenant can write the record."""
+    pod, args = live(), [f"--x={n}" for n in range(500)]
+    record = json.loads(pod["metadata"]["annotations"][INJECTED])
+    record["added"]["args"] = args
+    pod["metadata"]["annotations"][INJECTED] = json.dumps(record)
+    app_of(pod)["args"] = counted(args)
+    assert "args" not in app_of(uninject(pod))
+    assert steps(lambda: uninject(pod)) <= 100 * len(args)

@@ -1,4 +1,4 @@
-"""Every pod in a ring gets the ring's key, unless somebody says otherwise."""
+"""Every pod in a ring gets the ring's key, unless it opts out or cannot use one."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from tests.policy.making import decided, policy
-from tests.unit.making import a_pod, env, injected, problems, with_redis
-from webhook.annotations.situation import Layer
-from webhook.inject import EngineSettings, Pod, Rules, Situation, apply, inject
+from tests.policy.making import policy, under
+from tests.unit.making import a_pod, env, in_shop, injected, patched, problems, with_redis
+from webhook.inject import EngineSettings, Pod, Situation
 
 MANAGED = {"secretKeyRef": {"name": "habitat-ring-default-key", "key": "ring-key"}}
 RISK = "habitat.sh/ring-key: none: anyone can join through the gossip port, and rings can merge when IPs are reused"
+NEED_A_KEY = ("deny: {ring-key: [none]}", "allow: {ring-key: [managed]}", "require: [ring-key]")
 KEYS = {"name": "keys", "mountPath": "/hab/cache/keys", "readOnly": True}
 
 
@@ -40,11 +40,9 @@ def test_ring_key_is_managed_unless_the_pod_says_otherwise(pod: Pod, found: Any,
     assert key(pod) == (found, warnings)
 
 
-def test_namespace_s_default_opts_out_and_its_pods_can_opt_in() -> None:
-    """As a namespace does whose rings run without a key since 0.1.0."""
-    shop = Situation(namespace="shop", rules=Rules(defaults=(Layer("namespace shop", {"ring-key": "none"}),)))
-    assert key(a_pod(), shop) == (None, (RISK,))
-    assert key(a_pod(with_redis() | {"ring-key": "managed"}), shop) == (MANAGED, ())
+def test_namespace_default_opts_out_and_a_pod_can_opt_in() -> None:
+    assert key(a_pod(), in_shop(ring_key="none")) == (None, (RISK,))
+    assert key(a_pod(with_redis(ring_key="managed")), in_shop(ring_key="none")) == (MANAGED, ())
 
 
 def test_default_key_gives_way_where_it_could_not_be_written_and_one_that_is_asked_for_is_refused() -> None:
@@ -68,13 +66,12 @@ def test_default_key_gives_way_where_it_could_not_be_written_and_one_that_is_ask
 )
 def test_pod_that_gets_no_key_is_judged_as_one_without_a_key(pod: dict[str, Any]) -> None:
     assert key(pod)[0] is None
-    for rule in ("deny: {ring-key: [none]}", "allow: {ring-key: [managed]}", "require: [ring-key]"):
-        assert decided(f"- {{name: a, {rule}}}", pod).reason.code == "PolicyDenied"
-    assert not decided("- {name: a, allow: {ring-key: [managed, none]}}", pod).problems
+    assert {under(rule, pod).reason.code for rule in NEED_A_KEY} == {"PolicyDenied"}
+    assert not under("allow: {ring-key: [managed, none]}", pod).problems
 
 
 def test_pod_without_peers_needs_no_key() -> None:
-    assert not decided("- {name: a, deny: {ring-key: [none]}}", a_pod(with_redis(discovery="none"))).problems
+    assert not under("deny: {ring-key: [none]}", a_pod(with_redis(discovery="none"))).problems
 
 
 def test_key_is_stored_on_the_injected_volume_where_the_root_file_system_is_read_only() -> None:
@@ -82,13 +79,9 @@ def test_key_is_stored_on_the_injected_volume_where_the_root_file_system_is_read
     assert key(a_pod(volumeMounts=[mount], securityContext=security))[0] == MANAGED
 
 
-def in_keyless_ring(*rings: str, **rules: Any) -> Situation:
-    return Situation(
-        namespace="shop",
-        settings=EngineSettings(shared_rings=frozenset({"shared.infra"})),
-        rules=Rules(**rules),
-        keyless_rings=frozenset(rings),
-    )
+def in_keyless_ring(*rings: str) -> Situation:
+    settings = EngineSettings(shared_rings=frozenset({"shared.infra"}))
+    return Situation(namespace="shop", settings=settings, keyless_rings=frozenset(rings))
 
 
 @pytest.mark.parametrize(
@@ -103,29 +96,16 @@ def test_new_pod_of_a_ring_that_runs_without_a_key_gets_none(ring: dict[str, str
     assert [text.startswith("no ring key, because the ring") for text in warnings] == [True] * (gets is None)
 
 
-@pytest.mark.parametrize(
-    ("pod", "rules"),
-    [
-        (a_pod(with_redis() | {"ring-key": "managed"}), {}),
-        (a_pod(), {"defaults": (Layer("namespace shop", {"ring-key": "managed"}),)}),
-        (a_pod(), {"forced": (Layer("policy rule a", {"ring-key": "managed"}),)}),
-    ],
-    ids=["the pod", "its namespace", "a policy"],
-)
-def test_managed_key_that_somebody_asks_for_is_given_in_such_a_ring_too(
-    pod: dict[str, Any], rules: dict[str, Any]
-) -> None:
-    assert key(pod, in_keyless_ring("default.shop", **rules)) == (MANAGED, ())
+def test_managed_key_that_the_pod_asks_for_is_given_in_a_keyless_ring() -> None:
+    assert key(a_pod(with_redis(ring_key="managed")), in_keyless_ring("default.shop")) == (MANAGED, ())
 
 
-@pytest.mark.parametrize("rule", ["deny: {ring-key: [none]}", "allow: {ring-key: [managed]}", "require: [ring-key]"])
-def test_policy_that_requires_keys_refuses_no_pod_of_such_a_ring(rule: str) -> None:
-    pod = a_pod()
-    around = policy(f"- {{name: a, {rule}}}").about(in_keyless_ring("default.shop"), pod)
-    assert key(pod, around) == (MANAGED, ())
+@pytest.mark.parametrize("rule", [*NEED_A_KEY, "defaults: {ring-key: managed}", "force: {ring-key: managed}"])
+def test_managed_key_that_a_policy_asks_for_is_given_in_a_keyless_ring(rule: str) -> None:
+    situation = policy(f"- {{name: a, {rule}}}").about(in_keyless_ring("default.shop"), a_pod())
+    assert key(a_pod(), situation) == (MANAGED, ())
 
 
 def test_pod_that_was_injected_with_a_key_elsewhere_loses_it_in_such_a_ring() -> None:
     """As in `habitat-webhook inject | kubectl apply`."""
-    before = apply(a_pod(), inject(a_pod(), in_keyless_ring()).operations)
-    assert key(before, in_keyless_ring("default.shop"))[0] is None
+    assert key(patched(a_pod(), in_keyless_ring()), in_keyless_ring("default.shop"))[0] is None

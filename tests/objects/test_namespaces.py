@@ -15,11 +15,8 @@ def test_only_what_may_count_is_kept() -> None:
     found = made({DEFAULT_PREFIX + "group": "blue", "kubectl.kubernetes.io/last-applied": "{}"}, team="a")
     assert found == Namespace("shop", {"team": "a"}, {"group": "blue"})
     assert found.layers == (Layer("namespace shop", {"group": "blue"}),)
-
-
-def test_namespace_without_labels_and_annotations_says_nothing() -> None:
     bare = Namespace.of({"metadata": {"name": "shop"}})
-    assert (bare.labels, bare.layers, [*bare.without_effect()]) == ({}, (), [])
+    assert (bare, bare.layers) == (Namespace("shop", {}, {}), ())
 
 
 def test_every_option_is_a_default_exactly_where_its_scope_says_so() -> None:

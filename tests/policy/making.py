@@ -30,8 +30,9 @@ def refused(content: str | bytes) -> list[str]:
     return [str(issue) for issue in caught.value.issues]
 
 
-def warned(rules: str) -> list[str]:
-    return [issue.text for issue in policy(rules).warnings]
+def of(*lines: str) -> str:
+    """A policy with one rule `a` and further lines of it; the first stands on line 5."""
+    return HEADER + "rules:\n  - name: a\n" + "".join(f"    {line}\n" for line in lines)
 
 
 def decided(
@@ -39,6 +40,11 @@ def decided(
 ) -> Outcome:
     """What becomes of a pod under a policy of these rules."""
     return inject(pod, policy(rules).about(Situation(namespace=namespace, namespace_labels=labels), pod))
+
+
+def under(rule: str, pod: dict[str, Any], **situation: Any) -> Outcome:
+    """What becomes of a pod under one rule `a` with these keys."""
+    return decided(f"- {{name: a, {rule}}}", pod, **situation)
 
 
 def problems(outcome: Outcome) -> list[str]:

@@ -7,52 +7,55 @@ from pathlib import Path
 
 import pytest
 
-from tests.policy.making import HEADER, policy, refused, text_of
+from tests.policy.making import HEADER, of, policy, refused, text_of
 from webhook.annotations.globs import Glob
 from webhook.policy.grammar import MOST_RULES
 from webhook.policy.policy import Policy
-from webhook.policy.reader import MOST_BYTES, PolicyError
+from webhook.policy.reader import MOST_BYTES, MOST_NODES, PolicyError
 from webhook.policy.shapes import MOST_ISSUES
 
-ONE = "- name: a\n  force: {channel: stable}\n"
+
+def selecting(expression: str) -> str:
+    return of(f"match: {{podSelector: {{matchExpressions: [{{key: a, {expression}}}]}}}}")
 
 
-def of(*lines: str) -> str:
-    """A policy with one rule `a` and further lines of it; the first stands on line 5."""
-    return HEADER + "rules:\n  - name: a\n" + "".join(f"    {line}\n" for line in lines)
-
-
-MISTAKES = {
-    # wrong types
+BY_SCHEMA = {
     "rules no list": (HEADER + "rules: none\n", '3:8: here has to be a list, and this is the text "none"'),
     "rule no map": (HEADER + "rules: [a]\n", '3:9: here has to be a rule, and this is the text "a"'),
     "force no map": (of("force: stable"), "5:12: here has to be a map of options"),
     "value a list": (of("force: {channel: [a]}"), "5:22: here has to be a single value; write a text or a number"),
-    "value a boolean": (of("force: {channel: yes}"), "5:22: the value is not a text; quote it"),
-    "value empty": (of("force:", "  channel:"), "6:"),
     "name a number": (HEADER + "rules: [{name: 7}]\n", "3:16: here has to be a rule's name, and this is the number 7"),
     "namespaces a text": (of("match: {namespaces: shop}"), "5:25: here has to be a list"),
+    "unknown key": (of("forced: {channel: stable}"), '5:5: a rule has no key "forced"; did you mean force?'),
+    "unknown top key": (HEADER + "rule: []\n", "did you mean rules?"),
+    "unknown option": (of("force: {chanel: stable}"), "did you mean channel?"),
+    "unknown action": (of("action: enforced"), "did you mean enforce?"),
+    "unknown operator": (selecting("operator: in, values: [b]"), "In"),
+    "other version": ("apiVersion: policy.habitat.sh/v2\nkind: Policy\nrules: []\n", "1:13: "),
+    "other kind": ("apiVersion: policy.habitat.sh/v1\nkind: ConfigMap\nrules: []\n", "2:7: "),
+    "no header": ("rules: []\n", "1:1: a policy needs the key apiVersion; write apiVersion: policy.habitat.sh/v1"),
+    "no name": (HEADER + "rules: [{force: {channel: stable}}]\n", "3:9: a rule needs the key name"),
+    "bad choice": (of("force: {topology: star}"), '5:23: topology: "star" is not a valid value; allowed: standalone'),
+    "required option unknown": (of("require: [licence]"), "did you mean license?"),
+    "bad shared ring": (HEADER + "sharedRings: [shared]\nrules: []\n", "3:15: "),
+    "bad sidecar": (HEADER + "sidecars: [Log]\nrules: []\n", "3:12: "),
+    "regular expression": (of("match: {namespaces: ['^shop-.+$']}"), "* stands for any characters"),
+    "name with a space": (HEADER + "rules: [{name: a b, inject: never}]\n", "is not a rule's name"),
+}
+"""Mistakes that the JSON Schema finds, too."""
+
+MISTAKES = BY_SCHEMA | {
+    # wrong types
+    "value a boolean": (of("force: {channel: yes}"), "5:22: the value is not a text; quote it"),
+    "value empty": (of("force:", "  channel:"), "6:"),
     "label a number": (of("match: {podSelector: {matchLabels: {a: 1}}}"), "quote it"),
     "key no text": (HEADER + "rules: []\n7: 8\n", "4:1: a key has to be a text, and this is the number 7; quote it"),
     "key a list": (HEADER + "rules: []\n? [a]\n: 8\n", "a key has to be a text"),
     "match empty": (of("match:"), "5:11: here has to be a match, and this is empty"),
     # unknown
-    "unknown key": (of("forced: {channel: stable}"), '5:5: a rule has no key "forced"; did you mean force?'),
-    "unknown top key": (HEADER + "rule: []\n", "did you mean rules?"),
-    "unknown option": (of("force: {chanel: stable}"), "did you mean channel?"),
     "option with prefix": (of("force: {habitat.sh/channel: stable}"), "5:13: "),
     "option inject": (of("force: {inject: true}"), "say inject: true or inject: never in the rule itself"),
-    "unknown action": (of("action: enforced"), "did you mean enforce?"),
-    "unknown operator": (of("match: {podSelector: {matchExpressions: [{key: a, operator: in, values: [b]}]}}"), "In"),
-    "other version": ("apiVersion: policy.habitat.sh/v2\nkind: Policy\nrules: []\n", "1:13: "),
-    "other kind": ("apiVersion: policy.habitat.sh/v1\nkind: ConfigMap\nrules: []\n", "2:7: "),
-    "no header": ("rules: []\n", "1:1: a policy needs the key apiVersion; write apiVersion: policy.habitat.sh/v1"),
-    "no name": (HEADER + "rules: [{force: {channel: stable}}]\n", "3:9: a rule needs the key name"),
     # values, by the kinds of the annotations
-    "bad choice": (
-        of("force: {topology: star}"),
-        '5:23: topology: "star" is not a valid value; allowed: standalone, leader',
-    ),
     "bad port": (of("defaults: {http-port: 99999}"), "allowed: a whole number from 1 to 65535"),
     "bad in allow": (of("allow: {ring: [Shop]}"), '5:20: ring: "Shop" is not the name of a ring'),
     "pattern of no value": (of("allow: {topology: ['star*']}"), "matches none of its values"),
@@ -61,28 +64,14 @@ MISTAKES = {
     "range of a text": (of("allow: {channel: {min: 1}}"), "here has to be a list"),
     "range backwards": (of("allow: {http-port: {min: 9, max: 8}}"), "no number is from 9 to 8"),
     "range of nothing": (of("allow: {http-port: {}}"), "a range needs min, max or both"),
-    "required option unknown": (of("require: [licence]"), "did you mean license?"),
-    "bad shared ring": (HEADER + "sharedRings: [shared]\nrules: []\n", "3:15: "),
-    "bad sidecar": (HEADER + "sidecars: [Log]\nrules: []\n", "3:12: "),
     # selectors
-    "In without values": (of("match: {podSelector: {matchExpressions: [{key: a, operator: In}]}}"), "In needs values"),
-    "Exists with values": (
-        of("match: {podSelector: {matchExpressions: [{key: a, operator: Exists, values: [b]}]}}"),
-        "Exists takes no values",
-    ),
+    "In without values": (selecting("operator: In"), "In needs values"),
+    "Exists with values": (selecting("operator: Exists, values: [b]"), "Exists takes no values"),
     "bad label": (of("match: {podSelector: {matchLabels: {'a b': c}}}"), "is not a label's key"),
     "selector empty": (of("match: {podSelector: {}}"), "the selector is empty"),
     # names
-    "regular expression": (of("match: {namespaces: ['^shop-.+$']}"), "* stands for any characters"),
-    "name with a space": (HEADER + "rules: [{name: a b, inject: never}]\n", "is not a rule's name"),
-    "name twice": (
-        text_of("- {name: a, inject: never}\n- {name: a, inject: never}"),
-        '5:5: the rule "a" already exists in line 4',
-    ),
-    "name twice after another mistake": (
-        text_of("- none\n- {name: a, inject: never}\n- {name: a, inject: never}"),
-        '6:5: the rule "a" already exists in line 5',
-    ),
+    "name twice": (text_of("- name: a\n- name: a"), '5:5: the rule "a" already exists in line 4'),
+    "name twice after a mistake": (text_of("- x\n- name: a\n- name: a"), '6:5: the rule "a" already exists in line 5'),
     "sentence with a line break": (of("inject: never", "message: >", "  Ask Ann."), "write >- before it"),
     # YAML
     "duplicate key": (of("force: {channel: a, channel: b}"), '5:25: the key "channel" is there already, on line 5'),
@@ -107,7 +96,7 @@ MISTAKES = {
     "a tab": (HEADER + "rules:\n\t- a\n", "4:1: "),
     "two documents": (HEADER + "rules: []\n---\n" + HEADER + "rules: []\n", "4:1: the file has 2 documents"),
     "empty": ("# nothing\n", "1:1: the file is empty"),
-    "nothing": ("", "1:1: the file is empty"),
+    "nothing": ("", "1:1: the file is empty; write a policy"),
     "not UTF-8": ((HEADER + "rules: []\n# ").encode() + b"\xff\n", "4:3: byte 0xFF is not UTF-8"),
     "a control character": (HEADER + "rules: []\n# \x07\n", "4:3: the character U+0007"),
 }
@@ -138,7 +127,7 @@ BOMBS = {
     + "".join(f"{chr(98 + n)}: &{chr(98 + n)} [*{chr(97 + n)}, *{chr(97 + n)}]\n" for n in range(24)),
     "depth": HEADER + "rules: " + "[" * 100_000,
     "depth of maps": HEADER + "rules: " + "{a: " * 50_000,
-    "many values": HEADER + "rules: [" + "a," * 400_000 + "]\n",
+    "many values": HEADER + "rules: [" + "a," * (MOST_NODES + 1) + "]\n",
     "many keys": HEADER + "".join(f"k{n}: 1\n" for n in range(20 * MOST_ISSUES)),
     "long text": HEADER + "rules: [{name: " + "a" * 900_000 + "}]\n",
     "long number": HEADER + "rules: [{name: a, allow: {http-port: {max: 4" + "0" * 900_000 + "}}}]\n",
@@ -154,31 +143,21 @@ def test_bomb_is_refused_and_its_message_is_short(content: str) -> None:
 
 
 VALID_IN_0_1_0 = {
-    "octal number": ("force: {org: 010}", '5:18: YAML reads "010" as the number 8; quote it'),
-    "hexadecimal number": ("defaults: {org: 0xFFFFFFFF}", '5:21: YAML reads "0xFFFFFFFF" as the number 4294967295'),
-    "binary number": ("deny: {channel: [0b1]}", '5:22: YAML reads "0b1" as the number 1; quote it'),
-    "number with _": ("force: {org: 1_000}", '5:18: YAML reads "1_000" as the number 1000; quote it'),
-    "octal number in a range": (
-        "allow: {shutdown-timeout: {max: 010}}",
-        '5:37: YAML reads "010" as the number 8; write it in decimal, without leading zeros',
-    ),
-    "exclamation mark in allow": (
-        "allow: {channel: ['*', '!team-*']}",
-        '5:28: channel: "!team-*" has no effect, because ! does not exclude here',
-    ),
-    "exclamation mark in deny": ("deny: {channel: ['!team-*']}", '5:22: channel: "!team-*" has no effect'),
-    "several values in one": (
-        "allow: {probes: ['readiness,startup']}",
-        '5:22: probes: "readiness,startup" has no effect, because it is several values; write an entry for each',
-    ),
-    "several patterns in one": ("deny: {bind: ['a:*, b:*']}", '5:19: bind: "a:*, b:*" has no effect'),
+    "force: {org: 010}": '5:18: YAML reads "010" as the number 8; quote it',
+    "defaults: {org: 0xFFFFFFFF}": '5:21: YAML reads "0xFFFFFFFF" as the number 4294967295',
+    "deny: {channel: [0b1]}": '5:22: YAML reads "0b1" as the number 1; quote it',
+    "force: {org: 1_000}": '5:18: YAML reads "1_000" as the number 1000; quote it',
+    "allow: {shutdown-timeout: {max: 010}}": '5:37: YAML reads "010" as the number 8; write it in decimal, without',
+    "allow: {channel: ['*', '!team-*']}": '5:28: channel: "!team-*" has no effect, because ! does not exclude here',
+    "deny: {channel: ['!team-*']}": '5:22: channel: "!team-*" has no effect',
+    "allow: {probes: ['readiness,startup']}": '5:22: probes: "readiness,startup" has no effect, because it is several',
+    "deny: {bind: ['a:*, b:*']}": '5:19: bind: "a:*, b:*" has no effect',
 }
 
 
-@pytest.mark.parametrize("which", VALID_IN_0_1_0)
-def test_entries_that_0_1_0_ignored_load_with_a_warning_about_their_line(which: str) -> None:
+@pytest.mark.parametrize(("line", "expected"), VALID_IN_0_1_0.items())
+def test_entries_that_0_1_0_ignored_load_with_a_warning_about_their_line(line: str, expected: str) -> None:
     """Otherwise new webhook pods would not become ready after an upgrade."""
-    line, expected = VALID_IN_0_1_0[which]
     warnings = [str(issue) for issue in Policy.of(of(line).encode()).warnings]
     assert any(expected in text for text in warnings), warnings
 
@@ -203,40 +182,29 @@ def test_value_of_a_label_may_be_empty() -> None:
     assert rule.match.pod_selector.matches({"a": "", "b": ""})
 
 
-def test_everything_that_is_allowed_is_read() -> None:
-    made = policy(ONE, more="sidecars: [log]\nsharedRings: [shared.infra]\n")
-    assert made.document.sidecars == {"log"}
-    assert made.document.shared_rings == {"shared.infra"}
-    assert policy("- {name: a, force: {http-port: 9700, probes: [readiness, startup]}}").document.rules[0].force == {
-        "http-port": "9700",
-        "probes": "readiness,startup",
-    }
-    assert Policy.of((HEADER + "rules: []\n").encode()).document.rules == ()
+def test_value_of_an_option_may_be_a_number_or_a_list() -> None:
+    [rule] = policy("- {name: a, force: {http-port: 9700, probes: [readiness, startup]}}").document.rules
+    assert rule.force == {"http-port": "9700", "probes": "readiness,startup"}
 
 
 # patterns -------------------------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(
-    ("pattern", "text", "expected"),
+    ("pattern", "matching", "others"),
     [
-        ("shop", "shop", True),
-        ("shop", "shop2", False),
-        ("*", "", True),
-        ("prod-*", "prod-", True),
-        ("prod-*", "xprod-1", False),
-        ("*-prod", "a-prod", True),
-        ("a*b*c", "a-b-c", True),
-        ("a*b*c", "acb", False),
-        ("a*a", "a", False),
-        ("ab*ba", "aba", False),
-        ("a**c", "abc", True),
-        ("a.c", "abc", False),
-        ("[a]", "a", False),
+        ("shop", ["shop"], ["shop2"]),
+        ("*", [""], []),
+        ("prod-*", ["prod-"], ["xprod-1"]),
+        ("*-prod", ["a-prod"], []),
+        ("a*b*c", ["a-b-c"], ["acb"]),
+        ("ab*ba", [], ["aba"]),
+        ("a**c", ["abc"], []),
+        ("[a].c", [], ["a.c", "[a]bc"]),
     ],
 )
-def test_only_the_star_is_special(pattern: str, text: str, *, expected: bool) -> None:
-    assert Glob.of(pattern).matches(text) is expected
+def test_glob_has_only_the_star_as_a_special_character(pattern: str, matching: list[str], others: list[str]) -> None:
+    assert [text for text in (*matching, *others) if Glob.of(pattern).matches(text)] == matching
 
 
 def test_pattern_that_blows_up_a_backtracking_matcher_is_matched_at_once() -> None:

@@ -1,4 +1,4 @@
-"""Rules about options that the container's own variables can set, also by envFrom, which nobody sees at admission."""
+"""Rules about options that envFrom can set, whose variables are not known at admission."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.policy.making import decided, problems
+from tests.policy.making import problems, under
 from tests.supervisor.startup import Image, Ready, World, judge
 from tests.supervisor.startup.expansion import environment
 from tests.unit.making import a_pod, with_redis
@@ -32,23 +32,20 @@ PREFIXED = {"envFrom": [{"prefix": "APP_", "configMapRef": {"name": "common"}}]}
 )
 def test_variable_of_env_from_does_not_get_around_a_rule(rule: str, hidden: list[str]) -> None:
     """An entry of env beats envFrom, and these variables count as not set when they are empty."""
-    rules = f"- {{name: a, {rule}}}"
     pod = a_pod(**FROM)
-    outcome = decided(rules, pod)
+    outcome = under(rule, pod)
     assert outcome.reason is Reason.INJECTED, problems(outcome)
     [container] = apply(pod, outcome.operations)["spec"]["containers"]
     assert [entry["name"] for entry in container["env"] if entry.keys() == {"name"}] == hidden
     assert any("its value from envFrom is ignored" in warning for warning in outcome.warnings) is bool(hidden)
-    assert decided(rules, apply(pod, outcome.operations)).reason is Reason.ALREADY_CURRENT
+    assert under(rule, apply(pod, outcome.operations)).reason is Reason.ALREADY_CURRENT
 
 
 def test_kubelet_and_supervisor_take_a_hidden_variable_as_not_set() -> None:
     """By the model in tests/supervisor."""
-    rule = (
-        "- {name: a, deny: {builder-url: ['*'], gateway-auth-secret: ['*'], builder-auth-secret: ['*'], config: ['*']}}"
-    )
+    rule = "deny: {builder-url: ['*'], gateway-auth-secret: ['*'], builder-auth-secret: ['*'], config: ['*']}"
     pod = a_pod(**FROM)
-    after = apply(pod, decided(rule, pod).operations)
+    after = apply(pod, under(rule, pod).operations)
     common = {"HAB_BLDR_URL": "https://b", "HAB_SUP_GATEWAY_AUTH_TOKEN": "t", "HAB_REDIS": "port = ", "OWN": "1"}
     world = World(config_maps={"common": common})
     known = environment(after["spec"]["containers"][0], after, world)
@@ -59,7 +56,7 @@ def test_kubelet_and_supervisor_take_a_hidden_variable_as_not_set() -> None:
 @pytest.mark.parametrize("container", [PREFIXED, {}])
 def test_nothing_is_hidden_where_env_from_cannot_bring_it(container: dict[str, Any]) -> None:
     pod = a_pod(**container)
-    outcome = decided("- {name: a, allow: {builder-url: ['https://a'], ring-key: [managed]}}", pod)
+    outcome = under("allow: {builder-url: ['https://a'], ring-key: [managed]}", pod)
     assert outcome.spec is not None
     assert outcome.spec.hidden == ()
 
@@ -75,12 +72,9 @@ def test_variable_that_cannot_be_empty_has_to_be_said_where_it_is_seen(
     rule: str, annotations: dict[str, str], variable: str
 ) -> None:
     pod = a_pod({"service": "redis"} | annotations, **FROM)
-    [problem] = problems(decided(f"- {{name: a, {rule}}}", pod))
-    assert (
-        f"policy rule a: envFrom may set {variable}, and its value is not known at admission; set habitat.sh/"
-        in problem
-    )
-    assert decided(f"- {{name: a, {rule}}}", a_pod({"service": "redis"} | annotations, **PREFIXED)).problems == ()
+    [problem] = problems(under(rule, pod))
+    assert f"rule a: envFrom may set {variable}, and its value is not known at admission; set habitat.sh/" in problem
+    assert under(rule, a_pod({"service": "redis"} | annotations, **PREFIXED)).problems == ()
 
 
 @pytest.mark.parametrize(
@@ -98,36 +92,4 @@ def test_env_from_is_harmless_where_it_cannot_change_the_option(
 ) -> None:
     said = {name: value for name, value in (with_redis() | annotations).items() if value}
     pod = a_pod(said, env=[{"name": name, "value": value} for name, value in env.items()], **FROM)
-    assert not problems(decided(f"- {{name: a, {rule}}}", pod))
-
-
-@pytest.mark.parametrize(
-    ("option", "annotations", "env"),
-    [
-        ("gateway-auth-secret", {}, {"HAB_SUP_GATEWAY_AUTH_TOKEN": ""}),
-        ("gateway-auth-secret", {"gateway-auth-secret": "token"}, {"HAB_SUP_GATEWAY_AUTH_TOKEN": ""}),
-        ("builder-auth-secret", {}, {"HAB_AUTH_TOKEN": ""}),
-        ("builder-url", {}, {"HAB_BLDR_URL": "", "HAB_DEPOT_URL": ""}),
-        ("config", {"config": "a = 1"}, {"HAB_REDIS": ""}),
-    ],
-)
-def test_empty_variable_does_not_meet_a_requirement(
-    option: str, annotations: dict[str, str], env: dict[str, str]
-) -> None:
-    variables = [{"name": name, "value": value} for name, value in env.items()]
-    outcome = decided(f"- {{name: a, require: [{option}]}}", a_pod(with_redis() | annotations, env=variables))
-    [problem] = problems(outcome)
-    assert problem.startswith("spec.containers[app].env: policy rule a: it is missing; set it")
-
-
-def test_older_variable_of_the_builder_counts_where_the_newer_one_is_empty() -> None:
-    env = [{"name": "HAB_BLDR_URL", "value": ""}, {"name": "HAB_DEPOT_URL", "value": "https://b"}]
-    rule = "- {name: a, deny: {builder-url: ['https://b']}}"
-    assert decided(rule, a_pod(env=env)).reason is Reason.POLICY_DENIED
-
-
-def test_port_from_elsewhere_does_not_get_around_a_rule() -> None:
-    source = {"configMapKeyRef": {"name": "c", "key": "k"}}
-    pod = a_pod(env=[{"name": "HAB_LISTEN_HTTP", "valueFrom": source}])
-    for rule in ("force: {http-port: 9631}", "allow: {http-port: [9631]}"):
-        assert decided(f"- {{name: a, {rule}}}", pod).reason is Reason.POLICY_DENIED
+    assert not problems(under(rule, pod))

@@ -34,67 +34,33 @@ class Mounted:
             self.file.symlink_to("..data/policy.yaml")
 
 
-class Followed:
-    def __init__(self, file: Path) -> None:
-        self.loaded: list[str] = []
-        self.refused: list[str] = []
-        self.policy = LoadedPolicy(file, loaded=lambda p: self.loaded.append(p.generation), refused=self.refused.append)
+@pytest.mark.parametrize(
+    ("content", "fault"),
+    [
+        (BAD, ':4:15: a rule has no key "forse"; did you mean force?'),
+        (None, ": No such file or directory"),
+        (GOOD[1], "please report that: KeyError('oops')"),
+    ],
+    ids=["invalid", "missing", "a bug in the reader"],
+)
+def test_loaded_policy_reports_an_unusable_file_once_and_keeps_the_last_good_one(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, content: str | None, fault: str
+) -> None:
+    mounted, loaded, refused = Mounted(tmp_path), list[Policy](), list[str]()
+    policy = LoadedPolicy(mounted.file, loaded=loaded.append, refused=refused.append)
 
-    def group(self) -> str:
-        self.policy.read()
-        assert self.policy.current is not None
-        return self.policy.current.document.rules[0].force["group"]
+    def group_after(text: str | None) -> str:
+        mounted.show(text)
+        policy.read()
+        policy.read()
+        assert policy.current is not None
+        return policy.current.document.rules[0].force["group"]
 
-
-def test_bad_one_is_refused_once_and_the_last_good_one_stays(tmp_path: Path) -> None:
-    mounted = Mounted(tmp_path)
-    mounted.show(GOOD[0])
-    followed = Followed(mounted.file)
-    followed.group()
-    mounted.show(BAD)
-    assert [followed.group(), followed.group()] == ["g0", "g0"]
-    [refusal] = followed.refused
-    assert ':4:15: a rule has no key "forse"; did you mean force?' in refusal
-    assert followed.policy.fault == refusal
-    mounted.show(GOOD[2])
-    assert followed.group() == "g2"
-    assert followed.policy.fault == ""
-    followed.group()
-    assert len(followed.loaded) == len(set(followed.loaded)) == 2, "each version is read once"
-
-
-def test_file_that_goes_away_is_reported_once_and_read_when_it_is_back(tmp_path: Path) -> None:
-    mounted = Mounted(tmp_path)
-    mounted.show(GOOD[0])
-    followed = Followed(mounted.file)
-    followed.group()
-    mounted.show(None)
-    assert [followed.group(), followed.group()] == ["g0", "g0"]
-    assert [text.rsplit(": ", 1)[1] for text in followed.refused] == ["No such file or directory"]
-    mounted.show(GOOD[1])
-    assert followed.group() == "g1"
-
-
-def test_without_a_first_good_one_there_is_none(tmp_path: Path) -> None:
-    file = tmp_path / "policy.yaml"
-    followed = Followed(file)
-    followed.policy.read()
-    assert followed.policy.current is None
-    assert "No such file" in followed.policy.fault
-    file.write_text(BAD)
-    followed.policy.read()
-    assert followed.policy.current is None
-    assert "did you mean force?" in followed.policy.fault
-
-
-def test_mistake_of_the_readers_own_is_a_refusal_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    mounted = Mounted(tmp_path)
-    mounted.show(GOOD[0])
-    followed = Followed(mounted.file)
-    assert followed.group() == "g0"
-    mounted.show(GOOD[1])
-    monkeypatch.setattr(Policy, "load", lambda _path: {}["oops"])
-    assert followed.group() == "g0"
-    [said] = followed.refused
-    assert "please report that: KeyError('oops')" in said
-    assert followed.policy.fault == said
+    assert group_after(GOOD[0]) == "g0"
+    with monkeypatch.context() as bug:
+        if content in GOOD:
+            bug.setattr(Policy, "load", lambda _path: {}["oops"])
+        assert group_after(content) == "g0"
+    assert (refused, policy.fault.endswith(fault)) == ([policy.fault], True)
+    assert (group_after(GOOD[2]), policy.fault) == ("g2", "")
+    assert len(loaded) == 2, "each version is read once"

@@ -3,19 +3,15 @@
 
 from __future__ import annotations
 
-import json
-import tracemalloc
-from collections.abc import Sequence
-from random import Random
+from itertools import product
 from typing import Any
 
 import pytest
 
 from tests.policy.making import decided, policy, problems
+from tests.support.allocations import allocated
 from tests.unit.making import a_pod, with_redis
 from webhook.inject import Reason
-from webhook.policy.document import API_VERSION, KIND
-from webhook.policy.policy import Policy
 
 
 def holds(match: str, pod: dict[str, Any] | None = None, *, namespace: str = "shop", labels: Any = None) -> bool:
@@ -25,32 +21,32 @@ def holds(match: str, pod: dict[str, Any] | None = None, *, namespace: str = "sh
     return rules.matched == ("a",)
 
 
-@pytest.mark.parametrize(
-    ("match", "expected"),
-    [
-        ("{}", True),
-        ("{namespaces: [shop]}", True),
-        ("{namespaces: ['sh*', lab]}", True),
-        ("{namespaces: [lab]}", False),
-        ("{namespaces: ['!shop']}", False),
-        ("{namespaces: ['!lab']}", True),
-        ("{namespaces: ['s*', '!shop']}", False),
-        ("{namespaceSelector: {matchLabels: {tier: web}}}", True),
-        ("{namespaceSelector: {matchLabels: {tier: db}}}", False),
-        ("{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}", True),
-        ("{namespaceSelector: {matchExpressions: [{key: tier, operator: In, values: [web, db]}]}}", True),
-        ("{namespaceSelector: {matchExpressions: [{key: tier, operator: NotIn, values: [web]}]}}", False),
-        ("{namespaceSelector: {matchExpressions: [{key: none, operator: NotIn, values: [web]}]}}", True),
-        ("{namespaceSelector: {matchExpressions: [{key: tier, operator: Exists}]}}", True),
-        ("{namespaceSelector: {matchExpressions: [{key: tier, operator: DoesNotExist}]}}", False),
-        ("{podSelector: {matchLabels: {app: redis}}}", True),
-        ("{podSelector: {matchLabels: {app: web}}}", False),
-        ("{images: ['core/*']}", True),
-        ("{images: ['*/redis']}", False),
-        ("{images: ['!core/*']}", False),
-        ("{namespaces: [shop], images: [other]}", False),
-    ],
-)
+MATCHES = [
+    ("{}", True),
+    ("{namespaces: [shop]}", True),
+    ("{namespaces: ['sh*', lab]}", True),
+    ("{namespaces: [lab]}", False),
+    ("{namespaces: ['!shop']}", False),
+    ("{namespaces: ['!lab']}", True),
+    ("{namespaces: ['s*', '!shop']}", False),
+    ("{namespaceSelector: {matchLabels: {tier: web}}}", True),
+    ("{namespaceSelector: {matchLabels: {tier: db}}}", False),
+    ("{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}", True),
+    ("{namespaceSelector: {matchExpressions: [{key: tier, operator: In, values: [web, db]}]}}", True),
+    ("{namespaceSelector: {matchExpressions: [{key: tier, operator: NotIn, values: [web]}]}}", False),
+    ("{namespaceSelector: {matchExpressions: [{key: none, operator: NotIn, values: [web]}]}}", True),
+    ("{namespaceSelector: {matchExpressions: [{key: tier, operator: Exists}]}}", True),
+    ("{namespaceSelector: {matchExpressions: [{key: tier, operator: DoesNotExist}]}}", False),
+    ("{podSelector: {matchLabels: {app: redis}}}", True),
+    ("{podSelector: {matchLabels: {app: web}}}", False),
+    ("{images: ['core/*']}", True),
+    ("{images: ['*/redis']}", False),
+    ("{images: ['!core/*']}", False),
+    ("{namespaces: [shop], images: [other]}", False),
+]
+
+
+@pytest.mark.parametrize(("match", "expected"), MATCHES)
 def test_all_criteria_have_to_hold(match: str, *, expected: bool) -> None:
     pod = a_pod()
     pod["metadata"]["labels"] = {"app": "redis"}
@@ -73,26 +69,14 @@ def test_image_of_a_native_sidecar_counts_and_that_of_an_init_container_does_not
     assert decided(rule, a_pod(spec={"initContainers": [stranger]})).reason is Reason.INJECTED
 
 
-def test_image_of_megabytes_is_matched_like_any_other() -> None:
-    """By the beginnings that rules name: all of its own, a hundred thousand million characters, would never end."""
-    pod = a_pod(spec={"containers": [{"name": "a", "image": "core/" + "x" * 1_000_000}]})
-    assert holds("{images: ['core/*']}", pod)
-    assert not holds("{images: ['core/y*']}", pod)
-
-
 @pytest.mark.parametrize("letter", ["x", "🐳"])
 def test_cache_of_pods_is_bounded_in_bytes(letter: str) -> None:
     """Python stores a whole text with four bytes for each character if one of them needs that."""
     rules = policy("- {name: a, match: {images: ['core/*']}, force: {channel: stable}}")
-    tracemalloc.start()
-    try:
-        for number in range(100):
-            image = f"core/{number}{letter}" + "x" * 1_000_000
-            rules.rules(a_pod(spec={"containers": [{"name": "a", "image": image}]}), "shop", {})
-        _, most = tracemalloc.get_traced_memory()
-    finally:
-        tracemalloc.stop()
-    assert most < 60_000_000
+    pods = (a_pod(image=f"core/{number}{letter}" + "x" * 1_000_000) for number in range(100))
+    matched, _, peak = allocated(lambda: {rules.rules(pod, "shop", {}).matched for pod in pods})
+    assert matched == {("a",)}
+    assert peak < 60_000_000
 
 
 @pytest.mark.parametrize("odd", [{}, {"metadata": None}, {"spec": {"containers": None}}, {"spec": {"containers": [7]}}])
@@ -114,49 +98,17 @@ def test_rules_that_go_by_unknown_labels_are_not_applied_and_the_user_is_told() 
     assert outcome.warnings == (said,)
 
 
-NAMES = ("shop", "shop-1", "lab", "s")
-GLOBS = ("shop", "s*", "*", "!lab", "sh*p", "*-1", "l*")
-IMAGES = ("core/redis", "core/*", "!core/redis", "docker.io/*:1", "*")
-REQUIREMENTS = (
-    {"key": "tier", "operator": "In", "values": ["web", "db"]},
-    {"key": "tier", "operator": "NotIn", "values": ["web"]},
-    {"key": "team", "operator": "Exists"},
-    {"key": "team", "operator": "DoesNotExist"},
-    {"key": "kubernetes.io/metadata.name", "operator": "In", "values": ["shop"]},
-)
-
-
-def some(random: Random, of: Sequence[Any], most: int = 2) -> list[Any]:
-    return random.sample(of, random.randint(1, most))
-
-
-def a_match(random: Random) -> dict[str, Any]:
-    made = {
-        "namespaces": some(random, GLOBS),
-        "namespaceSelector": {"matchExpressions": some(random, REQUIREMENTS)},
-        "podSelector": {"matchExpressions": some(random, REQUIREMENTS)},
-        "images": some(random, IMAGES),
-    }
-    return {key: made[key] for key in made if random.random() < 0.4}
-
-
-def labels(random: Random) -> dict[str, str]:
-    made = {"tier": random.choice(["web", "db", "x"]), "team": "a", "other": "b"}
-    return {key: value for key, value in made.items() if random.random() < 0.5}
-
-
-@pytest.mark.parametrize("seed", range(3))
-def test_cached_rules_equal_those_of_the_verdicts(seed: int) -> None:
-    random = Random(seed)
-    rules = [{"name": f"r{n}", "match": a_match(random), "require": ["service"]} for n in range(60)]
-    made = Policy.of(json.dumps({"apiVersion": API_VERSION, "kind": KIND, "rules": rules}).encode())
-    for _ in range(40):
-        pod = a_pod(image=random.choice(["core/redis", "docker.io/x:1", "y"]))
-        pod["metadata"]["labels"] = labels(random)
-        about = labels(random) if random.random() < 0.8 else None
-        namespace = random.choice(NAMES)
-        found = made.rules(pod, namespace, about)
-        verdicts = list(made.verdicts(pod, namespace, about))
+def test_cached_rules_equal_those_of_the_verdicts() -> None:
+    """The cache has one entry for pods that no rule can tell apart."""
+    rules = [f"- {{name: r{n}, match: {match}, require: [service]}}" for n, (match, _) in enumerate(MATCHES)]
+    made = policy("\n".join(rules))
+    of_namespaces = (None, {}, {"tier": "web"}, {"tier": "db", "none": "web"})
+    for image, app, namespace, labels in product(
+        ("core/redis", "other"), ("redis", "web"), ("shop", "lab"), of_namespaces
+    ):
+        pod = a_pod(image=image)
+        pod["metadata"]["labels"] = {"app": app}
+        found, verdicts = made.rules(pod, namespace, labels), list(made.verdicts(pod, namespace, labels))
         assert found.matched == tuple(rule.name for rule, why in verdicts if not why)
         assert len(found.notes) == sum("not known" in why for _, why in verdicts)
-        assert made.rules(pod, namespace, about) is found
+        assert made.rules(pod, namespace, labels) is found

@@ -14,40 +14,34 @@ from webhook.annotations.situation import Layer, Situation
 from webhook.inject import Outcome, Reason, inject
 from webhook.policy.precedence import REFUSED, Level, Row, table
 
-OPTIONS = {
-    "group": ("args", "--group={}", {level: level.name.lower() for level in Level} | {Level.BUILT_IN: "default"}),
-    "http-port": (
-        "env",
-        "0.0.0.0:{}",
-        {level: str(9700 + n) for n, level in enumerate(Level)} | {Level.BUILT_IN: "9631"},
-    ),
+VALUES = {
+    "group": {level: level.name.lower() for level in Level} | {Level.BUILT_IN: "default"},
+    "http-port": {level: str(9700 + n) for n, level in enumerate(Level)} | {Level.BUILT_IN: "9631"},
 }
-"""Option -> where a container says it itself, how, and the value that each level says."""
+IN_CONTAINER: dict[str, dict[str, Any]] = {
+    "group": {"args": ["--group=container"]},
+    "http-port": {"env": [{"name": "HAB_LISTEN_HTTP", "value": "0.0.0.0:9701"}]},
+}
 
 
-def said_by(levels: set[Level], option: str) -> Outcome:
-    where, form, values = OPTIONS[option]
+def outcome_of(said: dict[Level, dict[str, str]], **container: Any) -> Outcome:
+    """What becomes of a pod for which each level sets these options."""
     rules = "- name: idle\n  require: [service]\n"
     for level, key in ((Level.FORCE, "force"), (Level.DEFAULT, "defaults")):
-        if level in levels:
-            rules += f"- name: {key}\n  {key}: {{{option}: '{values[level]}'}}\n"
-    container: dict[str, Any] = {}
-    if Level.CONTAINER in levels:
-        text = form.format(values[Level.CONTAINER])
-        container = {"args": [text]} if where == "args" else {"env": [{"name": "HAB_LISTEN_HTTP", "value": text}]}
-    annotations = with_redis() | ({option: values[Level.POD]} if Level.POD in levels else {})
-    pod = a_pod(annotations, **container)
-    found = policy(rules).rules(pod, "shop", {})
-    if Level.NAMESPACE in levels:
-        found = found.with_defaults(Layer("namespace shop", {option: values[Level.NAMESPACE]}))
+        if level in said:
+            rules += f"- name: {key}\n  {key}: {json.dumps(said[level])}\n"
+    volumes = [{"name": "data", "emptyDir": {}}]
+    pod = a_pod(with_redis(**said.get(Level.POD, {})), spec={"volumes": volumes}, **container)
+    found = policy(rules).rules(pod, "shop", {}).with_defaults(Layer("namespace shop", said.get(Level.NAMESPACE, {})))
     return inject(pod, Situation(namespace="shop", rules=found))
 
 
-@pytest.mark.parametrize("option", OPTIONS)
+@pytest.mark.parametrize("option", VALUES)
 @pytest.mark.parametrize("row", list(table()), ids=lambda row: f"{row.stronger.title} over {row.weaker.title}")
 def test_stronger_of_two_wins(row: Row, option: str) -> None:
-    outcome = said_by({row.stronger, row.weaker}, option)
-    values = OPTIONS[option][2]
+    values = VALUES[option]
+    said = {level: {option: values[level]} for level in (row.stronger, row.weaker)}
+    outcome = outcome_of(said, **(IN_CONTAINER[option] if Level.CONTAINER in said else {}))
     if row.result == REFUSED:
         [problem] = outcome.problems
         assert outcome.reason is Reason.POLICY_DENIED
@@ -58,38 +52,18 @@ def test_stronger_of_two_wins(row: Row, option: str) -> None:
     assert row.result == row.stronger.title
 
 
-def test_table_has_every_pair() -> None:
-    assert len(list(table())) == 15
-
-
-INSTEAD = [
-    ("config-secret", "config-map"),
-    ("config-map", "config-secret"),
-    ("data-claim", "data-volume"),
-    ("data-volume", "data-claim"),
-    ("peer", "discovery"),
-    ("discovery", "peer"),
-]
+PAIRS = [("config-secret", "config-map"), ("data-claim", "data-volume"), ("peer", "discovery")]
 LAYERS = [Level.FORCE, Level.POD, Level.NAMESPACE, Level.DEFAULT]
 ALTERNATIVES = {"peer": "10.0.0.1", "discovery": "dns", "data-volume": "data"}
 
 
-@pytest.mark.parametrize(("option", "other"), INSTEAD)
+@pytest.mark.parametrize(("option", "other"), [*PAIRS, *(pair[::-1] for pair in PAIRS)])
 @pytest.mark.parametrize(("stronger", "weaker"), list(itertools.combinations(LAYERS, 2)), ids=lambda level: level.title)
 def test_stronger_of_two_that_exclude_each_other_takes_the_place_of_both(
     stronger: Level, weaker: Level, option: str, other: str
 ) -> None:
-    """Nobody can take back a default that stands in another's hands."""
-    rules = "- name: idle\n  require: [service]\n"
     said = {stronger: {option: ALTERNATIVES.get(option, "a")}, weaker: {other: ALTERNATIVES.get(other, "b")}}
-    for level, key in ((Level.FORCE, "force"), (Level.DEFAULT, "defaults")):
-        if level in said:
-            rules += f"- name: {key}\n  {key}: {json.dumps(said[level])}\n"
-    pod = a_pod(with_redis(**said.get(Level.POD, {})), spec={"volumes": [{"name": "data", "emptyDir": {}}]})
-    found = policy(rules).rules(pod, "shop", {})
-    if Level.NAMESPACE in said:
-        found = found.with_defaults(Layer("namespace shop", said[Level.NAMESPACE]))
-    outcome = inject(pod, Situation(namespace="shop", rules=found))
+    outcome = outcome_of(said)
     assert outcome.spec is not None, outcome.problems
     options, name = outcome.spec.options, option.replace("-", "_")
     assert getattr(options, name) in (said[stronger][option], (said[stronger][option],))

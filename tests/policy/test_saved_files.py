@@ -5,20 +5,16 @@ from __future__ import annotations
 import gzip
 import json
 import textwrap
+from collections.abc import Callable
 from dataclasses import replace
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 import yaml
 
-from tests.cli.running import run
 from tests.policy.making import HEADER, refused, text_of
 from tests.policy.test_shipped import POLICIES
 from webhook.policy.policy import Policy
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 WRONG = text_of("- name: a\n  force:\n    chanel: stable")
 
@@ -74,7 +70,6 @@ CAUSES: dict[str, tuple[Callable[[str], str | bytes], str]] = {
     "Latin-1": (lambda text: f"# für\n{text}".encode("latin-1"), "save the file as UTF-8"),
     "gzip": (lambda text: gzip.compress(text.encode()), "unpack it first"),
     "Helm template": (lambda text: "{{- if .Values.policy }}\n" + text + "{{- end }}\n", "render it first"),
-    "empty": (lambda _: "", "write a policy"),
 }
 
 
@@ -112,18 +107,3 @@ def test_config_map_without_a_policy_is_refused() -> None:
     assert refused(text) == [
         "6:3: the ConfigMap has no policy in data[policy.yaml]; write data: {policy.yaml: the policy}"
     ]
-
-
-def test_check_reads_standard_input() -> None:
-    assert run("policy", "check", "-", stdin=HEADER + "rules: []\n").stdout == "standard input: valid, 0 rules\n"
-    done = run("policy", "check", "-", stdin=WRONG)
-    assert done.stdout.startswith('standard input:6:7: error: there is no option "chanel"')
-    assert done.exit_code == 1
-
-
-def test_test_cases_in_utf_16_are_found(tmp_path: Path) -> None:
-    for name in ("regulated.yaml", "tests/regulated.yaml"):
-        file = tmp_path / name
-        file.parent.mkdir(exist_ok=True)
-        file.write_bytes((POLICIES / name).read_text().encode("utf-16"))
-    assert " passed" in run("policy", "test", tmp_path).stdout

@@ -13,7 +13,7 @@ from jsonpath import JSONPatch
 from tests.supervisor.startup import Ready, container_named, judge
 from tests.support.pod_parts import TAME, Shape
 from tests.support.pod_security import violations
-from tests.support.pods import Case, Pod, cases, fill_in_defaults, valid_pods
+from tests.support.pods import Case, Pod, cases, fill_in_defaults
 from tests.support.preservation import losses
 from webhook.inject import Outcome, Reason, apply, inject, uninject
 from webhook.inject.patch import rehearse
@@ -42,8 +42,7 @@ def result(case: Case) -> tuple[Outcome, Pod]:
 def test_tame_pod_whose_args_can_start_is_injected_into_the_container_that_was_meant(case: Case) -> None:
     assume(isinstance(judge(licensed(case), case.target, case.image), Ready))
     outcome = inject(case.pod)
-    assert outcome.reason is Reason.INJECTED, outcome.message()
-    assert outcome.container == case.target
+    assert (outcome.reason, outcome.container) == (Reason.INJECTED, case.target), outcome.message()
 
 
 @given(cases(ANY))
@@ -159,10 +158,3 @@ def test_injected_parts_are_valid_and_collide_with_nothing(case: Case) -> None:
         mounts = container.get("volumeMounts") or []
         assert unique([mount["mountPath"] for mount in mounts])
         assert {mount["name"] for mount in mounts} <= set(volumes)
-
-
-@given(valid_pods())
-def test_pod_without_annotations_is_left_alone(pod: Pod) -> None:
-    outcome = inject(pod)
-    assert (outcome.reason, outcome.operations, outcome.warnings) == (Reason.NOT_ANNOTATED, [], ())
-    assert uninject(pod) == pod

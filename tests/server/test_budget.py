@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.reviews import SERVICE, encoded, pod, review
+from tests.support.reviews import encoded, padded, pod, review
 from tests.support.server import WebhookServer
 from webhook.admission.review import MOST_VALUES
 from webhook.server.bodies import MAX_BODY
@@ -12,16 +12,13 @@ from webhook.server.bodies import MAX_BODY
 
 @pytest.mark.parametrize("size", [10, 100_000], ids=["in the main loop", "in a thread"])
 def test_engine_that_never_ends_is_interrupted_and_the_next_review_answered(faulty: WebhookServer, size: int) -> None:
-    endless = pod(SERVICE | {"example.com/large": "x" * size})
-    errors = faulty.errors("internal")
     for uid in (f"loop-{size}-1", f"loop-{size}-2"):
-        status, answer = faulty.post(encoded(review(endless, uid=uid)))
-        assert status == 500
-        assert uid in answer["message"]
+        with faulty.counting("internal"):
+            status, answer = faulty.post(encoded(review(padded(size), uid=uid)))
+        assert (status, uid in answer["message"]) == (500, True)
         line = faulty.wait_for_line("habitat-webhook failed to review request", uid=uid)
         assert line["exception"].endswith("OverBudgetError")
-        assert faulty.post(encoded(review()))[0] == 200
-    assert faulty.errors("internal") == errors + 2
+        assert faulty.answers()
     assert all(line["pid"] == faulty.worker for line in faulty.lines() if "pid" in line), "the worker lives"
 
 
@@ -29,13 +26,12 @@ def test_object_of_very_many_values_is_refused_unread(faulty: WebhookServer) -> 
     dense = pod() | {"spec": {"containers": [{}] * MOST_VALUES}}
     body = encoded(review(dense, uid="dense-1"))
     assert len(body) < MAX_BODY
-    errors = faulty.errors("too_large")
-    status, answer = faulty.post(body)
+    with faulty.counting("too_large"):
+        status, answer = faulty.post(body)
     response = answer["response"]
     assert (status, response["uid"], response["allowed"]) == (200, "dense-1", False)
     assert response["status"]["code"] == 422
     assert f"habitat-webhook allows {MOST_VALUES}" in response["status"]["message"]
-    assert faulty.errors("too_large") == errors + 1
 
 
 def test_dense_body_whose_uid_is_not_where_the_api_server_writes_it_is_no_review(faulty: WebhookServer) -> None:

@@ -1,19 +1,19 @@
-"""The serving certificate is replaced while the server runs; nobody notices but new handshakes."""
+"""The serving certificate is replaced while the server runs. Only new handshakes are affected."""
 
 from __future__ import annotations
 
 import contextlib
 import ssl
-import threading
 from collections.abc import Callable
 from datetime import timedelta
+from functools import partial
 from pathlib import Path
 
 import pytest
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 
-from tests.controlplane.client import wait_for
-from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer
+from tests.support.server import WebhookServer, ask, repeating
 from tests.support.tls import Files, serial
 
 
@@ -23,38 +23,13 @@ def served(server: WebhookServer) -> int:
 
 
 def test_swaps_under_load_cost_no_request_and_no_connection(tmp_path: Path) -> None:
-    with WebhookServer(tmp_path) as server:
-        enough, failures, answered, connected = threading.Event(), [], [], []
-
-        def keep_posting() -> None:
-            try:
-                with contextlib.closing(server.client()) as client:
-                    client.connect()
-                    connected.append(1)
-                    first = client.sock
-                    while not enough.is_set():
-                        client.request("POST", "/mutate", encoded(review()), {"Content-Type": "application/json"})
-                        response = client.getresponse()
-                        response.read()
-                        assert (response.status, client.sock) == (200, first)
-                        answered.append(1)
-            except Exception as error:  # noqa: BLE001 - reported by the test below
-                failures.append(error)
-
-        clients = [threading.Thread(target=keep_posting) for _ in range(4)]
-        for client in clients:
-            client.start()
+    with WebhookServer(tmp_path) as server, contextlib.ExitStack() as stack:
         # A handshake between the writes of the two files would meet half a pair, which is refused, and rightly.
-        wait_for("all connections", lambda: len(connected) == len(clients) or failures)
-        for _ in range(10):
-            expected = server.files.issue()
-            assert served(server) == expected
-            count = len(answered)
-            wait_for("answers after the swap", lambda c=count: len(answered) > c + 8 or failures)
-        enough.set()
-        for client in clients:
-            client.join()
-        assert failures == []
+        kept = [stack.enter_context(server.connect()) for _ in range(4)]
+        with repeating(*(partial(ask, connection) for connection in kept)) as more_answers:
+            for _ in range(10):
+                assert server.files.issue() == served(server)
+                more_answers()
         assert server.metric("certificate_loads_total", result="refused") == 0
         assert server.metric("certificate_loads_total", result="loaded") == 11
         assert server.wait_for_line("certificate loaded")["path"] == str(server.files.certificate)
@@ -86,9 +61,6 @@ SPOILED: dict[str, Callable[[Files], object]] = {
 
 
 def _encrypted_key() -> bytes:
-    from cryptography.hazmat.primitives import serialization
-    from cryptography.hazmat.primitives.asymmetric import ec
-
     return ec.generate_private_key(ec.SECP256R1()).private_bytes(
         serialization.Encoding.PEM,
         serialization.PrivateFormat.PKCS8,
@@ -105,7 +77,7 @@ def test_unusable_pair_is_ignored_counted_and_logged_once(tmp_path: Path) -> Non
             assert served(server) == good, what
             assert server.metric("certificate_loads_total", result="refused") >= number, what
             assert server.get("/readyz") == (200, "ok\n"), what
-            assert server.post(encoded(review()))[0] == 200, what
+            assert server.answers(), what
             renewed = server.files.issue()
             assert served(server) == renewed != good, what
         refusals = [line for line in server.lines() if line["message"].startswith("certificate not loaded")]
@@ -140,14 +112,14 @@ def test_server_without_certificate_starts_and_becomes_ready_with_it(tmp_path: P
         assert status == 503
         assert "certificate" in text
         assert str(files.certificate) in text
-        assert server.get("/livez")[0] == 200
+        assert server.get("/livez") == (200, "ok\n")
         with server.connect_plain() as connection:
             assert connection.recv(1) == b""
         assert server.errors("tls") == 1
         files.issue()
         server.trust = files.client()
         assert server.get("/readyz") == (200, "ok\n")
-        assert server.post(encoded(review()))[0] == 200
+        assert server.answers()
 
 
 @pytest.mark.parametrize(("age", "valid"), [(timedelta(0), True), (timedelta(days=31), False)])

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from tests.admission.test_events import Told
+from tests.admission.test_events import Recorder
 from tests.policy.making import policy
 from tests.support.forged import forgeries
 from tests.support.reviews import encoded, pod, review
@@ -71,30 +71,17 @@ def talkative(name: str) -> dict[str, Any]:
     return made
 
 
-class InProcess:
-    """The webhook's application without a server."""
-
-    def __init__(self) -> None:
-        self.log = io.BytesIO()
-        self.admission = Admission(SituationBuilder(EngineSettings()), ServeMetrics(), Log("info", self.log))
-
-    def post(self, path: str, document: Any) -> tuple[dict[str, Any], bytes]:
-        """Return the answer and what was logged."""
-        self.log.seek(0)
-        self.log.truncate()
-        _, answer = self.admission.review(path, encoded(document), time.perf_counter())
-        return json.loads(answer), self.log.getvalue()
-
-
 @pytest.mark.parametrize("path", ["/mutate", "/validate"])
 @pytest.mark.parametrize("name", [*TALKATIVE, "injected before"])
 def test_text_of_a_forged_review_makes_no_long_line_and_controls_no_terminal(name: str, path: str) -> None:
-    server, made = InProcess(), talkative(name)
+    log, made = io.BytesIO(), talkative(name)
+    admission = Admission(SituationBuilder(EngineSettings()), ServeMetrics(), Log("info", log))
     if path == "/validate":
         made = {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"}, "spec": {"template": made}}
     for forged in forgeries(review(made), ("\x1b[2J", "\x1b" * 20_000)):
-        answer, logged = server.post(path, forged)
-        assert len(logged) <= LONGEST_LINE
+        logged = log.tell()
+        answer = json.loads(admission.review(path, encoded(forged), time.perf_counter())[1])
+        assert log.tell() - logged <= LONGEST_LINE
         said = answer.get("response", answer)
         said.pop("patch", None)
         assert len(json.dumps(said)) < 20_000
@@ -110,7 +97,7 @@ def test_text_of_a_forged_review_makes_no_long_line_and_controls_no_terminal(nam
 @pytest.mark.parametrize("name", [*TALKATIVE, "injected before"])
 def test_no_text_of_a_forged_review_is_in_an_event(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("webhook.admission.review.WARNINGS_SENT", 50)  # a forger can do without those that come first
-    sink = Told()
+    sink = Recorder()
     for forged in forgeries(review(talkative(name)), TEXTS):
         with contextlib.suppress(ReviewError):
             request = read(encoded(forged))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import gc
 import socket
 import ssl
@@ -15,16 +14,10 @@ from unittest.mock import Mock
 import pytest
 import uvloop
 
+from tests.support.server import client_hello
 from tests.support.tls import Files
 from webhook.server.connection import Connection
 from webhook.server.listener import Listener
-
-
-def hello() -> bytes:
-    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-    with contextlib.suppress(ssl.SSLWantReadError):
-        ssl.create_default_context().wrap_bio(incoming, outgoing, server_hostname="localhost").do_handshake()
-    return outgoing.read()
 
 
 def send(port: int, sent: bytes) -> None:
@@ -77,7 +70,9 @@ def test_ended_connections_free_their_memory_at_once(
         with socket.create_server(("127.0.0.1", 0)) as port:
             listener = Listener(port, Mock(), server, limit, (lambda: context) if tls else None)
             number = port.getsockname()[1]
-            clients = [asyncio.to_thread(send, number, one) for one in (b"", b"G", hello(), hello()[:100]) * 10]
+            clients = [
+                asyncio.to_thread(send, number, one) for one in (b"", b"G", client_hello(), client_hello()[:100]) * 10
+            ]
             clients += [asyncio.to_thread(speak, number, files, one) for one in (b"", b"GET") if tls]
             await asyncio.gather(*clients, return_exceptions=True)
             async with asyncio.timeout(5):

@@ -13,18 +13,21 @@ from typing import Any
 
 import pytest
 
+from tests.controller.rings.live.installation import deployment
+from tests.controlplane.admission import ENABLED, injected
 from tests.controlplane.cluster import RunningControlPlane
 from tests.server.audited import USER, Audited
 from tests.support import audit
 from tests.support.controller_rights import NAMESPACE, SERVE, SERVE_ACCOUNT, Installed, installed_as_shipped
 from tests.support.inpod import InPod
-from tests.support.reviews import encoded, review
+from tests.support.reviews import SERVICE, encoded, pod, review
 from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
+from tests.unit.making import a_pod
 from webhook.admission.events import POLICY_REFUSED, WARNED
+from webhook.inject import apply
 from webhook.objects import keyless
 
-ENABLED = {"habitat.sh/injection": "enabled"}
 BORN_AT_ONCE = 20
 KEYLESS = "habitat-webhook-keyless-rings"
 LIST = f"/api/v1/namespaces/{NAMESPACE}/configmaps/{KEYLESS}"
@@ -90,27 +93,11 @@ def place(audited: Audited) -> Iterator[Place]:
         yield made
 
 
-def pod(annotations: dict[str, str] | None = None) -> dict[str, Any]:
-    marks = {"habitat.sh/service": "web"} | (annotations or {})
-    container = {"name": "web", "image": "core/web"}
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"generateName": "web-", "annotations": marks},
-        "spec": {"containers": [container]},
-    }
-
-
 def created(place: Place, namespace: str) -> tuple[int, Any]:
     """The API server's answer to the creation of a pod, as a dry run: no service account is waited for."""
     account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}
     place.cluster.request("POST", f"/api/v1/namespaces/{namespace}/serviceaccounts", account)
-    path = f"/api/v1/namespaces/{namespace}/pods?dryRun=All"
-    return place.cluster.request("POST", path, pod())
-
-
-def injected(found: Any) -> bool:
-    return "habitat.sh/injected" in found.get("metadata", {}).get("annotations", {})
+    return place.cluster.request("POST", f"/api/v1/namespaces/{namespace}/pods?dryRun=All", a_pod())
 
 
 def group(found: Any) -> str:
@@ -121,10 +108,8 @@ def group(found: Any) -> str:
 def test_bad_default_and_an_unknown_one_are_warned_about_and_stop_no_pod(place: Place) -> None:
     namespace = place.namespace("mistaken", topology="ring", topologie="leader", service="web")
     assert created(place, namespace)[0] == 201
-    said = [line["message"] for line in place.server.lines() if line.get("namespace") == namespace]
-    assert "default.habitat.sh/topologie is unknown" in said
-    assert "default.habitat.sh/topology has no effect: its value is invalid; allowed: standalone, leader" in said
-    assert "default.habitat.sh/service has no effect: set habitat.sh/service on the pod template instead" in said
+    for start in ("topologie is unknown", "topology has no effect: its value", "service has no effect: set"):
+        place.server.wait_for_line(f"default.habitat.sh/{start}", namespace=namespace)
     review = [line for line in place.server.lines() if line.get("namespace") == namespace and "warnings" in line][-1]
     for warning in (
         f"default.habitat.sh/topologie of namespace {namespace} is unknown and has no effect",
@@ -160,14 +145,20 @@ def test_watched_namespace_costs_no_call(place: Place) -> None:
     place.cluster.wait("the watch to bring it", lambda: known(place.server, namespace))
     before = len(asked(place))
     for _ in range(30):
-        assert group(answer(place.server, namespace)) == "blue"
+        assert served_group(place.server, namespace) == "blue"
     assert len(asked(place)) == before
+
+
+def served_group(server: WebhookServer, namespace: str) -> str:
+    """The service group that the server gives a pod, without an API server in between."""
+    patch = json.loads(base64.b64decode(server.review(a_pod(), namespace=namespace)["patch"]))
+    return group(apply(a_pod(), patch))
 
 
 def known(server: WebhookServer, namespace: str) -> bool:
     """Whether a review makes the server ask nobody."""
     before = reads(server)
-    server.review(pod(), namespace=namespace)
+    server.review(a_pod(), namespace=namespace)
     return reads(server) == before
 
 
@@ -179,14 +170,6 @@ def asked(place: Place) -> list[audit.Call]:
     return [call for call in audit.calls(place.directory, USER) if call.verb == "get"]
 
 
-def answer(server: WebhookServer, namespace: str, annotations: dict[str, str] | None = None) -> Any:
-    """The pod as the server itself would have it made, without an API server in between."""
-    response = server.review(pod(annotations), namespace=namespace)
-    patch = json.loads(base64.b64decode(response["patch"]))
-    labels = next(operation["value"] for operation in patch if operation["path"] == "/metadata/labels")
-    return {"metadata": {"labels": labels}}
-
-
 def test_metrics_say_how_well_the_namespaces_are_known(place: Place) -> None:
     there = len(place.cluster.get("namespaces")["items"])
     place.cluster.wait("all to be counted", lambda: place.server.metric("namespaces") >= there)
@@ -196,7 +179,7 @@ def test_metrics_say_how_well_the_namespaces_are_known(place: Place) -> None:
 
 def keyed(server: WebhookServer, namespace: str) -> bool:
     """Whether a new pod gets a ring key."""
-    patch = base64.b64decode(server.review(pod(), namespace=namespace)["patch"])
+    patch = base64.b64decode(server.review(a_pod(), namespace=namespace)["patch"])
     return b"HAB_RING_KEY" in patch
 
 
@@ -222,28 +205,14 @@ def test_new_server_waits_for_the_list_of_rings_without_a_key_and_keeps_it(place
         assert server.stop() == 0
 
 
-SURPRISING = {"habitat.sh/topologie": "leader"}
-
-
 def events(place: Place, namespace: str, reason: str) -> list[dict[str, Any]]:
     _, found = place.cluster.request("GET", f"/apis/events.k8s.io/v1/namespaces/{namespace}/events")
     return [e for e in found["items"] if e["reason"] == reason]
 
 
-def test_warnings_that_nobody_reads_are_an_event_on_the_owner(place: Place) -> None:
+def test_warnings_about_pods_are_an_event_on_their_owner(place: Place) -> None:
     namespace = place.namespace("events")
-    body = pod(SURPRISING)
-    template = {
-        "metadata": {"labels": {"app": "web"}, "annotations": body["metadata"]["annotations"]},
-        "spec": body["spec"],
-    }
-    workload = {
-        "apiVersion": "apps/v1",
-        "kind": "Deployment",
-        "metadata": {"name": "web", "namespace": namespace},
-        "spec": {"replicas": 3, "selector": {"matchLabels": {"app": "web"}}, "template": template},
-    }
-    place.cluster.apply(json.dumps(workload))
+    place.cluster.apply(json.dumps(deployment(namespace, "web", 3, topologie="leader")))
     place.cluster.wait("the event", lambda: events(place, namespace, WARNED))
     [event] = events(place, namespace, WARNED)
     owners = place.cluster.get("replicasets", "-n", namespace)["items"]
@@ -256,10 +225,7 @@ def test_warnings_that_nobody_reads_are_an_event_on_the_owner(place: Place) -> N
 
 def test_repeated_event_counts_up_and_is_written_at_the_end_of_serve(place: Place) -> None:
     namespace = place.namespace("again")
-    body = pod(SURPRISING)
-    body["metadata"]["ownerReferences"] = [
-        {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": "1", "controller": True}
-    ]
+    body = pod(SERVICE | {"habitat.sh/topologie": "leader"})
     with place.another("again") as server:
         server.wait_ready()
         server.review(body, namespace=namespace)
@@ -288,7 +254,7 @@ def test_policy_that_cannot_be_used_is_an_event_on_its_config_map(place: Place, 
 def test_serve_uses_every_right_that_it_has_and_needs_no_other(place: Place) -> None:
     """Before the outage: an API server that has just begun refuses what it has not read the roles of."""
     not_enabled = place.namespace("plain", labels={})
-    place.server.review(pod(), namespace=not_enabled)
+    place.server.review(a_pod(), namespace=not_enabled)
     done = audit.calls(place.directory, USER)
     used = {(verb, "namespaces") for verb in ("get", "list", "watch")} | {("create", "events"), ("patch", "events")}
     used |= {("list", "configmaps"), ("watch", "configmaps")}
@@ -308,10 +274,10 @@ def test_without_an_api_server_the_last_known_count(place: Place) -> None:
     failed = place.server.errors("namespace")
     place.cluster.stop_apiserver()
     try:
-        assert group(answer(place.server, namespace)) == "blue"
+        assert served_group(place.server, namespace) == "blue"
         assert [place.server.get(path)[0] for path in ("/livez", "/readyz")] == [200, 200]
 
-        status, refused = place.server.post(encoded(review(pod(), namespace="never-seen")))
+        status, refused = place.server.post(encoded(review(a_pod(), namespace="never-seen")))
         assert status == 503
         assert "namespace never-seen or its label is new" in refused["message"]
         assert place.server.errors("namespace") == failed + 1
@@ -326,4 +292,4 @@ def test_without_an_api_server_the_last_known_count(place: Place) -> None:
         place.cluster.start_apiserver()
     place.server.wait_for_line("informer recovered", informer="namespaces")
     place.change(namespace, annotations={"default.habitat.sh/group": "green"})
-    place.cluster.wait("what has changed since", lambda: group(answer(place.server, namespace)) == "green")
+    place.cluster.wait("what has changed since", lambda: served_group(place.server, namespace) == "green")

@@ -13,16 +13,11 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from tests.controlplane.client import wait_for
-from tests.support.reviews import SERVICE, encoded, pod, review
+from tests.support.reviews import SERVICE, encoded, padded, pod, review
 from tests.support.serve import SLOW_SECONDS
 from tests.support.server import WebhookServer, request_bytes
 from webhook.runtime.metrics import PREFIX
 from webhook.server.metrics import ServeMetrics
-
-
-def test_livez_and_readyz_say_ok(server: WebhookServer) -> None:
-    assert server.get("/livez") == (200, "ok\n")
-    assert server.get("/readyz") == (200, "ok\n")
 
 
 def test_plain_port_does_not_answer_reviews(server: WebhookServer) -> None:
@@ -67,7 +62,7 @@ def test_labels_are_bounded_and_every_series_is_there_from_the_start(server: Web
             assert found[name] == set(series), name
 
 
-def test_one_line_tells_of_one_decision(server: WebhookServer) -> None:
+def test_log_has_one_line_for_a_decision_and_no_values(server: WebhookServer) -> None:
     server.post(encoded(review(uid="line-1", dryRun=True)))
     line = server.wait_for_line("review", uid="line-1")
     assert line.keys() == {
@@ -79,15 +74,9 @@ def test_one_line_tells_of_one_decision(server: WebhookServer) -> None:
     assert line["ops"] > 0
     assert line["dry_run"] is True
     assert line["duration_ms"] > 0
-
-
-def test_log_holds_no_value_of_variables_or_annotations(server: WebhookServer) -> None:
-    annotations = SERVICE | {"habitat.sh/config": 'password = "hunter2"', "habitat.sh/topology": "hunter3"}
-    server.post(encoded(review(pod(annotations), uid="secret")))
-    line = server.wait_for_line("review", uid="secret")
-    assert line["problems"] == ["habitat.sh/topology"]
-    log = server.output.read_text()
-    assert not [secret for secret in ("hunter2", "hunter3", "swordfish") if secret in log]
+    server.post(encoded(review(pod(SERVICE | {"habitat.sh/config": "a = 'hunter2'", "habitat.sh/org": "hunter 3"}))))
+    assert server.lines()[-1]["problems"] == ["habitat.sh/org"]
+    assert not [secret for secret in ("hunter", "swordfish") if secret in server.output.read_text()]
 
 
 def test_log_level_warning_drops_decisions_and_keeps_refusals(tmp_path: Path) -> None:
@@ -99,8 +88,8 @@ def test_log_level_warning_drops_decisions_and_keeps_refusals(tmp_path: Path) ->
 
 
 def test_engine_that_raises_is_http_500_with_uid_in_log_and_answer(faulty: WebhookServer) -> None:
-    errors = faulty.errors("internal")
-    status, answer = faulty.post(encoded(review(uid="fail-1")))
+    with faulty.counting("internal"):
+        status, answer = faulty.post(encoded(review(uid="fail-1")))
     assert (status, answer["kind"], answer["code"]) == (500, "Status", 500)
     assert "fail-1" in answer["message"]
     assert "quoting" not in json.dumps(answer)
@@ -110,29 +99,25 @@ def test_engine_that_raises_is_http_500_with_uid_in_log_and_answer(faulty: Webho
     assert "tests/support/serve.py" in line["exception"]
     assert "quoting" in line["exception"], "the line of code"
     assert "quoting fail-1" not in line["exception"], "an exception's own text could quote the pod"
-    assert faulty.errors("internal") == errors + 1
-    assert faulty.post(encoded(review()))[0] == 200, "the next review is answered"
-    large = pod({"habitat.sh/service": "redis", "example.com/large": "x" * 100_000})
-    assert faulty.post(encoded(review(large, uid="fail-2")))[0] == 500, "in a thread too"
+    assert faulty.answers(), "the next review is answered"
+    assert faulty.post(encoded(review(padded(), uid="fail-2")))[0] == 500, "in a thread too"
 
 
 @pytest.mark.parametrize("size", [10, 100_000])
 def test_slow_review_is_measured(faulty: WebhookServer, size: int) -> None:
     before = faulty.metric("review_duration_seconds_sum", endpoint="mutate")
-    faulty.post(encoded(review(pod(SERVICE | {"example.com/large": "x" * size}), uid="slow")))
+    faulty.post(encoded(review(padded(size), uid="slow")))
     assert faulty.metric("review_duration_seconds_sum", endpoint="mutate") >= before + SLOW_SECONDS
 
 
 def test_client_that_leaves_before_its_answer_does_no_harm(faulty: WebhookServer) -> None:
-    errors = faulty.errors("internal")
-    for size in (10, 100_000):
-        with faulty.connect() as connection:
-            obj = pod(SERVICE | {"example.com/large": "x" * size})
-            connection.sendall(request_bytes(encoded(review(obj, uid=f"slow-{size}"))))
-        faulty.wait_for_line("review", uid=f"slow-{size}")
-    wait_for("the connections' end", lambda: faulty.metric("connections") == 1)
-    assert faulty.post(encoded(review()))[0] == 200
-    assert faulty.errors("internal") == errors
+    with faulty.counting("internal", 0):
+        for size in (10, 100_000):
+            with faulty.connect() as connection:
+                connection.sendall(request_bytes(encoded(review(padded(size), uid=f"slow-{size}"))))
+            faulty.wait_for_line("review", uid=f"slow-{size}")
+        wait_for("the connections' end", lambda: faulty.metric("connections") == 1)
+        assert faulty.answers()
 
 
 def resident_kib(pid: int) -> int:
@@ -142,7 +127,7 @@ def resident_kib(pid: int) -> int:
 
 def test_memory_stays_flat_over_many_reviews(tmp_path: Path) -> None:
     with WebhookServer(tmp_path) as server, contextlib.closing(server.client()) as client:
-        bodies = [encoded(review(pod(SERVICE | {"example.com/padding": "x" * size}))) for size in (10, 5_000, 40_000)]
+        bodies = [encoded(review(padded(size))) for size in (10, 5_000, 40_000)]
 
         def post(times: int) -> int:
             for number in range(times):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import threading
 from base64 import b64decode
 from pathlib import Path
 from typing import Any
@@ -13,7 +12,7 @@ from tests.controlplane.client import wait_for
 from tests.policy.making import text_of
 from tests.policy.test_loaded import BAD, Mounted
 from tests.support.reviews import encoded, review
-from tests.support.server import WebhookServer
+from tests.support.server import WebhookServer, repeating
 from tests.unit.making import a_pod, with_redis
 
 
@@ -48,10 +47,9 @@ def test_everything_a_policy_does_is_in_the_answer(tmp_path: Path) -> None:
     with WebhookServer(tmp_path, "--policy", str(file)) as server:
         answer = server.review(a_pod(with_redis(channel="unstable", org="swordfish")), namespace="shop")
         assert answer["allowed"]
-        assert (
+        assert answer["warnings"] == [
             "habitat.sh/channel: policy rule warned: its value is not allowed; not allowed: unstable; Ask Ann."
-            in (answer["warnings"])
-        )
+        ]
         audit = answer["auditAnnotations"]
         assert audit["policy-rules"] == "forced,warned,audited"
         assert audit["policy-audit"].startswith(
@@ -116,37 +114,20 @@ def test_server_that_has_no_good_policy_yet_is_not_ready_and_decides_nothing(tmp
 
 
 def test_reload_under_load_mixes_no_generations_and_an_invalid_one_changes_nothing(tmp_path: Path) -> None:
-    mounted = Mounted(tmp_path)
-    names = ("alpha", "bravo", "cecil")
+    mounted, names, answers = Mounted(tmp_path), ("alpha", "bravo", "cecil"), list[set[str]]()
     mounted.show(generation("alpha"))
-    with WebhookServer(tmp_path, "--policy", str(mounted.file)) as server:
-        over, failures, answers = threading.Event(), [], []
 
-        def ask() -> None:
-            try:
-                while not over.wait(0.03):
-                    answers.append(seen(server.review(a_pod(), namespace="shop"), names))
-            except Exception as error:  # noqa: BLE001 - reported below
-                failures.append(error)
+    def ask() -> None:
+        answers.append(seen(server.review(a_pod(), namespace="shop"), names))
 
-        clients = [threading.Thread(target=ask) for _ in range(3)]
-        for client in clients:
-            client.start()
-        for count, name in enumerate(names[1:], start=2):
-            refusals = server.metric("policy_loads_total", result="refused")
+    with WebhookServer(tmp_path, "--policy", str(mounted.file)) as server, repeating(ask, ask) as more_answers:
+        for count, name in enumerate(names[1:], start=1):
             mounted.show(BAD)
-            wait_for("the refusal", lambda n=refusals: server.metric("policy_loads_total", result="refused") > n)
-            assert server.metric("policy_last_error") == 1
-            assert server.get("/readyz")[0] == 200
+            wait_for("the refusal", lambda n=count: server.metric("policy_loads_total", result="refused") == n)
+            assert (server.metric("policy_last_error"), server.get("/readyz")[0]) == (1, 200)
             mounted.show(generation(name))
-            wait_for("the reload", lambda n=count: server.metric("policy_generation") == n)
-            before = len(answers)
-            wait_for("answers", lambda n=before: len(answers) > n + 6 or bool(failures))
-        over.set()
-        for client in clients:
-            client.join()
-        assert failures == []
-        assert all(len(found) == 1 for found in answers)
-        assert {name for found in answers for name in found} == set(names)
-        refusal = server.wait_for_line("policy not loaded, the last good one stays")
-        assert "did you mean force?" in refusal["message"]
+            wait_for("the reload", lambda n=count: server.metric("policy_generation") == n + 1)
+            more_answers()
+        assert "did you mean force?" in server.wait_for_line("policy not loaded, the last good one stays")["message"]
+    assert all(len(found) == 1 for found in answers)
+    assert set().union(*answers) == set(names)

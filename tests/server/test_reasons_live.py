@@ -14,25 +14,19 @@ from typing import Any
 import pytest
 
 from tests.controlplane.client import Cluster
+from tests.policy.making import text_of
 from tests.support.controller_rights import SERVE, SERVE_ACCOUNT, installed
 from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
+from tests.unit.making import a_pod, with_redis
 from webhook.inject.reasons import Reason
 from webhook.server.metrics import ServeMetrics
 
 SHOP, PLAIN, OFF, OWN = "reasons-shop", "reasons-plain", "reasons-off", "reasons-own"
-POLICY = """\
-apiVersion: policy.habitat.sh/v1
-kind: Policy
-rules:
-  - name: left-alone
-    match: {podSelector: {matchLabels: {left: alone}}}
-    inject: never
-  - name: no-leaders
-    deny: {topology: [leader]}
-  - name: databases
-    match: {podSelector: {matchLabels: {tier: database}}}
-    inject: true
+RULES = """
+    - {name: left-alone, match: {images: [left/alone]}, inject: never}
+    - {name: no-leaders, deny: {topology: [leader]}}
+    - {name: backups, match: {images: [backup]}, inject: true}
 """
 Place = tuple[Cluster, WebhookServer]
 
@@ -40,7 +34,7 @@ Place = tuple[Cluster, WebhookServer]
 @pytest.fixture(scope="module")
 def place(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Place]:
     directory = tmp_path_factory.mktemp("reasons")
-    (directory / "policy.yaml").write_text(POLICY)
+    (directory / "policy.yaml").write_text(text_of(RULES))
     with contextlib.ExitStack() as stack:
         kubeconfig = stack.enter_context(installed(cluster, SERVE, account=SERVE_ACCOUNT)).kubeconfig()
         flags = (
@@ -59,7 +53,7 @@ def place(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterato
         server.wait_ready()
         configuration = registration(server.url, server.files.ca.read_bytes(), name="reasons")
         stack.enter_context(cluster.temporary(everything(configuration)))
-        cluster.wait("the webhook to be called", lambda: asked(cluster, pod()) and server.reviews_seen())
+        cluster.wait("the webhook to be called", lambda: asked(cluster, a_pod()) and server.reviews_seen())
         yield cluster, server
 
 
@@ -79,13 +73,6 @@ def everything(configuration: dict[str, Any]) -> dict[str, Any]:
     return configuration | {"webhooks": [entry]}
 
 
-def pod(annotations: dict[str, str] | None = None, *, name: str = "", **spec: Any) -> dict[str, Any]:
-    marks = {"habitat.sh/service": "web"} if annotations is None else annotations
-    container = {"name": "web", "image": "core/web"} | spec.pop("container", {})
-    metadata = {"annotations": marks} | ({"name": name} if name else {"generateName": "web-"})
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"containers": [container], **spec}}
-
-
 def asked(cluster: Cluster, body: dict[str, Any], namespace: str = SHOP, *, dry: bool = True) -> int:
     """The status of the creation."""
     resource = body["kind"].lower() + "s"
@@ -93,26 +80,21 @@ def asked(cluster: Cluster, body: dict[str, Any], namespace: str = SHOP, *, dry:
     return int(cluster.request("POST", path, body)[0])
 
 
-SERVICE = {"habitat.sh/service": "web"}
-LEFT_ALONE = pod()
-LEFT_ALONE["metadata"]["labels"] = {"left": "alone"}
-BACKUP = pod({}, container={"command": ["/bin/backup"]})
-BACKUP["metadata"]["labels"] = {"tier": "database"}
 # What is created, and where.
 CREATED: dict[Reason, tuple[dict[str, Any], str]] = {
-    Reason.INJECTED: (pod(), SHOP),
-    Reason.NOT_ANNOTATED: (pod({}), SHOP),
-    Reason.OPTED_OUT: (pod(SERVICE | {"habitat.sh/inject": "false"}), SHOP),
-    Reason.NAMESPACE_EXCLUDED: (pod(), OWN),
-    Reason.NAMESPACE_DISABLED: (pod(), OFF),
-    Reason.NAMESPACE_NOT_ENABLED: (pod(), PLAIN),
-    Reason.MIRROR_POD: (pod(SERVICE | {"kubernetes.io/config.mirror": "x"}), SHOP),
-    Reason.WINDOWS_POD: (pod(os={"name": "windows"}), SHOP),
-    Reason.HAND_WRITTEN_SUPERVISOR: (pod(container={"command": ["hab", "sup", "run"]}), SHOP),
-    Reason.POLICY_NEVER: (LEFT_ALONE, SHOP),
-    Reason.UNSUITABLE: (BACKUP, SHOP),
-    Reason.POLICY_DENIED: (pod(SERVICE | {"habitat.sh/topology": "leader"}), SHOP),
-    Reason.INVALID: (pod(SERVICE | {"habitat.sh/topology": "ring"}), SHOP),
+    Reason.INJECTED: (a_pod(), SHOP),
+    Reason.NOT_ANNOTATED: (a_pod({}), SHOP),
+    Reason.OPTED_OUT: (a_pod(with_redis(inject="false")), SHOP),
+    Reason.NAMESPACE_EXCLUDED: (a_pod(), OWN),
+    Reason.NAMESPACE_DISABLED: (a_pod(), OFF),
+    Reason.NAMESPACE_NOT_ENABLED: (a_pod(), PLAIN),
+    Reason.MIRROR_POD: (a_pod(with_redis() | {"kubernetes.io/config.mirror": "x"}), SHOP),
+    Reason.WINDOWS_POD: (a_pod(spec={"os": {"name": "windows"}}), SHOP),
+    Reason.HAND_WRITTEN_SUPERVISOR: (a_pod(command=["hab", "sup", "run"]), SHOP),
+    Reason.POLICY_NEVER: (a_pod(image="left/alone"), SHOP),
+    Reason.UNSUITABLE: (a_pod({}, image="backup", command=["/bin/backup"]), SHOP),
+    Reason.POLICY_DENIED: (a_pod(with_redis(topology="leader")), SHOP),
+    Reason.INVALID: (a_pod(with_redis(topology="ring")), SHOP),
     Reason.NOT_A_POD: ({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x"}}, SHOP),
 }
 CHANGED = {Reason.NOT_CREATED, Reason.EPHEMERAL_UPDATE, Reason.ALREADY_CURRENT, Reason.DEBUG_COPY}
@@ -144,16 +126,16 @@ def test_reason_is_the_answer_to_a_real_api_server(place: Place, reason: Reason)
 def test_pod_that_is_there_already(place: Place) -> None:
     cluster, server = place
     before = {reason: counted(server, reason) for reason in CHANGED}
-    assert asked(cluster, pod(name="there"), dry=False) == 201
-    cluster.kubectl("label", "pod", "there", "-n", SHOP, "more=less")
-    cluster.kubectl("debug", "there", "-n", SHOP, "--image=busybox", "--target=web", "--", "true", check=False)
+    assert asked(cluster, a_pod(), dry=False) == 201
+    cluster.kubectl("label", "pod", "p", "-n", SHOP, "more=less")
+    cluster.kubectl("debug", "p", "-n", SHOP, "--image=busybox", "--target=app", "--", "true", check=False)
     keep = {"--keep-annotations"} & set(cluster.kubectl("debug", "--help").replace("=", " ").split())  # since 1.31
-    copied = ("--copy-to=shell", "--container=web", *keep, "--", "sh")
-    cluster.kubectl("debug", "there", "-n", SHOP, *copied, check=False)  # it cannot attach, as no kubelet runs
+    copied = ("--copy-to=shell", "--container=app", *keep, "--", "sh")
+    cluster.kubectl("debug", "p", "-n", SHOP, *copied, check=False)  # it cannot attach, as no kubelet runs
     shell = cluster.get("pod", "shell", "-n", SHOP)
     assert shell["spec"]["containers"][0]["command"] == ["sh"]
     assert shell["metadata"]["annotations"]["habitat.sh/inject"] == "false"
-    made = cluster.get("pod", "there", "-n", SHOP)
+    made = cluster.get("pod", "p", "-n", SHOP)
     copy = {"apiVersion": "v1", "kind": "Pod", "spec": made["spec"]}
     copy["metadata"] = {"name": "copy"} | {key: made["metadata"][key] for key in ("annotations", "labels")}
     for name in ("nodeName", "ephemeralContainers"):

@@ -38,10 +38,6 @@ def test_help_lists_every_setting_with_flag_and_variable() -> None:
     for setting in fields(ServeSettings):
         assert flag(setting.name) in text
         assert variable(setting.name) in text
-
-
-def test_every_setting_is_documented_in_one_sentence() -> None:
-    for setting in fields(ServeSettings):
         assert setting.metadata["doc"].endswith("."), setting.name
 
 
@@ -51,19 +47,13 @@ def test_defaults_work_together() -> None:
 
 
 def test_flag_beats_variable_beats_default(given: list[ServeSettings]) -> None:
-    call("--threads", "3", HABITAT_WEBHOOK_THREADS="4", HABITAT_WEBHOOK_OWN_NAMESPACE="hab")
-    assert (given[0].threads, given[0].own_namespace) == (3, "hab")
-    assert given[0].keep_alive == ServeSettings().keep_alive
+    call("--threads=3", "--tls-cert=/x/tls.crt", HABITAT_WEBHOOK_THREADS="4", HABITAT_WEBHOOK_TLS_KEY="/x/tls.key")
+    assert given == [ServeSettings(threads=3, tls_cert=Path("/x/tls.crt"), tls_key=Path("/x/tls.key"))]
 
 
 def test_variables_that_kubernetes_sets_for_a_service_of_this_name_do_no_harm(given: list[ServeSettings]) -> None:
     call(HABITAT_WEBHOOK_PORT="tcp://10.0.0.1:443", HABITAT_WEBHOOK_SERVICE_HOST="10.0.0.1")
     assert given == [ServeSettings()]
-
-
-def test_paths_are_paths(given: list[ServeSettings]) -> None:
-    call("--tls-cert", "/x/tls.crt", HABITAT_WEBHOOK_TLS_KEY="/x/tls.key")
-    assert (given[0].tls_cert, given[0].tls_key) == (Path("/x/tls.crt"), Path("/x/tls.key"))
 
 
 @pytest.mark.parametrize(
@@ -97,10 +87,13 @@ def test_setting_that_cannot_work_ends_with_status_2_and_says_what_is_allowed(
     assert "Traceback" not in result.output
 
 
-def test_shared_rings_reach_the_engine_as_a_set(given: list[ServeSettings]) -> None:
-    call(HABITAT_WEBHOOK_SHARED_RINGS="shared.infra, logs.platform")
-    assert given[0].engine().shared_rings == {"shared.infra", "logs.platform"}
-    assert ServeSettings().engine().shared_rings == frozenset()
+def test_settings_reach_the_engine(given: list[ServeSettings]) -> None:
+    flags = ("--own-namespace=hab", "--cluster-domain=k8s.test", "--docs-url=https://docs.test/", "--listen=[::]:8443")
+    call(*flags, HABITAT_WEBHOOK_SHARED_RINGS="shared.infra, logs.platform")
+    engine, default = given[0].engine(), ServeSettings(listen="0.0.0.0:8443").engine()
+    assert (engine.own_namespace, engine.cluster_domain, engine.docs_url) == ("hab", "k8s.test", "https://docs.test")
+    assert (engine.shared_rings, engine.ipv6) == ({"shared.infra", "logs.platform"}, True)
+    assert (default.shared_rings, default.ipv6) == (frozenset(), False)
 
 
 @pytest.mark.parametrize(

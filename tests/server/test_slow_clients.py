@@ -7,14 +7,14 @@ import json
 import socket
 import ssl
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.controlplane.client import wait_for
-from tests.support.reviews import encoded, pod, review
-from tests.support.server import WebhookServer, read_response, request_bytes
+from tests.support.reviews import encoded, padded, pod, review
+from tests.support.server import WebhookServer, answer_to, ask, client_hello, read_response, request_bytes
 from webhook.server.bodies import MAX_BODY, MAX_WAITING_BYTES, Bodies
 from webhook.server.errors import RequestError
 
@@ -35,108 +35,67 @@ def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[WebhookServer]:
         yield running
 
 
-def silent(server: WebhookServer) -> socket.socket:
-    """Connects, and never begins its handshake."""
-    return server.connect_plain()
+SENT = {
+    "idle": b"",
+    "half a head": b"POST /mutate HTTP/1.1\r\nHost: local",
+    "half a body": request_bytes(encoded(review())[:500], length=5000),
+    "half a large body": request_bytes(encoded(review())[:500], length=100 * 1024),
+}
+"""What clients send after their handshake."""
+BEFORE_TLS = {"silent": 0, "half a handshake": 100}
+"""How many bytes of their handshake clients send."""
 
 
-def half_a_handshake(server: WebhookServer) -> socket.socket:
-    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-    assert server.trust is not None
-    client = server.trust.wrap_bio(incoming, outgoing, server_hostname="localhost")
-    with contextlib.suppress(ssl.SSLWantReadError):
-        client.do_handshake()
-    sock = server.connect_plain()
-    sock.sendall(outgoing.read()[:100])
-    return sock
-
-
-def idle(server: WebhookServer) -> socket.socket:
-    return server.connect()
-
-
-def half_a_head(server: WebhookServer) -> socket.socket:
-    connection = server.connect()
-    connection.sendall(b"POST /mutate HTTP/1.1\r\nHost: local")
+def slow_client(server: WebhookServer, phase: str) -> socket.socket:
+    connection = server.connect() if phase in SENT else server.connect_plain()
+    if sent := SENT[phase] if phase in SENT else client_hello()[: BEFORE_TLS[phase]]:
+        connection.sendall(sent)
     return connection
 
 
-def half_a_body(server: WebhookServer) -> socket.socket:
-    connection = server.connect()
-    connection.sendall(request_bytes(encoded(review())[:500], length=5000))
-    return connection
-
-
-def half_a_large_body(server: WebhookServer) -> socket.socket:
-    connection = server.connect()
-    connection.sendall(request_bytes(encoded(review())[:500], length=100 * 1024))
-    return connection
-
-
-PHASES = [silent, half_a_handshake, idle, half_a_head, half_a_body, half_a_large_body]
-
-
-@pytest.mark.parametrize("slow", PHASES)
-def test_crowd_of_slow_clients_holds_up_nobody(
-    patient: WebhookServer, slow: Callable[[WebhookServer], socket.socket]
-) -> None:
+@pytest.mark.parametrize("phase", [*BEFORE_TLS, *SENT])
+def test_crowd_of_slow_clients_holds_up_nobody(patient: WebhookServer, phase: str) -> None:
     with contextlib.ExitStack() as crowd:
         for _ in range(CROWD):
-            crowd.enter_context(slow(patient))
+            crowd.enter_context(slow_client(patient, phase))
         assert patient.post(encoded(review(uid="small")))[1]["response"]["uid"] == "small"
-        assert patient.post(encoded(large_review()))[0] == 200, "a large one, which goes through the threads"
+        assert patient.post(encoded(review(padded())))[0] == 200, "a large one, which goes through the threads"
         assert patient.get("/livez")[0] == 200
         assert patient.metric("connections") > CROWD
-
-
-def large_review() -> dict[str, object]:
-    return review(pod({"habitat.sh/service": "redis", "example.com/large": "x" * 100_000}))
 
 
 def test_review_that_comes_byte_by_byte_is_answered(patient: WebhookServer) -> None:
     with patient.connect() as connection:
         for byte in request_bytes(encoded(review(uid="dripping"))):
             connection.sendall(bytes([byte]))
-        status, _, body = read_response(connection)
-    assert status == 200
-    assert json.loads(body)["response"]["uid"] == "dripping"
+        answer_to(connection, "dripping")
 
 
-@pytest.mark.parametrize("slow", [silent, half_a_handshake])
-def test_handshake_that_takes_too_long_is_ended_and_counted(
-    strict: WebhookServer, slow: Callable[[WebhookServer], socket.socket]
-) -> None:
-    before = strict.errors("timeout")
-    with slow(strict) as connection:
+@pytest.mark.parametrize("phase", BEFORE_TLS)
+def test_handshake_that_takes_too_long_is_ended_and_counted(strict: WebhookServer, phase: str) -> None:
+    with strict.counting("timeout"), slow_client(strict, phase) as connection:
         while connection.recv(10_000):
-            pass  # what the server had to say of the handshake; then it closes
-    assert strict.errors("timeout") == before + 1
+            pass  # the server's part of the handshake; then it closes
     strict.wait_for_line("connection failed during its handshake: the client is too slow")
 
 
-@pytest.mark.parametrize("slow", [half_a_head, half_a_body, half_a_large_body])
-def test_request_that_takes_too_long_is_answered_with_408(
-    strict: WebhookServer, slow: Callable[[WebhookServer], socket.socket]
-) -> None:
-    before = strict.errors("timeout")
-    with slow(strict) as connection:
+@pytest.mark.parametrize("phase", [phase for phase in SENT if phase != "idle"])
+def test_request_that_takes_too_long_is_answered_with_408(strict: WebhookServer, phase: str) -> None:
+    with strict.counting("timeout"), slow_client(strict, phase) as connection:
         status, headers, body = read_response(connection)
     assert (status, headers["connection"]) == (408, "close")
     assert "0.2 s" in json.loads(body)["message"]
-    assert strict.errors("timeout") == before + 1
 
 
 def test_idle_connection_outlives_the_time_a_request_may_take(strict: WebhookServer) -> None:
-    with strict.connect() as connection, half_a_head(strict) as slower:
+    with strict.connect() as connection, slow_client(strict, "half a head") as slower:
         assert read_response(slower)[0] == 408, "the time for a request is over"
-        connection.sendall(request_bytes(encoded(review())))
-        assert read_response(connection)[0] == 200
+        ask(connection)
 
 
 def test_idle_connection_is_closed_when_its_time_is_over(tmp_path: Path) -> None:
     with WebhookServer(tmp_path, "--keep-alive", "1") as server, server.connect() as connection:
-        connection.sendall(request_bytes(encoded(review())))
-        assert read_response(connection)[0] == 200
+        ask(connection)
         assert connection.recv(1) == b""
         server.wait_for_line(
             "--keep-alive is 1, but the API server reuses connections that were idle for up to 90 seconds"
@@ -161,16 +120,14 @@ def test_client_that_does_not_read_its_answers_holds_up_nobody(strict: WebhookSe
         with contextlib.suppress(OSError):  # until the server has had enough and closes
             for _ in range(100):
                 connection.sendall(body)
-        assert strict.post(encoded(review()))[0] == 200
+        assert strict.answers()
         wait_for("the server to give up", lambda: strict.errors("timeout") > before)
     assert strict.errors("timeout") == before + 1
 
 
 def test_answer_larger_than_the_socket_holds_arrives_whole(patient: WebhookServer) -> None:
     made = pod({"habitat.sh/service": "redis", "habitat.sh/files-secret": "files"})
-    made["spec"]["containers"][0]["image"] = (
-        "x" * 2_000_000
-    )  # the answer has it again, in the container that copies files
+    made["spec"]["containers"][0]["image"] = "x" * 2_000_000  # the answer has it in the container that copies files
     before = patient.metric("reviews_total", reason="Injected")
     with narrow(patient) as connection:
         connection.sendall(request_bytes(encoded(review(made, uid="large"))))
@@ -186,12 +143,10 @@ def test_longest_idle_connection_makes_room_for_a_new_one(tmp_path: Path) -> Non
         idle_ones: list[socket.socket] = []
         for _ in range(10):
             idle_ones.append(crowd.enter_context(server.connect()))
-            idle_ones[-1].sendall(request_bytes(encoded(review())))
-            assert read_response(idle_ones[-1])[0] == 200
-        assert server.post(encoded(review()))[0] == 200
+            ask(idle_ones[-1])
+        assert server.answers()
         assert idle_ones[0].recv(1) == b"", "the first has been idle longest"
-        idle_ones[-1].sendall(request_bytes(encoded(review())))
-        assert read_response(idle_ones[-1])[0] == 200
+        ask(idle_ones[-1])
         assert server.errors("overloaded") >= 1
 
 
@@ -199,7 +154,7 @@ def test_server_out_of_file_descriptors_goes_on_answering(tmp_path: Path) -> Non
     command = ("sh", "-c", 'ulimit -n 40; exec "$0" -m webhook "$@"', sys.executable)
     with WebhookServer(tmp_path, program=command) as server, contextlib.ExitStack() as flood:
         for _ in range(100):
-            flood.enter_context(silent(server))
+            flood.enter_context(server.connect_plain())
         for number in range(5):
             assert server.post(encoded(review(uid=f"r{number}")))[1]["response"]["uid"] == f"r{number}"
 
@@ -212,9 +167,9 @@ def test_large_bodies_together_are_bounded_and_slow_ones_give_way(patient: Webho
             slow.append(crowd.enter_context(patient.connect()))
             slow[-1].sendall(request_bytes(b"{", length=length))
             wait_for("it to arrive", lambda: patient.metric("in_flight_requests") == len(slow))
-        assert patient.post(encoded(review()))[0] == 200, "small ones do not count"
+        assert patient.answers(), "small ones do not count"
         assert patient.errors("overloaded") == before
-        assert patient.post(encoded(large_review()))[0] == 200
+        assert patient.post(encoded(review(padded())))[0] == 200
         assert read_response(slow[0])[0] == 503
         assert patient.errors("overloaded") == before + 1
 
@@ -228,14 +183,9 @@ def test_large_bodies_that_have_arrived_do_not_give_way() -> None:
 
 
 def test_http_on_the_tls_port_is_counted_as_a_failed_handshake(server: WebhookServer) -> None:
-    before = server.errors("tls")
-    with server.connect_plain() as connection:
+    with server.counting("tls"), server.connect_plain() as connection:
         connection.sendall(b"GET / HTTP/1.1\r\n\r\n")
-        with contextlib.suppress(ConnectionResetError):
-            while connection.recv(1000):
-                pass
-    server.wait_for_line("connection failed during its handshake: HTTP_REQUEST")
-    assert server.errors("tls") == before + 1
+        server.wait_for_line("connection failed during its handshake: HTTP_REQUEST")
 
 
 def test_client_that_does_not_trust_the_certificate_is_counted_and_logged(server: WebhookServer) -> None:

@@ -1,4 +1,4 @@
-"""Hypothesis strategies for sets of habitat.sh/* annotations: free of contradictions, and wrong in a known way."""
+"""Valid and invalid values of habitat.sh/* annotations, and a Hypothesis strategy for sets without contradictions."""
 
 from __future__ import annotations
 
@@ -76,7 +76,8 @@ BAD: dict[str, tuple[str, ...]] = {
     "config-map": ("A", "a b"),
     "files-secret": ("A",),
     "data-claim": ("A",),
-    "ring": ("Payments", "a.b", "a.b.c", "a.", ".default", "a.B", "a" * 51, "a" * 50 + "." + "b" * 13, "-a", "a_b"),
+    "data-volume": ("A",),
+    "ring": ("Payments", "a.b.c", "a.", ".default", "a.B", "a" * 51, "a" * 50 + "." + "b" * 13, "-a", "a_b"),
     "ring-key": ("My Key",),
     "discovery": ("auto", "Managed"),
     "peer": (",", "fd00::1", "[fd00::1]:9638", "a b:c", "10.0.0.1:0", "10.0.0.1:70000"),
@@ -154,12 +155,3 @@ def _finds_peers_itself(pod: dict[str, Any], target: str) -> bool:
 
 def _can_hold_data(volume: dict[str, Any]) -> bool:
     return any(volume.get(kind) is not None for kind in ("emptyDir", "persistentVolumeClaim", "ephemeral"))
-
-
-@st.composite
-def wrong_annotations(draw: st.DrawFn) -> tuple[dict[str, str], list[str]]:
-    """(annotations, the options that must be named as wrong): one to four bad values beside good ones."""
-    wrong = draw(st.lists(st.sampled_from(sorted(BAD)), min_size=1, max_size=4, unique=True))
-    chosen = {"service": "web", "license": "accept-no-persist"}
-    chosen |= {option: draw(st.sampled_from(BAD[option])) for option in wrong}
-    return {PREFIX + option: value for option, value in chosen.items()}, wrong

@@ -9,6 +9,7 @@ from __future__ import annotations
 import marshal
 from dataclasses import dataclass
 from functools import cache
+from itertools import product
 from typing import Any
 
 from hypothesis import strategies as st
@@ -56,16 +57,15 @@ FIELD_PATHS = (
 class Shape:
     """What a strategy may mix in.
 
-    invented: fields that no API server knows. nulls: null for an absent or empty list, as a template can have it.
+    nulls: null for an absent or empty list, as a template can have it.
     habitat: the user's own HAB_* variables, Supervisor ports, mounts below /hab.
     """
 
-    invented: bool = True
     nulls: bool = True
     habitat: bool = True
 
 
-TAME = Shape(invented=True, nulls=False, habitat=False)
+TAME = Shape(nulls=False, habitat=False)
 
 _NAMES = ["LOG_LEVEL", "DB_HOST", "PORT", "GREETING", "JAVA_OPTS", "no_proxy", "my.dotted-name", "A"]
 _HABITAT_NAMES = ["POD_IP", "POD_NAME", "HAB_LICENSE", "HAB_BLDR_URL", "HABITAT_RING", "HAB_AUTH_TOKEN"]
@@ -77,6 +77,11 @@ _HABITAT_VALUES = {
     "HOME": "/tmp",
     "HAB_SUP_GATEWAY_AUTH_TOKEN": "t0ken",
 }
+
+
+@cache
+def _some(values: tuple[Any, ...], most: int) -> st.SearchStrategy[list[Any]]:
+    return st.lists(st.sampled_from(values), max_size=most, unique=True)
 
 
 def _reference(kind: str, key: str) -> dict[str, Any]:
@@ -93,10 +98,6 @@ SOURCES: st.SearchStrategy[dict[str, Any]] = st.one_of(
 )
 
 
-_VARIABLE_NAMES = {
-    habitat: st.lists(st.sampled_from((*_NAMES, *(_HABITAT_NAMES if habitat else ()))), max_size=5, unique=True)
-    for habitat in (True, False)
-}
 _VARIABLE_VALUES = st.sampled_from(
     ("$(POD_IP)", "$(DB_HOST):$(PORT)", "$$(PORT)", "$(NOBODY)", "$(", "a $ b", "", "plain", "10.1.2.3", "a\nb\té🐳")
 )
@@ -107,7 +108,7 @@ _OF_TWO, _OF_THREE, _OF_FOUR, _OF_FIVE, _OF_SIX = (st.integers(0, n) for n in ra
 @st.composite
 def envs(draw: st.DrawFn, shape: Shape) -> list[dict[str, Any]]:
     """Variables with literal values, references to earlier, later and unknown ones, and every kind of valueFrom."""
-    names = draw(_VARIABLE_NAMES[shape.habitat])
+    names = draw(_some((*_NAMES, *(_HABITAT_NAMES if shape.habitat else ())), 5))
     entries: list[dict[str, Any]] = []
     for name in names:
         how = draw(_OF_FOUR)
@@ -121,27 +122,15 @@ def envs(draw: st.DrawFn, shape: Shape) -> list[dict[str, Any]]:
         taken = {entry["name"] for entry in entries}
         name = draw(st.sampled_from(tuple(sorted(_HABITAT_VALUES.keys() - taken))))
         entries.append({"name": name, "value": _HABITAT_VALUES[name]})
-    return [entry | draw(INVENTED) if shape.invented and draw(_OF_FIVE) == 0 else entry for entry in entries]
-
-
-_PORT_KEYS = {
-    habitat: st.lists(
-        st.tuples(
-            st.sampled_from((80, 443, 8080, 6379, 5432, *((9631, 9638) if habitat else ()))),
-            st.sampled_from(("TCP", "UDP", "SCTP")),
-        ),
-        max_size=3,
-        unique=True,
-    )
-    for habitat in (True, False)
-}
+    return [entry | draw(INVENTED) if draw(_OF_FIVE) == 0 else entry for entry in entries]
 
 
 @cache
 @st.composite
 def ports(draw: st.DrawFn, shape: Shape) -> list[dict[str, Any]]:
     """Named and unnamed ports, TCP, UDP and SCTP, the same number under several protocols."""
-    keys = draw(_PORT_KEYS[shape.habitat])
+    numbers = (80, 443, 8080, 6379, 5432, *((9631, 9638) if shape.habitat else ()))
+    keys = draw(_some(tuple(product(numbers, ("TCP", "UDP", "SCTP"))), 3))
     made = []
     for number, protocol in keys:
         port: dict[str, Any] = {"containerPort": number}
@@ -158,7 +147,7 @@ _COUNT = st.integers(1, 60)
 
 @cache
 @st.composite
-def probes(draw: st.DrawFn, shape: Shape, numbers: tuple[int, ...]) -> dict[str, Any]:
+def probes(draw: st.DrawFn, numbers: tuple[int, ...]) -> dict[str, Any]:
     """A probe of any of the four kinds, on a port of the container or on another."""
     port = draw(st.sampled_from((*numbers, 8080)))
     handlers: tuple[dict[str, Any], ...] = (
@@ -172,7 +161,7 @@ def probes(draw: st.DrawFn, shape: Shape, numbers: tuple[int, ...]) -> dict[str,
     for name in ("periodSeconds", "timeoutSeconds", "failureThreshold"):
         if draw(_OF_TWO):
             made[name] = draw(_COUNT)
-    return made | draw(INVENTED) if shape.invented else made
+    return made | draw(INVENTED)
 
 
 VOLUME_SOURCES: st.SearchStrategy[dict[str, Any]] = st.sampled_from(
@@ -200,25 +189,16 @@ VOLUME_SOURCES: st.SearchStrategy[dict[str, Any]] = st.sampled_from(
 )
 
 
-_VOLUME_NAMES = st.lists(st.sampled_from(("data", "cache", "config", "scratch", "logs")), max_size=4, unique=True)
-
-
 @cache
 @st.composite
-def volumes(draw: st.DrawFn, shape: Shape) -> list[dict[str, Any]]:
-    names = draw(_VOLUME_NAMES)
+def volumes(draw: st.DrawFn) -> list[dict[str, Any]]:
+    names = draw(_some(("data", "cache", "config", "scratch", "logs"), 4))
     made = [{"name": name, **copied(draw(VOLUME_SOURCES))} for name in names]
-    return [volume | draw(INVENTED) for volume in made] if shape.invented else made
+    return [volume | draw(INVENTED) for volume in made]
 
 
 _PATHS = ["/data", "/etc/app", "/var/log/app", "/scratch", "/opt/app/conf"]
 _HABITAT_PATHS = ["/hab/user/web/config", "/hab/svc/web/data", "/hab/cache/keys", "/tmp"]
-
-
-_MOUNT_PATHS = {
-    habitat: st.lists(st.sampled_from((*_PATHS, *(_HABITAT_PATHS if habitat else ()))), max_size=3, unique=True)
-    for habitat in (True, False)
-}
 
 
 @cache
@@ -226,7 +206,7 @@ _MOUNT_PATHS = {
 def mounts(draw: st.DrawFn, shape: Shape, names: tuple[str, ...]) -> list[dict[str, Any]]:
     if not names:
         return []
-    paths = draw(_MOUNT_PATHS[shape.habitat])
+    paths = draw(_some((*_PATHS, *(_HABITAT_PATHS if shape.habitat else ())), 3))
     made = []
     for path in paths:
         mount: dict[str, Any] = {"name": draw(st.sampled_from(names)), "mountPath": path}
@@ -260,7 +240,7 @@ HARDENED: dict[str, Any] = {
 
 @cache
 @st.composite
-def container_contexts(draw: st.DrawFn, shape: Shape) -> dict[str, Any]:
+def container_contexts(draw: st.DrawFn) -> dict[str, Any]:
     made: dict[str, Any] = dict(draw(USERS))
     if draw(_OF_TWO):
         made |= copied(HARDENED)
@@ -268,12 +248,12 @@ def container_contexts(draw: st.DrawFn, shape: Shape) -> dict[str, Any]:
         made["readOnlyRootFilesystem"] = bool(draw(_OF_TWO))
     if draw(_OF_FIVE) == 0:
         made["runAsNonRoot"] = made.get("runAsUser") != 0
-    return made | draw(INVENTED) if shape.invented else made
+    return made | draw(INVENTED)
 
 
 @cache
 @st.composite
-def pod_contexts(draw: st.DrawFn, shape: Shape) -> dict[str, Any]:
+def pod_contexts(draw: st.DrawFn) -> dict[str, Any]:
     made: dict[str, Any] = dict(draw(USERS))
     if draw(_OF_FOUR) == 0:
         made["fsGroup"] = draw(st.sampled_from((0, 42, 1000, 2000)))
@@ -283,4 +263,4 @@ def pod_contexts(draw: st.DrawFn, shape: Shape) -> dict[str, Any]:
         made["seccompProfile"] = {"type": "RuntimeDefault"}
     if draw(_OF_FIVE) == 0:
         made["runAsNonRoot"] = made.get("runAsUser") != 0
-    return made | draw(INVENTED) if shape.invented else made
+    return made | draw(INVENTED)

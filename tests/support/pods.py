@@ -69,12 +69,12 @@ def containers(
     numbers = tuple(port["containerPort"] for port in made.get("ports") or [])
     for kind in ("readinessProbe", "livenessProbe", "startupProbe"):
         if draw(st.integers(0, 3)) == 0:
-            made[kind] = draw(probes(shape, numbers))
+            made[kind] = draw(probes(numbers))
     if draw(st.booleans()):
-        made["securityContext"] = draw(container_contexts(shape))
+        made["securityContext"] = draw(container_contexts())
     if draw(st.booleans()):
         made["resources"] = {"limits": {"memory": "128Mi"}, "requests": {"cpu": "100m"}}
-    return made | draw(INVENTED) if shape.invented else made
+    return made | draw(INVENTED)
 
 
 @cache
@@ -115,7 +115,7 @@ def metadata(draw: st.DrawFn, shape: Shape) -> dict[str, Any]:
 def valid_pods(draw: st.DrawFn, shape: Shape | None = None, ident: str = "core/web") -> Pod:
     """A pod without annotations of ours; its first container outside the sidecars is one of an exported image."""
     shape = shape or Shape()
-    listed = draw(volumes(shape))
+    listed = draw(volumes())
     names = tuple(volume["name"] for volume in listed)
     target = draw(st.sampled_from(_TARGETS))
     others = draw(st.lists(st.sampled_from(_SIDECARS), max_size=3, unique=True))
@@ -126,7 +126,7 @@ def valid_pods(draw: st.DrawFn, shape: Shape | None = None, ident: str = "core/w
     for key, items in (("volumes", listed), ("initContainers", inits)):
         if items or (shape.nulls and draw(st.integers(0, 2)) == 0):
             spec[key] = items or draw(_EMPTY_OR_NULL)
-    context = draw(st.none() | pod_contexts(shape))
+    context = draw(st.none() | pod_contexts())
     if context is not None:
         spec["securityContext"] = context
     spec |= draw(_spec_extras(shape))
@@ -137,7 +137,7 @@ def valid_pods(draw: st.DrawFn, shape: Shape | None = None, ident: str = "core/w
 @cache
 @st.composite
 def _spec_extras(draw: st.DrawFn, shape: Shape) -> dict[str, Any]:
-    extras: dict[str, Any] = draw(INVENTED) if shape.invented else {}
+    extras: dict[str, Any] = draw(INVENTED)
     if draw(st.integers(0, 3)) == 0:
         extras["restartPolicy"] = draw(st.sampled_from(("Always", "OnFailure", "Never")))
     if shape.habitat and draw(st.integers(0, 7)) == 0:

@@ -45,6 +45,11 @@ def pod(annotations: dict[str, str] | None = None, **metadata: Any) -> dict[str,
     }
 
 
+def padded(size: int = 100_000) -> dict[str, Any]:
+    """A pod with so many more bytes. `serve` reviews large ones in a thread."""
+    return pod(SERVICE | {"example.com/large": "x" * size})
+
+
 def review(obj: Any = None, *, uid: str = "", **request: Any) -> dict[str, Any]:
     """A CREATE review; `request` overrides its fields."""
     kind = {"group": "", "version": "v1", "kind": "Pod"}

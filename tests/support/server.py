@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import http.client
 import json
 import os
 import signal
 import socket
 import ssl
-from collections.abc import Sequence
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -62,6 +65,10 @@ class WebhookServer(RoleProcess):
 
         return wait_for(f"the log line {message!r} {fields or ''}", find)
 
+    def workers(self) -> list[int]:
+        """The processes that have begun to serve, oldest first."""
+        return [line["pid"] for line in self.lines() if line["message"] == "serving"]
+
     def kill(self) -> None:
         """End what still runs, the arbiter and then the worker that it leaves behind."""
         if self.process.poll() is None:
@@ -72,13 +79,15 @@ class WebhookServer(RoleProcess):
 
     # clients
 
-    def connect(self) -> ssl.SSLSocket:
-        """A TLS connection; whoever opens it closes it."""
+    def connect(self, *, source: str = "127.0.0.1") -> ssl.SSLSocket:
+        """A TLS connection, which the caller closes."""
         assert self.trust is not None
-        return self.trust.wrap_socket(self.connect_plain(), server_hostname="localhost")
+        return self.trust.wrap_socket(self.connect_plain(source=source), server_hostname="localhost")
 
-    def connect_plain(self, port: int | None = None) -> socket.socket:
-        return socket.create_connection(("127.0.0.1", port or self.port), timeout=PATIENCE)
+    def connect_plain(self, port: int | None = None, *, source: str = "127.0.0.1") -> socket.socket:
+        connection = socket.create_connection(("127.0.0.1", port or self.port), PATIENCE, (source, 0))
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # or the first request waits for an ACK
+        return connection
 
     def client(self) -> http.client.HTTPSConnection:
         return http.client.HTTPSConnection("localhost", self.port, timeout=PATIENCE, context=self.trust)
@@ -107,6 +116,26 @@ class WebhookServer(RoleProcess):
     def errors(self, kind: str) -> float:
         return self.metric("errors_total", kind=kind)
 
+    @contextlib.contextmanager
+    def counting(self, kind: str, more: int = 1) -> Iterator[None]:
+        """Check that the block causes so many errors of a kind."""
+        before = self.errors(kind)
+        yield
+        assert self.errors(kind) == before + more, kind
+
+    def answers(self, **request: Any) -> bool:
+        """Whether an ordinary review on a new connection gets its answer."""
+        return self.post(encoded(review(**request)))[0] == 200
+
+
+@functools.cache
+def client_hello() -> bytes:
+    """The first message of a TLS handshake."""
+    incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).wrap_bio(incoming, outgoing, server_hostname="localhost").do_handshake()
+    return outgoing.read()
+
 
 def request_bytes(body: bytes, *, length: int | None = None, extra: str = "") -> bytes:
     """One POST as bytes; `length` lies about the body's."""
@@ -122,3 +151,42 @@ def read_response(connection: socket.socket) -> tuple[int, dict[str, str], bytes
     response = http.client.HTTPResponse(connection)
     response.begin()
     return response.status, {k.lower(): v for k, v in response.getheaders()}, response.read()
+
+
+def ask(connection: socket.socket, uid: str = "a") -> str:
+    """Have a review answered on a raw connection. Return the header Connection, or ""."""
+    connection.sendall(request_bytes(encoded(review(uid=uid))))
+    return answer_to(connection, uid)
+
+
+def answer_to(connection: socket.socket, uid: str) -> str:
+    """Read the answer to a review. Return the header Connection, or ""."""
+    status, headers, body = read_response(connection)
+    assert (status, json.loads(body)["response"]["uid"]) == (200, uid)
+    return headers.get("connection", "")
+
+
+@contextlib.contextmanager
+def repeating(*calls: Callable[[], object]) -> Iterator[Callable[[], None]]:
+    """Repeat each call in a thread until the block ends, and raise their errors.
+
+    Yields a function that waits for more calls.
+    """
+    over, done = threading.Event(), []
+
+    def repeat(call: Callable[[], object]) -> None:
+        while not over.wait(0.005):
+            done.append(call())
+
+    def more() -> None:
+        enough = len(done) + 2 * len(calls)
+        wait_for("more answers", lambda: len(done) > enough or any(thread.done() for thread in threads))
+
+    with ThreadPoolExecutor(len(calls)) as pool:
+        threads = [pool.submit(repeat, call) for call in calls]
+        try:
+            yield more
+        finally:
+            over.set()
+    for thread in threads:
+        thread.result()

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 import gc
 import sys
-import tracemalloc
 from collections.abc import Callable
 from types import FrameType, SimpleNamespace
 from typing import Any
+
+from tests.support.allocations import allocated
 
 _counter = SimpleNamespace(steps=0)
 
@@ -91,10 +92,7 @@ def peak(call: Callable[[], Any]) -> int:
 
 def held(call: Callable[[], Any]) -> int:
     gc.disable()
-    tracemalloc.start()
     try:
-        call()
-        return tracemalloc.get_traced_memory()[1]
+        return allocated(call)[2]
     finally:
-        tracemalloc.stop()
         gc.enable()

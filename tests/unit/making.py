@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import copy
 from typing import Any
 
-from webhook.annotations.options import PREFIX
-from webhook.inject import Outcome, Pod, Situation, apply, inject
-
-PEERS = "--peer-watch-file=/habitat/peers"
-SYS = "--sys-ip-address=$(POD_IP)"
+from webhook.annotations.situation import Layer
+from webhook.inject import Outcome, Pod, Rules, Situation, apply, inject
 
 
 def a_pod(annotations: dict[str, str] | None = None, /, *, spec: dict[str, Any] | None = None, **container: Any) -> Pod:
     """A pod with one container `app`; annotations without the prefix; keyword arguments go into the container."""
-    said = {"service": "redis", "license": "accept-no-persist"} if annotations is None else annotations
+    said = with_redis() if annotations is None else annotations
     marks = {name if "/" in name else f"habitat.sh/{name}": value for name, value in said.items()}
     app = {"name": "app", "image": "core/redis:7", **container}
     return {
@@ -29,6 +25,26 @@ def with_redis(**annotations: str) -> dict[str, str]:
     """The annotations of a working pod, and more; underscores stand for dashes."""
     more = {name.replace("_", "-"): value for name, value in annotations.items()}
     return {"service": "redis", "license": "accept-no-persist"} | more
+
+
+def variable(name: str, value: str) -> dict[str, str]:
+    return {"name": name, "value": value}
+
+
+def from_secret(name: str, **more: Any) -> dict[str, Any]:
+    """A variable whose value is not in the pod."""
+    return {"name": name, "valueFrom": {"secretKeyRef": {"name": "s", "key": "k", **more}}}
+
+
+def in_shop(**defaults: str) -> Situation:
+    """A namespace with defaults; underscores stand for dashes."""
+    values = {name.replace("_", "-"): value for name, value in defaults.items()}
+    return Situation(namespace="shop", rules=Rules(defaults=(Layer("namespace shop", values),)))
+
+
+def patched(pod: Pod, situation: Situation | None = None) -> Pod:
+    """The pod with the operations of an injection applied."""
+    return apply(pod, inject(pod, situation).operations)
 
 
 def injected(pod: Pod, situation: Situation | None = None) -> tuple[dict[str, Any], Outcome]:
@@ -56,26 +72,3 @@ def env(container: dict[str, Any]) -> dict[str, Any]:
 def mounts(container: dict[str, Any]) -> dict[str, str]:
     """Mount path -> volume name."""
     return {m["mountPath"]: m["name"] for m in container.get("volumeMounts", [])}
-
-
-def live(annotations: dict[str, str] | None = None, **container: Any) -> Pod:
-    """An injected pod as the API server returns it."""
-    pod = a_pod(with_redis() if annotations is None else annotations, **container)
-    return apply(pod, inject(pod).operations)
-
-
-def changed(pod: Pod, **annotations: str | None) -> Pod:
-    """The pod injected again after some annotations have changed, None for one that was removed."""
-    copied = copy.deepcopy(pod)
-    for name, value in annotations.items():
-        key = PREFIX + name.replace("_", "-")
-        copied["metadata"]["annotations"].pop(key, None)
-        if value is not None:
-            copied["metadata"]["annotations"][key] = value
-    return apply(copied, inject(copied).operations)
-
-
-def app_of(pod: Pod) -> dict[str, Any]:
-    """The container that runs the Supervisor; it may be changed in place."""
-    found: dict[str, Any] = next(c for c in pod["spec"]["containers"] if c["name"] == "app")
-    return found

@@ -1,0 +1,185 @@
+"""`habitat-webhook policy check`, `explain` and `test`."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.cli.running import run
+from tests.policy.making import HEADER, of, text_of
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    """A policy with RULES, beside a pod."""
+    (tmp_path / "pod.yaml").write_text(POD)
+    (tmp_path / "p.yaml").write_text(text_of(RULES))
+    return tmp_path / "p.yaml"
+
+
+def test_check_says_every_mistake_and_ends_with_1(file: Path) -> None:
+    file.write_text(of("force: {topology: star}", "acton: warn"))
+    done = run("policy", "check", file)
+    assert done.exit_code == 1
+    assert done.stdout.splitlines() == [
+        f'{file}:5:23: error: topology: "star" is not a valid value; allowed: standalone, leader',
+        f'{file}:6:5: error: a rule has no key "acton"; did you mean action?',
+        f"{file}: invalid, 2 errors",
+    ]
+
+
+def test_check_reads_standard_input() -> None:
+    assert run("policy", "check", "-", stdin=HEADER + "rules: []\n").stdout == "standard input: valid, 0 rules\n"
+    assert run("policy", "check", "-", stdin=of("forse: {}")).stdout.startswith("standard input:5:5: error: a rule has")
+
+
+def test_check_warns_and_strict_makes_it_a_mistake(file: Path) -> None:
+    file.write_text(text_of("- name: a"))
+    assert "4:11: warning: policy rule a: it has no effect" in run("policy", "check", file).stdout
+    assert run("policy", "check", file).exit_code == 0
+    assert run("policy", "check", "--strict", file).exit_code == 1
+    file.write_text(text_of("- {name: a, inject: true}"))
+    strict = run("policy", "check", "--strict", file)
+    assert (strict.exit_code, "needs policy.optIn" in strict.stdout) == (0, True), "only the chart can tell"
+    assert run("policy", "check", file.with_name("none.yaml")).exit_code == 2
+
+
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: redis, annotations: {habitat.sh/service: redis, habitat.sh/license: accept, habitat.sh/org: own}}
+spec: {containers: [{name: redis, image: core/redis}]}
+"""
+SHOP = """\
+apiVersion: v1
+kind: Namespace
+metadata: {name: shop, labels: {habitat.sh/injection: enabled}, annotations: {default.habitat.sh/group: ours}}
+---
+"""
+RULES = """
+    - {name: base, defaults: {channel: stable}, force: {group: forced}}
+    - {name: elsewhere, match: {namespaces: [lab]}, force: {group: lab}}
+    - {name: by-label, match: {namespaceSelector: {matchLabels: {tier: web}}}, require: [gateway-auth-secret]}
+"""
+
+
+def test_explain_says_which_rules_hold_why_others_do_not_and_who_said_a_value(file: Path) -> None:
+    done = run("policy", "explain", "-f", "-", "-n", "shop", "--policy", file, stdin=POD)
+    assert done.exit_code == 0
+    lines = [" ".join(line.split()) for line in done.stdout.splitlines()]
+    assert lines[0] == "Pod/redis in shop: Injected: The pod runs under the Habitat Supervisor."
+    for wanted in (
+        "base applies",
+        "elsewhere does not apply: namespaces: lab does not match shop",
+        "by-label does not apply: the namespace's labels are not known here",
+        "group forced policy rule base",
+        "channel stable policy rule base",
+        "org own pod",
+        "ring default built-in",
+    ):
+        assert wanted in lines
+
+
+def test_explain_ends_with_1_for_a_workload_that_is_refused_and_gives_json(file: Path) -> None:
+    labels = "tier=web,habitat.sh/injection=enabled"
+    options = ("-f", "-", "--policy", file, "--namespace-labels", labels, "-o", "json")
+    done = run("policy", "explain", *options, stdin=POD)
+    assert done.exit_code == 1
+    [found] = json.loads(done.stdout)
+    assert (found["decision"], found["reason"]) == ("deny", "PolicyDenied")
+    assert [rule["name"] for rule in found["rules"] if rule["matched"]] == ["base", "by-label"]
+    assert found["problems"][0].startswith("habitat.sh/gateway-auth-secret: policy rule by-label: it is missing;")
+
+
+def test_explain_knows_the_defaults_of_a_namespace_among_the_manifests(file: Path) -> None:
+    file.write_text(text_of("- {name: a, require: [group]}"))
+    done = run("policy", "explain", "-", "-n", "shop", "--policy", file, stdin=SHOP + POD)
+    assert done.exit_code == 0, done.stdout
+    assert "group ours namespace shop" in " ".join(done.stdout.split())
+
+
+def test_explain_does_not_refuse_a_ring_that_the_installation_may_share(file: Path) -> None:
+    done = run(
+        "policy", "explain", "-", "--policy", file, stdin=POD.replace("habitat.sh/org: own", "habitat.sh/ring: a.b")
+    )
+    assert done.exit_code == 0
+    assert "warning: habitat.sh/ring: the webhook refuses a.b unless its --shared-rings lists it" in done.stdout
+
+
+def test_explain_needs_a_policy_and_a_workload(file: Path) -> None:
+    done = run("policy", "explain", "-", stdin=POD)
+    assert (done.exit_code, "Missing option '--policy'" in done.stderr) == (2, True)
+    done = run("policy", "explain", "--policy", file, file)
+    assert (done.exit_code, done.stderr) == (2, f"Error: {file}: it has no workload to explain\n")
+
+
+def test_inject_goes_by_a_policy(file: Path) -> None:
+    assert "--group=forced" in run("inject", "-f", "-", "--policy", file, stdin=POD).stdout
+    refused = run("inject", "-f", "-", "--policy", file, "--namespace-labels", "tier=web", stdin=POD)
+    assert refused.stderr.startswith("Pod/redis: skipped: NamespaceNotEnabled")
+    file.write_text(of("forse: {}"))
+    broken = run("inject", "-f", "-", "--policy", file, stdin=POD)
+    assert broken.exit_code == 2
+    assert 'p.yaml:5:5: a rule has no key "forse"; did you mean force?' in broken.stderr
+
+
+def suite(expect: str) -> str:
+    head = "apiVersion: policy.habitat.sh/v1\nkind: PolicyTest\npolicy: p.yaml\ncases:\n  - name: the case\n"
+    return head + f"    namespace: shop\n    file: pod.yaml\n    expect: {expect}\n"
+
+
+@pytest.mark.parametrize(
+    ("expect", "said"),
+    [
+        ("{decision: skip}", ["decision", "- skip", "+ inject"]),
+        ("{reason: Invalid}", ["reason", "- Invalid", "+ Injected"]),
+        ("{rules: [base, other]}", ["rules", "- base, other", "+ base"]),
+        ("{values: {group: mine}}", ["values.group", "- mine", "+ forced (policy rule base)"]),
+        ("{values: {binding-mode: strict}}", ["values.binding-mode", "- strict", "+ nothing (not set)"]),
+        ("{problems: ['*ring*']}", ["problems", "- *ring*", "+ none"]),
+        ("{warnings: []}", ["warnings", "- nothing like it", "+ policy rule by-label is not applied, because the"]),
+    ],
+)
+@pytest.mark.usefixtures("file")
+def test_case_that_comes_out_otherwise_shows_what_and_how(tmp_path: Path, expect: str, said: list[str]) -> None:
+    (tmp_path / "suite.yaml").write_text(suite(expect))
+    done = run("policy", "test", tmp_path)
+    assert done.exit_code == 1
+    lines = [line.strip() for line in done.stdout.splitlines()]
+    assert lines[0] == f"FAIL  the case  ({tmp_path}/suite.yaml:5)"
+    at = lines.index(said[0])
+    assert all(line.startswith(text) for line, text in zip(lines[at : at + 3], said, strict=True))
+    assert lines[-1] == "0 passed, 1 failed"
+    assert json.loads(run("policy", "test", "-o", "json", tmp_path).stdout)[0]["differences"][0]["what"] == said[0]
+
+
+@pytest.mark.parametrize("labels", ["{}", "{team: ''}"])
+@pytest.mark.usefixtures("file")
+def test_case_can_have_a_namespace_without_labels_or_with_empty_ones(tmp_path: Path, labels: str) -> None:
+    text = suite("{reason: NamespaceNotEnabled}") + f"    namespaceLabels: {labels}\n"
+    (tmp_path / "suite.yaml").write_text(text, encoding="utf-16")  # as PowerShell saves it
+    done = run("policy", "test", tmp_path)
+    assert done.exit_code == 0, done.stderr
+
+
+@pytest.mark.parametrize(
+    ("content", "said"),
+    [
+        (suite("{decison: skip}"), 'suite.yaml:8:14: a map of what is expected has no key "decison"; did you mean'),
+        (suite("{values: {chanel: x}}"), "did you mean channel?"),
+        (suite("{}"), "nothing is expected"),
+        (suite("{decision: skip}").replace("file: pod.yaml", "namespace: x"), 'the key "namespace" is there already'),
+        (suite("{decision: skip}").replace("    file: pod.yaml\n", ""), "a case needs its workload once"),
+        (suite("{decision: skip}").replace("pod.yaml", "none.yaml"), "none.yaml: No such file"),
+        (suite("{decision: skip}").replace("p.yaml", "none.yaml", 1), "none.yaml: No such file"),
+        ("a: 1\n", "no test found"),
+    ],
+)
+@pytest.mark.usefixtures("file")
+def test_suite_that_cannot_be_run_ends_with_2(tmp_path: Path, content: str, said: str) -> None:
+    (tmp_path / "suite.yaml").write_text(content)
+    done = run("policy", "test", tmp_path)
+    assert done.exit_code == 2
+    assert said in done.stderr
