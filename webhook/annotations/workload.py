@@ -14,8 +14,8 @@ def workload_settings(annotations: Mapping[str, Any]) -> tuple[dict[str, Any], l
     """Return the valid values by annotation, and a problem for each of the others. Empty ones count as not set."""
     values: dict[str, Any] = {}
     problems = []
-    for key in annotations.keys() & ON_WORKLOADS.keys():
-        kind, text = ON_WORKLOADS[key].kind, annotations[key]
+    for key, option in ON_WORKLOADS.items():
+        kind, text = option.kind, annotations.get(key, "")
         if text == "":
             continue
         if problem := type_problem(text, str, key):
