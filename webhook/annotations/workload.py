@@ -14,15 +14,15 @@ def workload_settings(annotations: Mapping[str, Any]) -> tuple[dict[str, Any], l
     """Return the valid values by annotation, and a problem for each of the others. Empty ones count as not set."""
     values: dict[str, Any] = {}
     problems = []
-    for key in annotations.keys() & ON_WORKLOADS.keys():
-        kind, said = ON_WORKLOADS[key].kind, annotations[key]
-        if said == "":
+    for key, option in ON_WORKLOADS.items():
+        kind, text = option.kind, annotations.get(key, "")
+        if text == "":
             continue
-        if problem := type_problem(said, str, key):
+        if problem := type_problem(text, str, key):
             problems.append(problem)
             continue
         try:
-            values[key] = kind.parse(said)
+            values[key] = kind.parse(text)
         except ValueError as error:
             problems.append(Problem(key, str(error), kind.allowed))
     return values, problems

@@ -1,0 +1,86 @@
+"""The container's args: the user's words stay, and the package and the flags go where the Supervisor reads them."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.unit.making import a_pod, injected, patched, problems, with_redis
+from webhook.inject import Pod, inject, uninject
+
+SCRIPT = 'exec /init.sh "$@"'
+FLAGS = ["--peer-watch-file=/habitat/peers", "--sys-ip-address=$(POD_IP)"]
+REDIS = "core/redis"
+
+WRAPPERS = [
+    (["dumb-init"], ["--", "/init.sh"]),
+    (["/tini"], ["-g", "--", "/init.sh"]),
+    (["/bin/bash"], ["-ec", SCRIPT, "web"]),
+    (["/bin/bash", "-e"], ["-c", SCRIPT, "web"]),
+]
+"""Commands whose words go on in the args."""
+
+
+def pod_of(command: list[str], args: list[str], package: str = "") -> Pod:
+    return a_pod(with_redis(package=package, entrypoint="custom" if command else ""), command=command, args=args)
+
+
+@pytest.mark.parametrize(
+    ("command", "own", "package", "args"),
+    [
+        ([], [], "core/redis/7", ["run", "core/redis/7", *FLAGS]),
+        ([], ["-v"], REDIS, ["run", REDIS, "-v", *FLAGS]),
+        ([], ["run", "--no-color"], REDIS, ["run", REDIS, "--no-color", *FLAGS]),
+        ([], ["run", "-v", "--", REDIS], "", ["run", "-v", *FLAGS, "--", REDIS]),
+        (["hab", "sup", "run", "--no-color"], [], REDIS, [REDIS, *FLAGS]),
+        # A shell takes the first word after the script as the script's name.
+        (["/bin/sh", "-c", SCRIPT], [], "", ["sh", *FLAGS]),
+        (["/bin/sh", "-c", SCRIPT], [], REDIS, ["sh", "run", REDIS, *FLAGS]),
+        (["bash", "-o", "pipefail", "-ec", SCRIPT], [], "", ["sh", *FLAGS]),
+        (["/bin/sh", "-c"], [SCRIPT], "", [SCRIPT, "sh", *FLAGS]),
+        (["/bin/sh", "-c", SCRIPT, "web"], [], "", FLAGS),
+        (["/bin/sh", "-c", SCRIPT], ["web"], "", ["web", *FLAGS]),
+        (["/bin/sh", "-c", 'exec /init.sh "$0" "$@"'], [], "", FLAGS),
+        (["/sbin/wrap", "-c", "/etc/wrap.conf"], [], "", FLAGS),
+        *((command, own, "", [*own, *FLAGS]) for command, own in WRAPPERS),
+        *((command, [*own, "run", REDIS], REDIS, [*own, "run", REDIS, *FLAGS]) for command, own in WRAPPERS),
+        (["/tini"], ["-g", "--", "hab", "sup", "run", REDIS], "", ["-g", "--", "hab", "sup", "run", REDIS, *FLAGS]),
+    ],
+)
+def test_args_get_package_and_flags(command: list[str], own: list[str], package: str, args: list[str]) -> None:
+    pod = pod_of(command, own, package)
+    container, outcome = injected(pod)
+    assert container["args"] == args
+    assert not outcome.warnings
+    assert uninject(patched(pod)) == pod
+
+
+@pytest.mark.parametrize(("command", "own"), [*WRAPPERS, (["hab", "sup", "run", REDIS], [])])
+def test_args_do_not_repeat_a_flag_after_the_words_of_a_wrapper(command: list[str], own: list[str]) -> None:
+    pod = pod_of(command, [*own, "--group=blue"]) if own else pod_of([*command, "--group=blue"], [])
+    pod["metadata"]["annotations"]["habitat.sh/group"] = "green"
+    container, _ = injected(pod)
+    assert "--group=green" not in container["args"]
+    assert container["readinessProbe"]["httpGet"]["path"] == "/services/redis/blue/health"
+
+
+@pytest.mark.parametrize(("command", "own"), [*WRAPPERS, (["/bin/sh"], ["-c", SCRIPT])])
+def test_package_is_not_inserted_into_the_words_of_a_wrapper(command: list[str], own: list[str]) -> None:
+    [problem] = problems(pod_of(command, own, REDIS))
+    assert problem.endswith("; add run <package> to the args")
+
+
+@pytest.mark.parametrize(
+    ("command", "own"),
+    [
+        ([], ["--group", "run"]),
+        ([], ["--event-stream-application", REDIS]),
+        ([], ["run", "--event-stream-application", REDIS]),
+        (["/launch"], [REDIS, "run"]),
+        (["/launch"], [REDIS, "run", "--event-stream-application", REDIS]),
+        (["/launch", "run"], ["--event-stream-application", REDIS]),
+    ],
+)
+def test_args_that_equal_injected_ones_stay_the_users(command: list[str], own: list[str]) -> None:
+    pod = pod_of(command, own, REDIS)
+    assert inject(patched(pod)).reason.code == "AlreadyCurrent"
+    assert uninject(patched(pod)) == pod
