@@ -50,8 +50,9 @@ class ContainerSettings:
     @property
     def has_own_key(self) -> bool:
         """Whether the container sets the ring's key itself."""
-        flags, env = self.command.flags, self.env
-        return any(flag in flags for flag in OWN_KEY_FLAGS) or any(name in env for name in OWN_KEY_VARIABLES)
+        return not (
+            self.command.flags.keys().isdisjoint(OWN_KEY_FLAGS) and self.env.keys().isdisjoint(OWN_KEY_VARIABLES)
+        )
 
     def may_get(self, variable: str) -> bool:
         """Return whether `envFrom` may set a variable."""

@@ -347,6 +347,8 @@ class _Resolution:
 
     def _joins_without_key(self) -> bool:
         """Return whether the pod's ring runs without a key. A policy that requires one prevails."""
+        if not self.situation.keyless_rings:
+            return False
         ring = Ring.of(self.values.get("ring", BY_NAME["ring"].default), self.situation.namespace)
         enforced = (demand for demand in self.situation.rules.demands if demand.action is Action.ENFORCE)
         required = (demand.refuses("ring-key", "none") for demand in enforced)

@@ -86,11 +86,12 @@ def _windows(spec: Mapping[str, Any]) -> bool:
     if name := mapping(spec, "os").get("name"):
         return bool(name == "windows")
     selector = mapping(spec, "nodeSelector")
-    if _WINDOWS_BUILD in selector or any(selector.get(label) == "windows" for label in _OS):
+    if _WINDOWS_BUILD in selector or "windows" in map(selector.get, _OS):
         return True
-    containers = (c for kind in ("containers", "initContainers") for c in sequence(spec, kind) if isinstance(c, dict))
-    if any(mapping(mapping(owner, "securityContext"), "windowsOptions") for owner in (spec, *containers)):
-        return True
+    for owner in (spec, *sequence(spec, "containers"), *sequence(spec, "initContainers")):
+        context = owner.get("securityContext") if isinstance(owner, dict) else None
+        if isinstance(context, dict) and mapping(context, "windowsOptions"):
+            return True
     required = mapping(mapping(spec, "affinity"), "nodeAffinity").get("requiredDuringSchedulingIgnoredDuringExecution")
     terms = sequence(required, "nodeSelectorTerms") if isinstance(required, dict) else []
     return bool(terms) and all(map(_selects_windows, terms))  # a node has to match one of the terms

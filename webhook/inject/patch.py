@@ -45,8 +45,8 @@ class Patch:
             key = "mountPath" if name == "volumeMounts" else "name"
             self._remember(name, [item[key] for item in items], items)
         if parent.get(name):
-            for item in items:
-                self.add(f"{path}/{name}/-", item)
+            end = f"{path}/{name}/-"
+            self.operations += [{"op": "add", "path": end, "value": item} for item in items]
         else:
             self.member(parent, path, name, items)
 
@@ -137,7 +137,7 @@ def _copied(copies: dict[str, Any], path: str, operation: Operation) -> Any:
         parent = _copied(copies, above, operation)
     key = _key(parent, token, operation)
     child = parent[key]
-    if not isinstance(child, dict | list):
+    if not isinstance(child, (dict, list)):
         raise PatchError(f"{operation['path']}: the path leads through a scalar")
     copies[path] = parent[key] = child = child.copy()
     return child

@@ -47,8 +47,8 @@ class Storage:
 
 def users_mounts(container: Mapping[str, Any]) -> frozenset[str]:
     """Return the normalized paths of the container's own mounts."""
-    paths = (m.get("mountPath") for m in sequence(container, "volumeMounts"))
-    return frozenset(normal(p) for p in paths if isinstance(p, str))
+    paths = [mount.get("mountPath") for mount in sequence(container, "volumeMounts")]
+    return frozenset([normal(path) for path in paths if isinstance(path, str)])
 
 
 def normal(path: str) -> str:
@@ -70,15 +70,13 @@ def write(patch: Patch, target: Target, spec: Mapping[str, Any], storage: Storag
 
 
 def _missing(own: list[Any], key: str, wanted: Mapping[str, Any], where: str, findings: Findings) -> list[Any]:
-    present = {}
-    for item in own:
-        at = item.get(key)
-        at = normal(at) if key == "mountPath" and isinstance(at, str) else at
-        present[at] = {**item, key: at}
+    present = {item.get(key): item for item in own}
+    if key == "mountPath":
+        present = {normal(at) if isinstance(at, str) else at: item for at, item in present.items()}
     missing = []
     for label, item in wanted.items():
         taken = ""
-        if label in present and not covers(present[label], item):
+        if label in present and not covers(present[label] | {key: label}, item):
             taken = (
                 f"{shown(label)} already exists" if key == "name" else f"another volume is mounted at {shown(label)}"
             )
