@@ -6,11 +6,13 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import shlex
 import signal
 import socket
 import subprocess
 import sys
+from dataclasses import fields
 from pathlib import Path
 
 import pytest
@@ -20,9 +22,11 @@ from tests.cli.api import Api
 from tests.cli.running import run
 from tests.controlplane.client import wait_for
 from tests.support.controller import controller
+from webhook.controller.settings import ControllerSettings
+from webhook.runtime.settings import SettingError, check_log_level, flag
 
 
-def test_port_that_is_taken_is_named_with_what_to_do(api: Api) -> None:
+def test_controller_names_a_port_that_is_in_use(api: Api) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         listen = f"127.0.0.1:{taken.getsockname()[1]}"
         flags = [f"--kubeconfig={api.kubeconfig}", f"--metrics-listen={listen}"]
@@ -46,7 +50,7 @@ def test_controller_answers_probes_on_an_ipv6_address(tmp_path: Path, api: Api) 
             assert client.getresponse().status == 200
 
 
-def test_sighup_has_everything_logged_and_again_what_was(tmp_path: Path, api: Api) -> None:
+def test_controller_toggles_debug_logging_on_sighup(tmp_path: Path, api: Api) -> None:
     """Also while no API server answers, which is when one wants to know more."""
     api["leases"] = 503
     with controller(tmp_path / "process", api.kubeconfig, "--log-level=error") as process:
@@ -86,3 +90,14 @@ def test_commands_in_the_help_of_certs_dev_work_as_typed(tmp_path: Path) -> None
         finally:
             server.terminate()
     assert [line["message"] for line in said] == ["serving", "certificate loaded"]
+
+
+def test_help_lists_settings_in_their_order_with_their_types() -> None:
+    shown = dict(re.findall(r"^  (--[\w-]+) (\S*)", run("controller", "--help").stdout, re.MULTILINE))
+    assert list(shown) == [flag(setting.name) for setting in fields(ControllerSettings)]
+    assert (shown["--kubeconfig"], shown["--namespace"], shown["--follow"]) == ("PATH", "TEXT", "")
+
+
+def test_log_level_check_names_what_it_refuses() -> None:
+    with pytest.raises(SettingError, match="--log-level is 'loud'; allowed: debug"):
+        check_log_level("loud")

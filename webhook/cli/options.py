@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import fields
+from dataclasses import Field, fields
 from pathlib import Path
 from typing import Any, Protocol, TypeVar
 
 import click
 
+from webhook.cli.connection import Decorator, together
 from webhook.runtime.settings import SettingError, flag, variable
-
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 class Validated(Protocol):
@@ -24,29 +22,27 @@ class Validated(Protocol):
 S = TypeVar("S", bound=Validated)
 
 
-def settings_options(settings: type[Any]) -> Callable[[F], F]:
+def settings_options(settings: type[Any]) -> Decorator:
     """Add an option, and its environment variable, for each field of a settings dataclass."""
+    return together(*map(_option, fields(settings)))
 
-    def decorate(command: F) -> F:
-        for setting in reversed(fields(settings)):
-            kind: Any = type(setting.default)
-            if setting.metadata["choices"]:
-                kind = click.Choice(setting.metadata["choices"])
-            elif kind is Path:
-                kind = click.Path(path_type=Path)
-            command = click.option(
-                flag(setting.name),
-                envvar=variable(setting.name),
-                type=kind,
-                is_flag=kind is bool,
-                default=setting.default,
-                show_default=setting.default not in ("", Path()),
-                show_envvar=True,
-                help=setting.metadata["doc"],
-            )(command)
-        return command
 
-    return decorate
+def _option(setting: Field[Any]) -> Decorator:
+    kind: Any = type(setting.default)
+    if setting.metadata["choices"]:
+        kind = click.Choice(setting.metadata["choices"])
+    elif isinstance(setting.default, Path):
+        kind = click.Path(path_type=Path, readable=False)  # the command reports a file that it cannot read
+    return click.option(
+        flag(setting.name),
+        envvar=variable(setting.name),
+        type=kind,
+        is_flag=kind is bool,
+        default=setting.default,
+        show_default=setting.default not in ("", Path()),
+        show_envvar=True,
+        help=setting.metadata["doc"],
+    )
 
 
 def settings_of(settings: type[S], values: dict[str, Any]) -> S:
