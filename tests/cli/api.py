@@ -18,7 +18,7 @@ from webhook.kube.paths import resource_of
 
 
 class Api(dict[str, Any]):
-    """Answers by the end of their path: an object, the items of a list, bytes, or the status of an error.
+    """Answers by the end of their path: an object, the items of a list, bytes, or an error (status, and message).
 
     Other collections are empty, and other objects missing. Selectors are ignored, and watches fail. The context has the
     namespace shop.
@@ -42,6 +42,8 @@ class Api(dict[str, Any]):
         match 500 if "watch=true" in url.query else found:
             case int(code):
                 request.send(code, {"kind": "Status", "code": code, "message": "sorry"})
+            case tuple((code, message)):
+                request.send(code, {"kind": "Status", "code": code, "message": message})
             case list():
                 request.send(200, {"metadata": {"resourceVersion": "1"}, "items": found})
             case _:
@@ -52,6 +54,17 @@ class Api(dict[str, Any]):
 
     def json(self, *arguments: str) -> Any:
         return json.loads(self.run(*arguments, "-o", "json").stdout)
+
+
+def installed(*args: str, replicas: int = 2, volume: Any = None, **container: Any) -> dict[str, Any]:
+    """The Deployment of a webhook or controller in the namespace hab. By default, /etc is the ConfigMap rules."""
+    container |= {"args": list(args), "volumeMounts": [{"name": "v", "mountPath": "/etc"}]}
+    pod = {"containers": [container], "volumes": [{"name": "v", **(volume or {"configMap": {"name": "rules"}})}]}
+    return {
+        "metadata": {"name": "hab", "namespace": "hab", "labels": {"app.kubernetes.io/version": "0.2.0-dev"}},
+        "spec": {"replicas": replicas, "template": {"spec": pod}},
+        "status": {"readyReplicas": replicas},
+    }
 
 
 @contextmanager

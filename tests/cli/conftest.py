@@ -1,21 +1,14 @@
-"""A real API server, one with fixed answers, and an address without any."""
+"""An API server with fixed answers, and an address without any."""
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.cli.api import Api, answering
-from tests.cli.running import refusing
-from tests.controlplane.client import Cluster
-from tests.support.ring_on_server import Place
-
-
-@pytest.fixture
-def place(cluster: Cluster, namespace: str) -> Place:
-    return Place(cluster, namespace)
 
 
 @pytest.fixture
@@ -26,7 +19,9 @@ def api(tmp_path: Path) -> Iterator[Api]:
 
 @pytest.fixture(autouse=True)
 def nowhere(monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
-    """An address that refuses connections. It also stands in for the public Builder."""
-    with refusing() as address:
+    """An address that refuses connections, also in place of the public Builder. No other program can take its port."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{reserved.getsockname()[1]}"
         monkeypatch.setenv("HAB_BLDR_URL", f"https://{address}")
         yield address

@@ -17,7 +17,7 @@ from typing import IO
 
 from tests.cli.running import SCRIPTS
 
-PATIENCE_SECONDS = 60
+TIMEOUT_SECONDS = 60
 
 
 class Following:
@@ -33,7 +33,7 @@ class Following:
         """What was written since the last call, up to the end of the line with this text (or up to the text, where it
         ends with a newline). Fails when it does not come.
         """
-        wanted, deadline = text.encode(), time.monotonic() + PATIENCE_SECONDS
+        wanted, deadline = text.encode(), time.monotonic() + TIMEOUT_SECONDS
         while True:
             at = self._unread.find(wanted)
             end = -1 if at < 0 else at + len(wanted) if text.endswith("\n") else self._unread.find(b"\n", at) + 1
@@ -56,7 +56,7 @@ class Following:
     def end(self, number: signal.Signals) -> int:
         """The exit status after this signal."""
         self._process.send_signal(number)
-        return self._process.wait(PATIENCE_SECONDS)
+        return self._process.wait(TIMEOUT_SECONDS)
 
 
 @contextlib.contextmanager

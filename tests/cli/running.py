@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import json
-import socket
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -30,19 +27,6 @@ def failure(result: Result) -> str:
     """The message of a command that must end with status 2 and without output."""
     assert (result.exit_code, result.stdout) == (2, ""), result.stderr
     return result.stderr
-
-
-@contextmanager
-def refusing() -> Iterator[str]:
-    """Yield an address that refuses connections. Its port is reserved, so no other program can be there."""
-    with socket.socket() as reserved:
-        reserved.bind(("127.0.0.1", 0))
-        yield f"127.0.0.1:{reserved.getsockname()[1]}"
-
-
-def ring_codes(found: dict[str, Any]) -> list[str]:
-    """The codes of the findings in the JSON of `status`."""
-    return [f["code"] for part in [*found["rings"], found] for f in part["findings"]]
 
 
 def by_engine(pod: dict[str, Any], namespace: str = "shop", claims: frozenset[str] = frozenset()) -> dict[str, Any]:
@@ -93,6 +77,11 @@ def workload(
         pod = {step: pod}
     metadata = {"name": "redis", "namespace": "shop", **pod.get("metadata", {})}
     return {"apiVersion": version, "kind": kind, **pod, "metadata": metadata}
+
+
+def policy(*rules: str) -> str:
+    """A policy file. rules: in flow style, without their braces. The first one is in line 4."""
+    return "apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules:\n" + "".join(f"- {{{rule}}}\n" for rule in rules)
 
 
 DEPLOYMENT = """\

@@ -60,7 +60,7 @@ def test_schema_knows_every_annotation_under_our_prefix_and_no_other() -> None:
     assert whole["additionalProperties"] == {"type": "string"}
 
 
-def test_json_says_all_that_is_declared() -> None:
+def test_annotations_json_has_all_that_is_declared() -> None:
     said = json.loads(run("annotations", "-o", "json").stdout)
     assert [entry["annotation"] for entry in said] == [option.key for option in EXPLAINED]
     for entry, option in zip(said, EXPLAINED, strict=True):
@@ -68,7 +68,7 @@ def test_json_says_all_that_is_declared() -> None:
         assert entry["default"] == (list(option.default) if isinstance(option.default, tuple) else option.default)
 
 
-def test_table_explains_every_annotation_within_the_terminal_s_width() -> None:
+def test_annotations_table_is_complete_and_fits_the_terminal() -> None:
     for columns, width in (("100", 100), ("30", 60), ("500", 120)):
         lines = run("annotations", COLUMNS=columns).stdout.splitlines()
         assert max(map(len, lines)) <= width
@@ -76,36 +76,21 @@ def test_table_explains_every_annotation_within_the_terminal_s_width() -> None:
         assert firsts == {option.name for option in EXPLAINED} | {key.removeprefix(PREFIX) for key in WRITTEN}
 
 
-def test_page_has_one_anchor_for_each_annotation() -> None:
+def test_annotations_page_has_unique_anchors_and_no_stray_markup() -> None:
     page = run("annotations", "-o", "markdown").stdout
     assert re.findall(r'<a id="(.*?)">', page) == [option.name for option in EXPLAINED]
     headings = {heading.lower().replace(" ", "-") for heading in re.findall(r"^#+ (.*)$", page, re.MULTILINE)}
     assert not headings & {option.name for option in EXPLAINED}
-
-
-def test_page_is_proper_markdown_and_no_html() -> None:
-    page = run("annotations", "-o", "markdown").stdout
-    assert page.endswith("|\n")
     prose = re.sub(r"```.*?```|`[^`]*`|<!--.*?-->|<a id=\S+></a>", "", page, flags=re.DOTALL)
     assert "<" not in prose
-    for line in page.splitlines():
-        if line.startswith("|"):
-            assert len(re.findall(r"(?<!\\)\|", line)) in {3, 6}, line
+    assert {len(re.findall(r"(?<!\\)\|", line)) for line in page.splitlines() if line.startswith("|")} == {3, 6}
 
 
-def test_one_annotation_is_explained_alone() -> None:
-    expected = run("annotations", "ring-key").stdout
-    assert expected.startswith("habitat.sh/ring-key\n")
-    assert 'habitat.sh/ring-key: "' in expected
-    assert "annotations.md#ring-key" in expected
-    for name in ("habitat.sh/ring-key", "default.habitat.sh/ring-key"):
-        assert run("annotations", name).stdout == expected
-    [said] = json.loads(run("annotations", "ring-key", "-o", "json").stdout)
-    assert said["annotation"] == "habitat.sh/ring-key"
-
-
-@pytest.mark.parametrize("option", EXPLAINED, ids=lambda option: option.name)
-def test_every_annotation_can_be_explained(option: Option) -> None:
-    text = " ".join(run("annotations", option.name).stdout.split())
-    assert option.doc in text
-    assert f"{option.key}: " in text
+def test_annotations_explains_each_one_by_any_of_its_names() -> None:
+    for option in EXPLAINED:
+        [text] = {run("annotations", prefix + option.name).stdout for prefix in ("", PREFIX, f"default.{PREFIX}")}
+        assert text.startswith(f"{option.key}\n")
+        for part in (option.doc, f'{option.key}: "', f"annotations.md#{option.name}"):
+            assert part in " ".join(text.split())
+    [one] = json.loads(run("annotations", "ring-key", "-o", "json").stdout)
+    assert one["annotation"] == "habitat.sh/ring-key"

@@ -10,13 +10,17 @@ from click.testing import Result
 
 from tests.cli.running import SERVICE, jsons, run, values
 
-HABITAT: dict[str, Any] = {
-    "apiVersion": "habitat.sh/v1beta1",
-    "kind": "Habitat",
-    "metadata": {"name": "cache"},
-    "customVersion": "v1beta2",
-    "spec": {"v1beta2": {"image": "acme/redis:4", "count": 1, "service": {"name": "redis", "topology": "standalone"}}},
-}
+
+def habitat(**service: str) -> dict[str, Any]:
+    spec = {"image": "acme/redis:4", "count": 1, "service": {"name": "redis", "topology": "standalone", **service}}
+    return {"apiVersion": "habitat.sh/v1beta1", "kind": "Habitat", "metadata": {"name": "cache"}, "spec": spec}
+
+
+def a_list(*items: Any) -> dict[str, Any]:
+    return {"apiVersion": "v1", "kind": "List", "items": list(items)}
+
+
+HABITAT = habitat()
 
 
 def convert(text: str, *options: str) -> Result:
@@ -37,7 +41,7 @@ def test_convert_passes_other_kinds_through() -> None:
     assert [value["kind"] for value in values(result.stdout)] == ["Service", "Deployment", "Service"]
 
 
-def test_other_items_of_a_list_keep_their_text() -> None:
+def test_convert_keeps_the_text_of_other_items_in_a_list() -> None:
     items = "".join(f"- {block}\n" for block in (json.dumps(HABITAT), "kind: Secret # ours\n  data: {a: YQ==}"))
     text = f"# from the cluster\nkind: List\napiVersion: v1\nitems:\n# the cache\n{items}"
     result = convert(text).stdout
@@ -46,40 +50,30 @@ def test_other_items_of_a_list_keep_their_text() -> None:
     assert [item["kind"] for item in values(result)[0]["items"]] == ["Deployment", "Secret"]
 
 
-def test_items_of_nested_lists_are_converted_in_their_place() -> None:
-    stateful = json.loads(json.dumps(HABITAT))
-    stateful["spec"]["v1beta2"]["persistentStorage"] = {"size": "1Gi", "storageClassName": "a", "mountPath": "/data"}
+def test_convert_replaces_items_of_nested_lists_in_their_place() -> None:
     other = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}}
-    untouched = {"apiVersion": "v1", "kind": "List", "items": [other], "x": 1}
-    inner = {"apiVersion": "habitat.sh/v1beta1", "kind": "HabitatList", "items": [stateful]}
-    [outer] = jsons(
-        convert(json.dumps({"apiVersion": "v1", "kind": "List", "items": [other, inner, untouched]})).stdout
-    )
-    assert (outer["apiVersion"], outer["kind"]) == ("v1", "List")
-    assert [outer["items"][0], outer["items"][2]] == [other, untouched]
-    middle = outer["items"][1]
-    assert (middle["apiVersion"], middle["kind"]) == ("v1", "List")
-    assert [item["kind"] for item in middle["items"]] == ["Service", "StatefulSet"]
+    inner = {"apiVersion": "habitat.sh/v1beta1", "kind": "HabitatList", "items": [HABITAT]}
+    result = convert(json.dumps(a_list(other, inner, a_list(other) | {"x": 1})))
+    converted = jsons(convert(json.dumps(HABITAT)).stdout)
+    assert jsons(result.stdout) == [a_list(other, a_list(*converted), a_list(other) | {"x": 1})]
 
 
-@pytest.mark.parametrize(("namespace", "said"), [("", False), ("shop", True), ("other", False)])
-def test_only_a_secret_of_the_same_namespace_is_looked_at(namespace: str, *, said: bool) -> None:
-    habitat = json.loads(json.dumps(HABITAT))
-    habitat["metadata"]["namespace"] = "shop"
-    habitat["spec"]["v1beta2"]["service"]["configSecretName"] = "settings"
-    where = {"namespace": namespace} if namespace else {}
-    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "settings"} | where, "data": {"a": "c2VjcmV0"}}
-    report = convert(json.dumps(secret) + json.dumps(habitat), "-o", "report").stdout
-    assert ("has no key user.toml (its keys: a)" in report) is said
+@pytest.mark.parametrize(
+    ("of_secret", "of_habitat", "option", "same"),
+    [("shop", "shop", "", True), ("", "shop", "", False), ("other", "shop", "", False), ("shop", "", "shop", True)],
+)
+def test_convert_checks_only_secrets_of_the_same_namespace(
+    of_secret: str, of_habitat: str, option: str, same: bool
+) -> None:
+    made = habitat(configSecretName="settings") | {"metadata": {"name": "cache", "namespace": of_habitat}}
+    metadata = {"name": "settings", "namespace": of_secret}
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {"a": "c2VjcmV0"}}
+    report = convert(json.dumps(secret) + json.dumps(made), "-n", option, "-o", "report").stdout
+    assert ("has no key user.toml (its keys: a)" in report) is same
     assert "c2VjcmV0" not in report
 
 
-def test_namespace_option_says_where_objects_without_one_are() -> None:
-    habitat = json.loads(json.dumps(HABITAT))
-    habitat["spec"]["v1beta2"]["service"]["ringSecretName"] = "ring-20180101000000"
-    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "ring-20180101000000", "namespace": "shop"}}
-    report = convert(json.dumps(secret) + json.dumps(habitat), "-n", "shop", "-o", "report").stdout
-    assert "has no key ring-key" in report
+def test_convert_injects_into_the_namespace_of_the_option() -> None:
     assert "will not be injected: NamespaceExcluded" in convert(json.dumps(HABITAT), "-n", "kube-system").stderr
 
 
@@ -90,5 +84,5 @@ def test_convert_omits_objects_that_the_operator_made() -> None:
     alone = convert(json.dumps(HABITAT) + "\n" + json.dumps(made))
     assert [value["kind"] for value in jsons(alone.stdout)] == ["Deployment"]
     assert "ConfigMap/peer-watch-file: left out: the operator created it for Habitat/cache" in alone.stderr
-    [together] = jsons(convert(json.dumps({"apiVersion": "v1", "kind": "List", "items": [made, HABITAT]})).stdout)
+    [together] = jsons(convert(json.dumps(a_list(made, HABITAT))).stdout)
     assert [item["kind"] for item in together["items"]] == ["Deployment"]

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from tests.cli.running import DEPLOYMENT, inject, run, template, workload
+from tests.cli.test_convert import HABITAT
 from tests.support.work import peak, steps
 from webhook.manifests.nodes import MAX_DEPTH
 from webhook.manifests.write import block_lines
@@ -63,7 +64,7 @@ GROWING: dict[str, Callable[[int], str]] = {
 
 @pytest.mark.parametrize("what", GROWING)
 @pytest.mark.parametrize(("measure", "size"), [(steps, 4), (peak, 12)])
-def test_twice_as_much_costs_not_more_than_twice_as_much(measure: Callable[..., int], size: int, what: str) -> None:
+def test_inject_cost_is_linear_in_the_input(measure: Callable[..., int], size: int, what: str) -> None:
     def work(size: int) -> int:
         text = GROWING[what](size)
         assert inject(text).exit_code == 0  # and everything is imported
@@ -84,25 +85,19 @@ def test_small_workload_costs_little_time_and_only_its_text_in_memory() -> None:
     assert each(peak) < 4 * len(inject(DEPLOYMENT).stdout)
 
 
-def test_each_workload_of_a_diff_costs_as_much() -> None:
-    def work(count: int) -> int:
-        text = "---\n".join(DEPLOYMENT.replace("name: redis", f"name: redis-{number}") for number in range(count))
-        return steps(lambda: inject(text, "--diff"))
-
-    work(1)
-    assert linear(work, 6)
-
-
-def test_converted_objects_of_a_list_cost_as_much_each() -> None:
-    habitat = {"apiVersion": "habitat.sh/v1beta1", "kind": "Habitat", "metadata": {"name": "x"}}
-    habitat["spec"] = {"image": "core/redis:7", "count": 1, "service": {"name": "redis", "topology": "standalone"}}
-
-    def work(count: int) -> int:
-        text = json.dumps({"apiVersion": "v1", "kind": "List", "items": [habitat] * count})
-        return steps(lambda: run("convert", "-f", "-", stdin=text))
-
-    work(1)
-    assert linear(work, 5)
+@pytest.mark.parametrize(
+    ("command", "text"),
+    [
+        (
+            "inject - --diff",
+            lambda n: "---\n".join(DEPLOYMENT.replace("name: redis", f"name: r-{i}") for i in range(n)),
+        ),
+        ("convert -", lambda n: json.dumps({"apiVersion": "v1", "kind": "List", "items": [HABITAT] * n})),
+    ],
+)
+def test_diff_and_convert_cost_as_much_for_each_object(command: str, text: Callable[[int], str]) -> None:
+    assert run(*command.split(), stdin=text(1)).exit_code == 0  # and everything is imported
+    assert linear(lambda count: steps(lambda: run(*command.split(), stdin=text(count))), 6)
 
 
 def test_input_beyond_a_limit_costs_only_what_was_read() -> None:

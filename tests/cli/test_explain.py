@@ -10,8 +10,9 @@ from typing import Any
 import pytest
 from click.testing import Result
 
-from tests.cli.api import Api
-from tests.cli.running import DEPLOYMENT, failure, run, template, workload
+from tests.cli.api import Api, installed
+from tests.cli.running import DEPLOYMENT, failure, policy, run, template, workload
+from tests.cli.test_inject import NAMESPACE
 from tests.support.ring_pods import injected_pod, stored
 from tests.support.webhook_config import shipped
 from webhook import __version__
@@ -43,6 +44,7 @@ def test_explain_lists_injected_parts_and_the_source_of_each_value(monkeypatch: 
     lines = [" ".join(line.split()) for line in result.stdout.splitlines()]
     assert lines[0] == "Deployment/redis in namespace shop: injected (Injected)"
     assert "sent habitat-webhook/inject.habitat.sh, CREATE pods: all its selectors, rules and conditions hold" in lines
+    assert any(line.startswith("sent ") and "CREATE deployments: " in line for line in lines)
     assert "service redis annotation of the pod" in lines
     assert "group default built-in default" in lines
     assert "args --peer-watch-file=/habitat/peers" in lines
@@ -50,17 +52,11 @@ def test_explain_lists_injected_parts_and_the_source_of_each_value(monkeypatch: 
     assert "namespace shop is assumed to be labeled habitat.sh/injection=enabled" in offline(DEPLOYMENT).stderr
 
 
-def test_args_and_env_say_values_too() -> None:
-    made = json.loads(deployment())
-    made["spec"]["template"]["spec"]["containers"][0] |= {
-        "args": ["--group=live"],
-        "env": [{"name": "HAB_LISTEN_HTTP", "value": "0.0.0.0:9999"}],
-    }
-    sources = {v["option"]: (v["value"], v["source"]) for v in said(json.dumps(made))["values"]}
-    assert sources["group"] == ("live", "args")
-    assert sources["http-port"] == ("9999", "env")
-    assert sources["service"] == ("redis", "pod")
-    assert sources["topology"] == ("standalone", "built-in")
+def test_explain_names_args_and_env_as_sources() -> None:
+    pod, env = template(), {"name": "HAB_LISTEN_HTTP", "value": "0.0.0.0:9999"}
+    pod["spec"]["containers"][0] |= {"args": ["--group=live"], "env": [env]}
+    found = {" ".join(value.values()) for value in said(json.dumps(workload(pod)))["values"]}
+    assert {"group live args", "http-port 9999 env", "service redis pod", "topology standalone built-in"} <= found
 
 
 @pytest.mark.parametrize(
@@ -73,7 +69,7 @@ def test_args_and_env_say_values_too() -> None:
         ("enabled", {"group": "a b"}, "refused", "Invalid", [None, "namespaceSelector"]),
     ],
 )
-def test_first_reason_decides(
+def test_explain_gives_the_first_reason_that_decides(
     labels: str, annotations: dict[str, str], result: str, reason: str, deciding: list[str | None]
 ) -> None:
     labels = labels and f"habitat.sh/injection={labels}"
@@ -84,52 +80,42 @@ def test_first_reason_decides(
     assert offline(deployment(**annotations), f"--namespace-labels={labels}").exit_code == (not right)
 
 
-def test_entry_for_workloads_is_told_of_the_workload() -> None:
-    [entry] = [e for e in said(DEPLOYMENT, ENABLED)["entries"] if e["kind"] == "ValidatingWebhookConfiguration"]
-    assert (entry["operation"], entry["resource"], entry["match"]) == ("CREATE", "deployments", "sent")
-
-
 @pytest.mark.parametrize(
     ("kind", "api_version", "resource"),
     [("Rollout", "argoproj.io/v1alpha1", "rollouts"), ("Proxy", "a.example/v1", "proxies")],
 )
-def test_workload_of_another_project_is_explained_as_its_pods_are(kind: str, api_version: str, resource: str) -> None:
+def test_explain_accepts_kinds_of_other_projects(kind: str, api_version: str, resource: str) -> None:
     made = json.loads(deployment()) | {"kind": kind, "apiVersion": api_version}
     found = said(json.dumps(made), ENABLED)
     assert (found["result"], found["reason"]) == ("injected", "Injected")
     assert of_kind(api_version, kind).plural == resource
 
 
-def test_excluded_namespace() -> None:
+def test_explain_shows_the_selector_that_excludes_a_namespace() -> None:
     found = said(DEPLOYMENT.replace("namespace: shop", "namespace: kube-system"), ENABLED)
     assert (found["result"], found["reason"]) == ("left alone", "NamespaceExcluded")
     assert "kubernetes.io/metadata.name notin (kube-system, kube-node-lease, habitat-webhook)" in str(found["entries"])
 
 
-def test_every_problem_is_listed_with_its_link() -> None:
+def test_explain_lists_every_problem() -> None:
     found = said(deployment(group="a b", topology="ring"))
     assert [problem.partition(":")[0] for problem in found["problems"]] == ["habitat.sh/group", "habitat.sh/topology"]
     assert "error: habitat.sh/group" in offline(deployment(group="a b")).stdout
 
 
-def test_namespace_among_the_files_says_its_own_labels() -> None:
-    namespace = (
-        "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: shop, labels: {habitat.sh/injection: disabled}}\n"
-    )
-    assert said(DEPLOYMENT + namespace)["reason"] == "NamespaceDisabled"
+def test_explain_uses_a_namespace_among_the_files() -> None:
+    assert said(NAMESPACE.replace("enabled", "disabled") + DEPLOYMENT)["reason"] == "NamespaceDisabled"
 
 
-def test_names_of_workloads_and_files_are_told_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_explain_distinguishes_workloads_from_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "deploy").mkdir()
-    (tmp_path / "deploy" / "web").write_text(DEPLOYMENT)
-    (tmp_path / "deploy" / "web.yaml").write_text(DEPLOYMENT)
-    (tmp_path / "web").write_text(DEPLOYMENT)
-    for word, meant in (("deploy/web", "name"), ("deploy/web.yaml", "file"), ("web", "file"), ("-", "file")):
-        assert (_is_file(word), word) == (meant == "file", word)
+    Path("deploy").mkdir()
+    for name in ("deploy/web", "web"):
+        Path(name).touch()
+    assert list(filter(_is_file, ("deploy/web", "deploy/web.yaml", "web", "-"))) == ["deploy/web.yaml", "web", "-"]
 
 
-def test_annotation_on_the_workload_itself_is_warned_about() -> None:
+def test_explain_warns_of_a_misplaced_annotation() -> None:
     made = json.loads(deployment())
     made["metadata"]["annotations"] = made["spec"]["template"]["metadata"].pop("annotations")
     found = said(json.dumps(made), ENABLED)
@@ -140,7 +126,7 @@ def test_annotation_on_the_workload_itself_is_warned_about() -> None:
     assert offline(json.dumps(made)).exit_code == 0, "it does not ask for the Supervisor"
 
 
-def test_webhook_configurations_of_a_file(tmp_path: Path) -> None:
+def test_explain_reads_webhook_configurations_from_a_file(tmp_path: Path) -> None:
     body = shipped()
     for entry in body["webhooks"]:
         entry["objectSelector"] = {"matchLabels": {"team": "web"}}
@@ -160,17 +146,14 @@ def test_webhook_configurations_of_a_file(tmp_path: Path) -> None:
         ({"namespaceSelector": 5}, ".namespaceSelector: 5 is a number; Kubernetes expects an object here"),
         ({"clientConfig": {"service": {"name": "x"}}}, ".clientConfig.service: namespace is missing"),
     ],
-    ids=lambda value: next(iter(value)) if isinstance(value, dict) else "",
 )
 def test_malformed_webhook_configuration_is_refused(tmp_path: Path, changed: dict[str, Any], message: str) -> None:
     body = shipped()
     body["webhooks"][0] |= changed
     file = tmp_path / "webhooks.json"
     file.write_text(json.dumps(body))
-    result = offline(DEPLOYMENT, "--webhooks", file)
-    assert result.exit_code == 2
     where = f"{file}: {body['kind']}/{body['metadata']['name']}: webhooks[{body['webhooks'][0]['name']}]"
-    assert where + message in result.stderr
+    assert where + message in failure(offline(DEPLOYMENT, "--webhooks", file))
 
 
 @pytest.fixture
@@ -227,3 +210,50 @@ def test_explain_says_what_it_cannot_read(api: Api, answers: dict[str, int], rea
     assert result.exit_code == (reason != "Injected")
     assert f"({reason})\n" in result.stdout
     assert note in result.output
+
+
+RULES = policy(
+    "name: live, match: {namespaceSelector: {matchLabels: {tier: live}}}, force: {channel: stable}",
+    "name: no-groups, deny: {group: [forbidden]}",
+)
+
+
+def in_cluster(api: Api, *flags: str, **annotations: str) -> tuple[dict[str, Any], set[str]]:
+    """The explanation of a workload, and its values with their sources. flags: of the webhook."""
+    api["deployments"] = [installed("--policy=/etc/p.yaml", *flags)]
+    api["hab/configmaps/rules"] = {"data": {"p.yaml": RULES}}
+    api["namespaces/shop"]["metadata"]["labels"]["tier"] = "live"
+    api["namespaces/shop"]["metadata"]["annotations"] = {"default.habitat.sh/group": "ours"}
+    api["deployments/redis"] = workload(template(**annotations))
+    [found] = api.json("explain", "deploy/redis")["objects"]
+    return found, {" ".join(value.values()) for value in found["values"]}
+
+
+def test_explain_applies_the_defaults_and_the_policy_of_the_cluster(api: Api) -> None:
+    found, settings = in_cluster(api, channel="unstable")
+    assert {"group ours namespace shop", "channel stable policy rule live"} <= settings
+    assert found["rules"] == [{"name": name, "matched": True, "because": None} for name in ("live", "no-groups")]
+    denied, _ = in_cluster(api, group="forbidden")
+    assert (found["result"], denied["result"], denied["reason"]) == ("injected", "refused", "PolicyDenied")
+
+
+def test_explain_ignores_the_namespace_where_the_webhook_does_not_read_it(api: Api) -> None:
+    found, settings = in_cluster(api, "--namespaces=none")
+    assert (found["result"], "group default built-in" in settings) == ("injected", True)
+    assert "channel" not in str(settings)
+    assert "not known" in found["rules"][0]["because"]
+    api["namespaces/shop"]["metadata"]["labels"]["habitat.sh/injection"] = "disabled"
+    assert in_cluster(api, "--namespaces=none")[0]["reason"] == "NamespaceDisabled", "the API server does read it"
+
+
+@pytest.mark.parametrize(("rings", "keyed"), [("default.shop\n", False), ("default.web\n", True), ("", True)])
+def test_explain_knows_the_rings_without_a_key(api: Api, rings: str, keyed: bool) -> None:
+    api["hab/configmaps/keyless"] = {"data": {"rings": rings}} if rings else 404
+    assert ("HAB_RING_KEY" in str(in_cluster(api, "--keyless-rings=keyless")[0]["injected"])) is keyed
+    assert "HAB_RING_KEY" in str(in_cluster(api)[0]["injected"])
+
+
+def test_explain_says_that_no_entry_is_for_pods(api: Api) -> None:
+    api["validatingwebhookconfigurations"] = api.pop("mutatingwebhookconfigurations")
+    found, _ = in_cluster(api)
+    assert (found["reason"], found["message"]) == ("NotAsked", "There is no webhook entry for pods.")

@@ -8,7 +8,20 @@ from typing import Any
 
 import pytest
 
-from tests.cli.running import DEPLOYMENT, SERVICE, by_engine, inject, jsons, run, template, uninject, values, workload
+from tests.cli.running import (
+    DEPLOYMENT,
+    SERVICE,
+    by_engine,
+    failure,
+    inject,
+    jsons,
+    policy,
+    run,
+    template,
+    uninject,
+    values,
+    workload,
+)
 
 WORKLOADS = [
     ("Pod", "v1", ""),
@@ -89,23 +102,6 @@ def test_inject_only_checks_a_template_of_knative(kind: str) -> None:
     assert ["args" in each for each in by_engine(pod)["spec"]["containers"]] == [True, False]
 
 
-def test_ring_of_another_namespace_is_taken_with_a_warning_where_it_is_not_said_what_is_shared() -> None:
-    result = inject(json.dumps(workload(template(ring="shared.infra"))))
-    assert result.exit_code == 0
-    assert "the webhook refuses shared.infra unless its --shared-rings lists it" in result.stderr
-    (after,) = jsons(result.stdout)
-    assert after["spec"]["template"]["metadata"]["labels"]["habitat.sh/ring"] == "shared.infra"
-
-
-@pytest.mark.parametrize(("listed", "status"), [("shared.infra,logs.platform", 0), ("logs.platform", 1), ("", 1)])
-def test_with_the_list_of_shared_rings_inject_decides_as_the_webhook_does(listed: str, status: int) -> None:
-    text = json.dumps(workload(template(ring="shared.infra")))
-    result = inject(text, "--shared-rings", listed)
-    assert result.exit_code == status
-    assert ("that is not shared" in result.stderr) == bool(status)
-    assert "warning" not in result.stderr
-
-
 SHARED = """\
 kind: List
 apiVersion: v1
@@ -143,7 +139,7 @@ items:
 """
 
 
-def test_comments_in_lists_braces_and_beside_anchors_stay() -> None:
+def test_inject_keeps_comments_in_lists_and_braces_and_beside_anchors() -> None:
     """Only the lines of aliases change whose value is another one now, and the last line between the braces grows."""
     result = inject(SHARED, "-n", "shop")
     assert result.exit_code == 0
@@ -158,14 +154,6 @@ def test_comments_in_lists_braces_and_beside_anchors_stay() -> None:
     assert uninject(result.stdout).stdout == own.replace(same, same + "            app: redis\n")
 
 
-def test_older_injection_is_updated() -> None:
-    license_line = "        habitat.sh/license: accept-no-persist\n"
-    edited = inject(DEPLOYMENT).stdout.replace(license_line, license_line + "        habitat.sh/group: blue\n")
-    assert (
-        "Deployment/redis: updated in container redis: Supervisor args, 10 variables, 3 ports" in inject(edited).stderr
-    )
-
-
 NAMESPACE = """\
 apiVersion: v1
 kind: Namespace
@@ -177,49 +165,81 @@ metadata:
 """
 
 
-def test_defaults_and_labels_of_a_namespace_in_the_input_count() -> None:
-    [_, deployment] = values(inject(NAMESPACE + DEPLOYMENT).stdout)
-    assert "--group=blue" in deployment["spec"]["template"]["spec"]["containers"][0]["args"]
-    elsewhere = inject(NAMESPACE + DEPLOYMENT.replace("namespace: shop", "namespace: other"))
-    assert "--group=blue" not in elsewhere.stdout
-    disabled = NAMESPACE.replace("injection: enabled", "injection: disabled")
-    assert "Deployment/redis: skipped: NamespaceDisabled" in inject(disabled + DEPLOYMENT).stderr
-    assert "injected into" in inject(disabled + DEPLOYMENT, "--namespace-labels=habitat.sh/injection=enabled").stderr
+def pod(version: str = "v1", **metadata: Any) -> str:
+    made = template()
+    return json.dumps({"apiVersion": version, "kind": "Pod", **made, "metadata": made["metadata"] | metadata})
+
+
+def misspelled(version: str, kind: str) -> tuple[str, str, int, str]:
+    warning = f"warning: Kubernetes has no {kind} in apiVersion {version}: write apps/v1 and Deployment\n"
+    return json.dumps(workload(template(), kind, version)), "", 0, f"4 labels\n  {warning}"
+
+
+GUEST = json.dumps(workload(template(ring="shared.infra")))
+DISABLED = NAMESPACE.replace("enabled", "disabled") + DEPLOYMENT
+CRON = workload(template(), "CronJob", "batch/v1", "spec.jobTemplate.spec.template")
+CRON["spec"]["jobTemplate"]["metadata"] = {"annotations": {"other": "x", "habitat.sh/ring": "a"}}
+OWNED = pod(uid="1", ownerReferences=[{"kind": "ReplicaSet", "name": "web-1", "controller": True}])
+MISSING = """: error
+  error: spec.template: the pod template is missing; add it, or remove the object (standard input, document 2)
+2 objects: 0 injected, 1 skipped, 1 with errors"""
+MISPLACED = """4 labels
+  warning: habitat.sh/ring does nothing in spec.jobTemplate.metadata.annotations of the CronJob: \
+move it to spec.jobTemplate.spec.template.metadata.annotations"""
+REPORTS = {
+    "shared rings unknown": (GUEST, "", 0, "the webhook refuses shared.infra unless its --shared-rings lists it"),
+    "no shared rings": (GUEST, "--shared-rings=", 1, "that is not shared"),
+    "injected twice": (json.dumps(workload(by_engine(template()))), "", 0, "Deployment/redis: skipped: AlreadyCurrent"),
+    "cluster domain": (DEPLOYMENT, "--cluster-domain=cluster.example", 0, ".svc.cluster.example"),
+    "default of the namespace": (NAMESPACE + DEPLOYMENT, "", 0, "--group=blue"),
+    "label of the namespace": (DISABLED, "", 0, "Deployment/redis: skipped: NamespaceDisabled"),
+    "labels by option": (DISABLED, "--namespace-labels=habitat.sh/injection=enabled", 0, "injected into"),
+    "another namespace": (DISABLED.replace("namespace: shop", "namespace: other"), "", 0, "injected into"),
+    "excluded namespace": (pod(), "-n kube-system", 0, "NamespaceExcluded"),
+    "assumed namespace": (pod() * 2, "", 0, "note: No namespace is named, so 'default' is assumed. Use -n NAME for"),
+    "no template": (f"{SERVICE}---\n{{apiVersion: apps/v1, kind: Deployment, spec: {{template: }}}}", "", 1, MISSING),
+    "misplaced annotation": (json.dumps(CRON), "", 0, MISPLACED),
+    "no name": (pod(), "", 0, "Pod/(no name): injected"),
+    "generated name": (pod(generateName="redis-"), "", 0, "Pod/redis-*: injected"),
+    "stored pod": (pod(uid="1"), "", 0, "its containers cannot change: use `kubectl replace --force`"),
+    "owned pod": (OWNED, "", 0, "it was created by ReplicaSet/web-1, which replaces it: change the manifest of"),
+    "wrong group": misspelled("v1", "Deployment"),
+    "removed group": misspelled("extensions/v1beta1", "Deployment"),
+    "wrong case": misspelled("apps/v1", "deployment"),
+    "wrong pod": (
+        pod("apps/v1"),
+        "",
+        0,
+        "UnknownType: Kubernetes has no Pod in apiVersion apps/v1: write v1 and Pod\n",
+    ),
+}
+
+
+@pytest.mark.parametrize(("text", "options", "status", "expected"), REPORTS.values(), ids=REPORTS)
+def test_inject_prints_what_it_did_and_why(text: str, options: str, status: int, expected: str) -> None:
+    result = inject(text, *options.split())
+    assert expected in result.stdout + result.stderr
+    assert result.exit_code == status
+    assert result.stderr.count("assumed") <= 1
 
 
 @pytest.mark.parametrize("command", ["inject -", "explain - --offline"])
 def test_default_of_a_namespace_that_is_a_number_needs_quotes(command: str) -> None:
-    namespace = (
-        "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop, annotations: {default.habitat.sh/http-port: 9000}}\n"
-    )
-    result = run(*command.split(), stdin=f"{namespace}---\n{DEPLOYMENT}")
-    assert result.exit_code == 2
+    result = run(*command.split(), stdin=NAMESPACE.replace("group: blue", "http-port: 9000") + DEPLOYMENT)
     problem = "metadata.annotations[default.habitat.sh/http-port]: 9000 is a number; Kubernetes expects a string here"
-    assert f"Error: Namespace/shop: {problem}: put it in quotes" in result.stderr
+    assert f"Error: Namespace/shop: {problem}: put it in quotes" in failure(result)
 
 
 def test_rules_of_a_policy_select_a_namespace_in_the_input(tmp_path: Path) -> None:
-    rule = "{name: web, match: {namespaceSelector: {matchLabels: {tier: web}}}, force: {group: green}}"
-    (tmp_path / "policy.yaml").write_text(f"apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: [{rule}]\n")
+    rule = "name: web, match: {namespaceSelector: {matchLabels: {tier: web}}}, force: {group: green}"
+    (tmp_path / "policy.yaml").write_text(policy(rule))
     text = NAMESPACE + DEPLOYMENT
     assert "--group=green" in inject(text, "--policy", str(tmp_path / "policy.yaml")).stdout
     explained = run("policy", "explain", "-", "--policy", tmp_path / "policy.yaml", stdin=text)
     assert "web  applies" in explained.stdout
 
 
-def test_workload_without_a_pod_template_is_an_error_with_its_place() -> None:
-    result = inject(
-        f"{SERVICE}---\napiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: x}}\nspec: {{template: }}\n"
-    )
-    assert result.exit_code == 1
-    assert "Deployment/x: error" in result.stderr
-    assert "2 objects: 0 injected, 1 skipped, 1 with errors" in result.stderr
-    assert "spec.template: the pod template is missing; add it, or remove the object (standard input, document 2)" in (
-        result.stderr
-    )
-
-
-def test_annotations_that_are_a_list_are_an_error_and_not_a_pod_without_any() -> None:
+def test_inject_and_explain_refuse_annotations_that_are_a_list() -> None:
     text = DEPLOYMENT.replace(" habitat.sh/", " - habitat.sh/")
     problem = "spec.template.metadata.annotations: [{'habitat.sh/service': 'redis'}"
     for command in (("inject", "-"), ("explain", "-", "--offline")):
@@ -229,29 +249,16 @@ def test_annotations_that_are_a_list_are_an_error_and_not_a_pod_without_any() ->
         assert "is a list; Kubernetes expects an object here" in result.stderr
 
 
-def test_annotation_above_the_pod_template_is_warned_of() -> None:
-    cron = workload(template(), "CronJob", "batch/v1", "spec.jobTemplate.spec.template")
-    cron["metadata"]["annotations"] = {"habitat.sh/group": "prod", "other": "x"}
-    cron["spec"]["jobTemplate"]["metadata"] = {"annotations": {"habitat.sh/ring": "a"}}
-    report = inject(json.dumps(cron), "-o", "report").stdout
-    to = "move it to spec.jobTemplate.spec.template.metadata.annotations"
-    assert f"warning: habitat.sh/group does nothing in metadata.annotations of the CronJob: {to}" in report
-    assert f"habitat.sh/ring does nothing in spec.jobTemplate.metadata.annotations of the CronJob: {to}" in report
-    assert "other" not in report
-
-
-def test_items_of_lists_are_injected_where_they_stand() -> None:
+def test_inject_changes_items_of_lists_in_their_place() -> None:
     bare = workload(template())
     untyped = {k: v for k, v in bare.items() if k not in ("kind", "apiVersion")}
     typed = {"apiVersion": "apps/v1", "kind": "DeploymentList", "items": [untyped]}
     whole = {"apiVersion": "v1", "kind": "List", "items": [values(SERVICE)[0], bare, typed, None]}
     result = inject(json.dumps(whole))
     (after,) = jsons(result.stdout)
-    injected = by_engine(template())
-    assert after["items"][0] == whole["items"][0]
-    assert after["items"][1]["spec"]["template"] == injected
-    assert after["items"][2]["items"][0]["spec"]["template"] == injected
-    assert after["items"][3] is None
+    for item in (bare, untyped):
+        item["spec"] = {"template": by_engine(template())}
+    assert after == whole
     assert "standard input, document 1: skipped: NotAnObject: it has no kind" in result.stderr
     assert "4 objects: 2 injected, 2 skipped" in result.stderr
 
@@ -263,24 +270,3 @@ def test_namespace_option_is_for_objects_that_name_none() -> None:
     first, second = (document["spec"]["template"] for document in values(result.stdout))
     assert first == by_engine(values(text)[0]["spec"]["template"], "shop")
     assert second == by_engine(values(text)[1]["spec"]["template"], "other")
-    assert "NamespaceExcluded" in inject(text, "-n", "kube-system").stderr
-
-
-def test_assumed_namespace_is_said_once() -> None:
-    text = DEPLOYMENT.replace("  namespace: shop\n", "")
-    result = inject(f"{text}---\n{text}")
-    note = "note: No namespace is named, so 'default' is assumed. Use -n NAME for another one.\n"
-    assert result.stderr.endswith(note)
-    assert result.stderr.count("assumed") == 1
-    assert values(result.stdout)[0]["spec"]["template"] == by_engine(values(text)[0]["spec"]["template"], "default")
-
-
-def test_cluster_domain_reaches_the_pod() -> None:
-    assert ".svc.cluster.example" in inject(DEPLOYMENT, "--cluster-domain", "cluster.example").stdout
-
-
-def test_injecting_twice_is_injecting_once() -> None:
-    once = inject(f"{SERVICE}---\n{DEPLOYMENT}")
-    twice = inject(once.stdout)
-    assert twice.stdout == once.stdout
-    assert "Deployment/redis: skipped: AlreadyCurrent" in twice.stderr

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import jsonpath
 import pytest
-from click.testing import CliRunner
+from click.testing import CliRunner, Result
 
 from tests.cli.running import DEPLOYMENT, SERVICE, failure, inject, jsons, run, template, values, workload
 from tests.support.forged import forgeries
@@ -24,22 +24,22 @@ def as_json(text: str) -> str:
     return json.dumps(values(text)[0])
 
 
-def test_json_documents_one_after_the_other_are_read_and_written_so() -> None:
+def test_inject_reads_and_writes_a_stream_of_json_documents() -> None:
     result = inject(f"{SERVICE_JSON}\n{as_json(DEPLOYMENT)}{SERVICE_JSON}")
     assert result.stdout.startswith(SERVICE_JSON + "\n{\n")
     assert result.stdout.endswith("}\n" + SERVICE_JSON + "\n")
     assert [o["kind"] for o in jsons(result.stdout)] == ["Service", "Deployment", "Service"]
 
 
-def test_output_can_be_asked_for_in_the_other_format() -> None:
+def test_inject_converts_between_yaml_and_json() -> None:
     expected = values(inject(f"---\n{SERVICE}---\n{DEPLOYMENT}").stdout)
     assert jsons(inject(f"---\n{SERVICE}---\n{DEPLOYMENT}", "-o", "json").stdout) == expected
     assert values(inject(f"{as_json(SERVICE)}{as_json(DEPLOYMENT)}", "-o", "yaml").stdout) == expected
 
 
-def test_json_in_flow_style_that_is_only_yaml_is_read_as_yaml() -> None:
-    text = "{apiVersion: v1, kind: Service, metadata: {name: a}} # yes\n"
-    assert inject(text).stdout == text
+def test_inject_leaves_yaml_in_flow_style_as_it_is() -> None:
+    text = "{apiVersion: v1, kind: Service, metadata: {name: a}} # not JSON\n"
+    assert (inject(text).stdout, inject(text, "--diff").stdout) == (text, "")
 
 
 def test_report_alone_goes_to_standard_output_with_the_same_status() -> None:
@@ -71,12 +71,6 @@ def test_diff_is_taken_by_patch(text: str, tmp_path: Path) -> None:
         assert diff.stdout.startswith(f"--- {file}\tbefore\n+++ {file}\tafter\n")
         subprocess.run(["patch", "-s", file], input=diff.stdout_bytes, check=True)
         assert file.read_bytes() == expected.stdout_bytes
-
-
-def test_diff_of_nothing_is_nothing_and_a_terminal_gets_colors() -> None:
-    assert inject(SERVICE, "--diff").stdout == ""
-    colored = CliRunner(env={"NO_COLOR": ""}).invoke(cli, ["inject", "-", "--diff"], input=DEPLOYMENT, color=True)
-    assert "\x1b[32m+          args:\x1b[0m" in colored.stdout
 
 
 def test_files_and_directories_make_one_stream(tmp_path: Path) -> None:
@@ -115,9 +109,7 @@ UNREADABLE = {
     b'{"a": "b" "c"}': r"standard input:1:11: not JSON: Expecting ',' delimiter",
     b'{"a": NaN}': r"standard input: NaN is not JSON; write a number",
     b'{"a": 1e999}': r"standard input: the number 1e999 is out of range",
-    b'{"a": '
-    + b"7" * 5000
-    + b"}": r"standard input: a number has 5000 digits; Kubernetes supports only 64-bit numbers",
+    b'{"a": %b}' % (b"7" * 5000): r"standard input: a number has 5000 digits; Kubernetes supports only 64-bit numbers",
     rb'{"a": "\ud83d"}': r"standard input: a string has half of a surrogate pair",
     b'{"a": ' * 300 + b"1" + b"}" * 300: r"standard input: nested more than 200 levels deep",
     b'{"a": ' * 100000 + b"1" + b"}" * 100000: r"standard input: nested more than 200 levels deep",
@@ -137,7 +129,7 @@ TWICE = {
 
 
 @pytest.mark.parametrize("form", TWICE)
-def test_key_that_stands_twice_is_warned_of_and_the_last_one_counts_as_for_kubectl(form: str) -> None:
+def test_inject_warns_of_a_duplicate_key_and_uses_the_last_one(form: str) -> None:
     text = TWICE[form] + ("---\n" + DEPLOYMENT if form == "yaml" else "")
     result = inject(text)
     assert result.exit_code == 0
@@ -149,19 +141,21 @@ def test_key_that_stands_twice_is_warned_of_and_the_last_one_counts_as_for_kubec
     assert form == "json" or "Deployment/redis: injected" in result.stderr
 
 
-def test_only_some_of_many_warnings_about_keys_are_printed() -> None:
+def test_inject_limits_warnings_about_duplicate_keys() -> None:
     result = inject("kind: A\n" * 50)
     assert result.stderr.count("duplicate key '") == 10
     assert "warning: 39 more duplicate keys" in result.stderr
 
 
-def test_colour_is_for_terminals_and_no_color_is_obeyed() -> None:
-    for color, environment, coloured in ((False, {}, False), (True, {}, True), (True, {"NO_COLOR": "1"}, False)):
-        result = CliRunner(env={"NO_COLOR": "", **environment}).invoke(
-            cli, ["inject", "-f", "-"], input=DEPLOYMENT, color=color
-        )
-        assert ("\x1b[" in result.stderr) is coloured
-        assert "\x1b[" not in result.stdout
+def on_terminal(command: str, text: str = DEPLOYMENT, no_color: str = "") -> Result:
+    return CliRunner(env={"NO_COLOR": no_color}).invoke(cli, command.split(), input=text, color=True)
+
+
+def test_color_is_for_reports_and_diffs_on_a_terminal_without_no_color() -> None:
+    colored = on_terminal("inject -")
+    assert ("\x1b[" in colored.stderr, "\x1b[" in colored.stdout) == (True, False)
+    assert "\x1b[32m+          args:\x1b[0m" in on_terminal("inject - --diff").stdout
+    assert "\x1b[" not in on_terminal("inject -", no_color="1").output + inject(DEPLOYMENT).output
 
 
 @pytest.mark.parametrize(
@@ -174,13 +168,13 @@ def test_names_in_a_manifest_cannot_control_the_terminal(command: str, tmp_path:
     evil = r'"a\e[2J\nDeployment/b: injected"'
     text = DEPLOYMENT.replace("name: redis", f"name: {evil}")
     text = text.replace("  namespace", "  annotations: {habitat.sh/follow: a b}\n  namespace")
-    result = CliRunner(env={"NO_COLOR": ""}).invoke(cli, command.format(policy).split(), input=text, color=True)
+    result = on_terminal(command.format(policy), text)
     assert r"a\x1b[2J\nDeployment/b: injected" in result.output
     assert "\x1b[2J" not in result.output
     assert "\nDeployment/b" not in result.output
 
 
-def test_no_text_of_a_cluster_in_an_error_controls_the_terminal() -> None:
+def test_failure_escapes_control_characters() -> None:
     assert Failure("a\x1b[2J:\n- b\r").format_message() == "a\\x1b[2J:\n- b\\r"
 
 
@@ -205,10 +199,3 @@ def test_no_text_of_a_manifest_controls_the_terminal(command: str, tmp_path: Pat
     for hostile in forgeries(MANIFEST, ("\x1b]0;\x07",)):
         result = runner.invoke(cli, command.format(file).split(), input=json.dumps(hostile))
         assert "\x07" not in result.output, hostile
-
-
-def test_object_without_a_name_is_reported_all_the_same() -> None:
-    pod = {"apiVersion": "v1", "kind": "Pod", **template()}
-    assert inject(json.dumps(pod)).stderr.startswith("Pod/(no name): injected")
-    pod["metadata"]["generateName"] = "redis-"
-    assert inject(json.dumps(pod)).stderr.startswith("Pod/redis-*: injected")

@@ -126,7 +126,9 @@ def test_completion_works_in_bash_and_as_the_program_that_kubectl_runs() -> None
     assert execute("kubectl_complete-habitat", "inject", "").stdout == ":0\n"
 
 
-def test_completion_for_kubectl(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_completion_for_kubectl_lists_candidates_and_a_directive(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     def asked(*words: str) -> list[str]:
         monkeypatch.setattr(sys, "argv", ["kubectl_complete-habitat", *words])
         for_kubectl()

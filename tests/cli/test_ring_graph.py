@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
-
-import pytest
 
 from tests.cli.api import Api
 from tests.cli.running import failure
@@ -14,9 +11,6 @@ from webhook.cli.drawing import as_dot, as_text
 from webhook.controller.rings.pods import Member, member
 from webhook.diagnosis.rings.diagnosis import build
 from webhook.diagnosis.rings.report import RingStatus, Scope
-
-QUOTED = r'"(?:[^"\\]|\\.)*"'
-ATTRIBUTES = rf"\[\w+={QUOTED}(?:, \w+={QUOTED})*\]"
 
 
 def rings(*members: Member) -> Sequence[RingStatus]:
@@ -38,14 +32,7 @@ def islands() -> Sequence[RingStatus]:
     )
 
 
-def test_control_characters_of_others_are_escaped() -> None:
-    found = rings(a_member("web-1", "10.0.0.1", peers=["\x1b[2J"]))
-    for text in (as_text(found), as_dot(found)):
-        assert r"\x1b[2J" in text
-        assert "\x1b" not in text
-
-
-def test_text_has_each_ring_s_groups_and_whom_each_pod_names() -> None:
+def test_graph_text_has_the_groups_of_each_ring_and_the_peers_of_each_pod() -> None:
     assert (
         as_text(islands())
         == """\
@@ -66,7 +53,7 @@ group 3: 1 pod
     )
 
 
-def test_text_does_not_call_an_address_nobody_s_that_may_be_in_another_namespace() -> None:
+def test_graph_text_allows_for_peers_in_other_namespaces() -> None:
     text = as_text(rings(a_member("guest", "10.0.0.1", ring="shared.infra", peers=["10.0.0.2"])))
     assert text.splitlines() == [
         "ring shared in namespace infra: 1 live pod, 1 group",
@@ -75,37 +62,32 @@ def test_text_does_not_call_an_address_nobody_s_that_may_be_in_another_namespace
     ]
 
 
-def test_dot_has_a_cluster_for_each_ring_and_an_edge_for_each_entry() -> None:
-    lines = as_dot(islands()).splitlines()
-    assert lines[0] == "digraph rings {"
-    assert lines[-1] == "}"
-    assert [line for line in lines if "subgraph" in line] == ['  subgraph "cluster_0" {', '  subgraph "cluster_1" {']
-    edges = {tuple(re.findall(QUOTED, line)) for line in lines if "->" in line}
-    assert edges == {
-        ('"shop/web-1"', '"shop/web-2"'),
-        ('"shop/web-1"', '"default.shop/10.0.0.9"'),
-        ('"shop/web-2"', '"shop/web-1"'),
-        ('"shop/web-3"', '"shop/web-2"'),
-        ('"shop/other-10"', '"shop/other-11"'),
-    }
-    assert '    "shop/web-1" [label="web-1\\n10.0.0.1", color="#2e7d32", tooltip="seeded, ready"];' in lines
-    (stranger,) = [line for line in lines if line.startswith('    "default.shop/10.0.0.9" [')]
-    assert stranger.endswith('tooltip="no pod", style="rounded,dashed"];')
+DOT = r"""digraph rings {
+  rankdir=LR;
+  node [shape=box, style="rounded,filled", fillcolor=white, fontname="sans-serif"];
+  subgraph "cluster_0" {
+    label="ring cache in namespace shop: 1 live pod, 1 group";
+    "shop/a\"b\\" [label="a\"b\\\n10.0.1.1", color="#2e7d32", tooltip="first of its ring, ready"];
+  }
+  subgraph "cluster_1" {
+    label="ring default in namespace shop: 2 live pods, 1 group";
+    "shop/web-1" [label="web-1\n10.0.0.1", color="#2e7d32", tooltip="seeded, ready"];
+    "shop/web-2" [label="web-2\n10.0.0.2", color="#c62828", tooltip="not seeded, not ready"];
+    "default.shop/\x1b[2J" [label="\x1b[2J", color="#9e9e9e", tooltip="no pod", style="rounded,dashed"];
+    "shop/web-1" -> "shop/web-2";
+    "shop/web-1" -> "default.shop/\x1b[2J";
+  }
+}"""
 
 
-@pytest.mark.parametrize("name", ["web-1", 'a"b', "a\\", "a\\nb", "</svg>&"])
-def test_dot_is_what_the_language_allows_whatever_a_pod_is_called(name: str) -> None:
-    """The grammar of https://graphviz.org/doc/info/lang.html, as far as it is used."""
-    pod = injected_pod("x")
-    pod["metadata"]["name"] = name
-    drawn = as_dot(rings(member(stored(pod, "10.0.0.1", peers=["10.0.0.9"]))))
-    statement = re.compile(
-        rf"digraph rings {{|  subgraph {QUOTED} {{|  }}|}}"
-        rf"|  rankdir=LR;|    label={QUOTED};|  node \[shape=box, style={QUOTED}, fillcolor=white, fontname={QUOTED}\];"
-        rf"|    {QUOTED} {ATTRIBUTES};|    {QUOTED} -> {QUOTED};"
+def test_dot_has_a_cluster_for_each_ring_an_edge_for_each_peer_and_escapes_names() -> None:
+    found = rings(
+        a_member('a"b\\', "10.0.1.1", ring="cache"),
+        a_member("web-1", "10.0.0.1", peers=["10.0.0.2", "\x1b[2J"]),
+        a_member("web-2", "10.0.0.2", ready=False),
     )
-    assert [line for line in drawn.splitlines() if not statement.fullmatch(line)] == []
-    assert drawn.count("{") == drawn.count("}")
+    assert as_dot(found) == DOT
+    assert r"web-2, \x1b[2J (no pod)" in as_text(found)
 
 
 def test_ring_graph_draws_all_rings_or_the_named_one(api: Api) -> None:

@@ -10,18 +10,7 @@ import pytest
 
 from tests.cli.running import DEPLOYMENT, SERVICE, failure, inject, jsons, run, template, values, workload
 
-POD = """\
-apiVersion: v1
-kind: Pod
-metadata:
-  name: a # its name
-  annotations: {habitat.sh/service: a, habitat.sh/license: accept-no-persist}
-spec:
-  containers:
-    - name: a
-      image: a
-      env:
-        - name: TEXT # what it is"""
+POD = DEPLOYMENT + "          env:\n          - name: TEXT # what it is"
 
 
 @pytest.mark.parametrize(
@@ -29,13 +18,13 @@ spec:
 )
 def test_missing_last_line_break_changes_neither_value_nor_comments(text: str) -> None:
     """kubectl adds the line break before it parses."""
-    whole = f"{POD}\n          value: {text.replace(chr(10), chr(10) + ' ' * 10)}"
+    whole = POD + f"\nvalue: {text}".replace("\n", "\n" + " " * 12)
     result = inject(whole)
     assert result.stdout == inject(whole + "\n").stdout
     assert "name: TEXT # what it is\n" in result.stdout
-    variables = values(result.stdout)[0]["spec"]["containers"][0]["env"]
-    assert variables[0] == values(whole + "\n")[0]["spec"]["containers"][0]["env"][0]
-    assert variables[0]["value"].endswith("\n") is (text[0] in "|>" and text[1] != "-")
+    after, before = (values(t)[0]["spec"]["template"]["spec"]["containers"][0] for t in (result.stdout, whole + "\n"))
+    assert after["env"][0] == before["env"][0]
+    assert after["env"][0]["value"].endswith("\n") is (text[0] in "|>" and text[1] != "-")
 
 
 COLONS = {
@@ -98,7 +87,7 @@ CAUSES = {
 
 
 @pytest.mark.parametrize("cause", CAUSES)
-def test_message_names_the_cause(cause: str) -> None:
+def test_syntax_error_names_its_cause(cause: str) -> None:
     text, expected = CAUSES[cause]
     assert expected in failure(inject(text))
 
@@ -133,9 +122,8 @@ def test_patches_in_a_folder_are_named_and_stay(command: str, tmp_path: Path) ->
         (tmp_path / name).write_text(text)
     result = run(command, tmp_path)
     assert result.exit_code == 0, result.stderr
-    assert result.stderr.count("skipped: Patch: it stays as it is, because it has only some fields of a ") == len(
-        PATCHES
-    )
+    skipped = "skipped: Patch: it stays as it is, because it has only some fields of a "
+    assert result.stderr.count(skipped) == len(PATCHES)
     assert all(text in result.stdout for text in PATCHES.values())
     assert result.stdout.startswith(run(command, tmp_path / "0.yaml").stdout)
     named = run(command, tmp_path / "replicas.yaml")
@@ -171,27 +159,6 @@ def test_loss_of_comments_is_warned_of(monkeypatch: pytest.MonkeyPatch) -> None:
     result = inject(DEPLOYMENT)
     assert "#" not in result.stdout
     assert "warning: its comments are lost: the layout of its text cannot be kept\n" in result.stderr
-
-
-@pytest.mark.parametrize(
-    ("version", "kind"), [("v1", "Deployment"), ("extensions/v1beta1", "Deployment"), ("apps/v1", "deployment")]
-)
-def test_built_in_kind_that_kubernetes_does_not_know_by_this_name_is_warned_of(version: str, kind: str) -> None:
-    result = inject(json.dumps({"apiVersion": version, "kind": kind, "spec": {"template": template()}}))
-    assert ": injected into container redis: " in result.stderr
-    expected = f"Kubernetes has no {kind} in apiVersion {version}: write apps/v1 and Deployment\n"
-    assert f"warning: {expected}" in result.stderr
-    pod = inject(json.dumps({"apiVersion": "apps/v1", "kind": "Pod", **template()}))
-    assert "skipped: UnknownType: Kubernetes has no Pod in apiVersion apps/v1: write v1 and Pod\n" in pod.stderr
-
-
-def test_pods_from_a_cluster_are_injected_with_the_reason_why_they_cannot_be_applied() -> None:
-    pod = {"apiVersion": "v1", "kind": "Pod", **template()}
-    pod["metadata"] |= {"name": "a", "uid": "1"}
-    assert "its containers cannot change: use `kubectl replace --force`" in inject(json.dumps(pod)).stderr
-    pod["metadata"]["ownerReferences"] = [{"kind": "ReplicaSet", "name": "web-1", "controller": True}]
-    listed = json.dumps({"apiVersion": "v1", "kind": "List", "items": [pod]})
-    assert "it was created by ReplicaSet/web-1, which replaces it: change the manifest of" in inject(listed).stderr
 
 
 def test_policy_test_finds_its_cases_among_any_files(tmp_path: Path) -> None:

@@ -54,15 +54,13 @@ def test_plain_scalar_has_the_value_that_kubernetes_gives_it() -> None:
             assert (type(value), value) == (type(answer["value"]), answer["value"]), answer
 
 
-def test_key_has_the_text_that_kubernetes_gives_it() -> None:
-    expected = {answer["text"]: answer["key"] for answer in ANSWERS if "key" in answer}
-    assert {text: key_text(resolve_plain(text)) for text in expected} == expected
-
-
-@pytest.mark.parametrize("answer", [a for a in ANSWERS if "key" not in a], ids=lambda a: a["text"])
-def test_key_that_kubernetes_refuses_is_refused(answer: dict[str, Any]) -> None:
-    with pytest.raises(ValueError, match=r"null|too large"):
-        key_text(resolve_plain(answer["text"]))
+def test_key_has_the_text_that_kubernetes_gives_it_or_is_refused() -> None:
+    for answer in ANSWERS:
+        if "key" in answer:
+            assert key_text(resolve_plain(answer["text"])) == answer["key"]
+        else:
+            with pytest.raises(ValueError, match=r"null|too large"):
+                key_text(resolve_plain(answer["text"]))
 
 
 @given(JSON_VALUES)
@@ -84,23 +82,6 @@ def test_text_that_looks_like_another_type_is_quoted() -> None:
         rendered = render_scalar(text)
         assert read(f"a: {rendered}") == {"a": text}
         assert isinstance(resolve_plain(text), str) or rendered[0] in "\"'", text
-
-
-@pytest.mark.parametrize(
-    "text",
-    ["--group=redis.default", "$(POD_IP)", "habitat.sh/service", "10Gi", "a b", "/services/redis", "core/redis:7"],
-)
-def test_plain_scalar_gets_no_quotes(text: str) -> None:
-    assert render_scalar(text) == text
-
-
-def test_json_text_is_written_in_single_quotes_without_backslashes() -> None:
-    assert render_scalar('{"it\'s": "\\n"}') == """'{"it''s": "\\n"}'"""
-
-
-def test_several_lines_are_written_as_a_literal_block() -> None:
-    assert block_lines({"config": "a = 1\n\nb = 2\n"}, 0) == ["config: |", "  a = 1", "", "  b = 2"]
-    assert block_lines(["a\nb"], 0) == ["- |-", "  a", "  b"]
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from click.testing import Result
 
 from tests.cli.api import Api
 from tests.cli.following import following
-from tests.cli.running import ring_codes as codes
 from tests.cli.running import run
 from tests.controlplane.client import Cluster
 from tests.support.ring_on_server import Place
@@ -21,6 +20,15 @@ from tests.support.ring_pods import injected_pod, labelled_pod, stored
 from webhook.annotations.rings import Ring
 from webhook.cli.cluster import Trouble
 from webhook.controller.rings import service
+
+
+@pytest.fixture
+def place(cluster: Cluster, namespace: str) -> Place:
+    return Place(cluster, namespace)
+
+
+def codes(found: dict[str, Any]) -> list[str]:
+    return [f["code"] for part in [*found["rings"], found] for f in part["findings"]]
 
 
 def status(place: Place, *options: str) -> Result:
@@ -33,7 +41,7 @@ def said(place: Place, *options: str | Path) -> dict[str, Any]:
 
 def test_status_reads_a_real_api_server_and_follows_it(place: Place) -> None:
     pods = place.pods("web-0", "web-1")
-    place.tell_everybody(pods)
+    place.connect(pods)
     place.service()
     result = status(place)
     assert (result.exit_code, result.stderr) == (0, "")
@@ -47,7 +55,7 @@ def test_status_reads_a_real_api_server_and_follows_it(place: Place) -> None:
         assert pipe.until("nothing is wrong").splitlines()[1:4] == result.stdout.splitlines()[:3]
         assert json.loads(documents.until("\n}\n"))["ok"] is True
         assert terminal.until("nothing is wrong").startswith("\x1b[H\x1b[2J\x1b[1mring default\x1b[0m")
-        place.tell("web-0", [pods["web-1"], "192.0.2.9"])
+        place.set_peers("web-0", [pods["web-1"], "192.0.2.9"])
         assert pipe.until("error DeadPeer: 192.0.2.9").lstrip().startswith("--- 20")
         assert codes(json.loads(documents.until("\n}\n"))) == ["DeadPeer"]
         assert "\x1b[H\x1b[2J" in terminal.until("\x1b[31merror DeadPeer:\x1b[0m")
@@ -72,8 +80,8 @@ def team(cluster: Cluster) -> Iterator[Place]:
 
 def test_shared_ring_is_whole_with_all_namespaces_and_seen_in_part_with_one(place: Place, team: Place) -> None:
     host, guest = team.pods("host", ring="shared"), place.pods("guest", ring=f"shared.{team.namespace}")
-    team.tell("host", guest.values())
-    place.tell("guest", host.values())
+    team.set_peers("host", guest.values())
+    place.set_peers("guest", host.values())
     team.service("shared")
 
     def ring_of(found: dict[str, Any]) -> dict[str, Any]:
@@ -138,9 +146,8 @@ def test_status_lists_the_keys_of_many_rings_and_gets_only_the_others(api: Api) 
     api["shop/pods"] = [stored(injected_pod(ring, ring=ring)) for ring in "abcde"]
     api["secrets"] = [{"metadata": {"namespace": "shop", "name": f"habitat-ring-{ring}-key"}} for ring in "abc"]
     api["secrets/habitat-ring-d-key"] = {"metadata": {}}  # restored by hand, without the label
-    assert [key["state"] for ring in api.json("status")["rings"] for key in ring["keys"]] == ["present"] * 4 + [
-        "missing"
-    ]
+    states = [key["state"] for ring in api.json("status")["rings"] for key in ring["keys"]]
+    assert states == ["present"] * 4 + ["missing"]
     listed, *single = (query for path, query in api.asked if "/secrets" in path)
     assert (listed["labelSelector"], len(single)) == ("=".join(service.MANAGED_BY), 2)
 
@@ -155,7 +162,7 @@ def test_status_watch_says_that_it_is_stale_and_fits_a_small_terminal(api: Api) 
         assert terminal.until("-w").strip() == "… 8 more lines: enlarge the window, or run the command without -w"
 
 
-def test_trouble_is_what_the_informers_say_and_ends_with_it() -> None:
+def test_trouble_keeps_an_error_until_its_informer_recovers() -> None:
     calls: list[str] = []
     trouble = Trouble(lambda: calls.append(trouble.text))
     trouble("debug", "informer synced", informer="pods0")

@@ -125,7 +125,7 @@ def test_narrow_terminal_gets_wrapped_sentences_and_peers_counted() -> None:
     assert "10.0.0.2,10.0.0.9(no pod)" in render(shop(), replace(STYLE, width=100))
 
 
-def test_colour_changes_nothing_but_the_colour() -> None:
+def test_status_color_changes_no_text() -> None:
     coloured = render(shop(), Style(now=NOW.timestamp(), color=True))
     assert "\x1b[31merror NoPeer:\x1b[0m" in coloured
     assert "\x1b[33mnote  ConfigurationRollsOut:\x1b[0m" in coloured
@@ -151,7 +151,7 @@ def test_status_names_what_it_could_not_read() -> None:
     assert "ring key: Secret mine: your own, not checked" in text
 
 
-def test_nothing_to_show_says_where_to_look() -> None:
+def test_status_without_pods_suggests_other_namespaces() -> None:
     assert render(build([], [], {}, Scope("shop")), STYLE) == (
         "namespace shop has no injected pods; "
         "-n NAME selects another namespace, -A all of them: habitat-webhook status -A"
@@ -240,7 +240,7 @@ def test_json_does_not_call_an_address_dead_that_it_cannot_judge() -> None:
     assert as_json(build([], [], {}, Scope()), NOW.timestamp())["namespace"] is None
 
 
-def test_example_of_the_documentation_is_what_comes_out() -> None:
+def test_status_prints_the_documented_example() -> None:
     told = {"ring_key": "managed", "config_map": "web", "generation": "5d41402abc4b2a76"}
     members = [
         a_member("web-1", "10.244.1.4", peers=["10.244.2.7", "10.244.1.9"], age=259_200, **told),
@@ -266,7 +266,7 @@ def test_workloads_that_follow_a_channel_are_shown_as_the_documentation_says() -
     assert f"\n\n{example}\n\n" in text
 
 
-def test_terminal_gets_no_control_characters_of_others() -> None:
+def test_status_escapes_control_characters() -> None:
     """Owners of pods and workloads can write any text into these annotations."""
     evil = "\x1b]0;title\x07\x1b[2J\nall rings are well"
     members = [a_member("a", "10.0.0.1", peers=["10.0.0.2", evil], generation=evil, config_map="a")]

@@ -15,6 +15,7 @@ from click.testing import Result
 from tests.cli.api import Api
 from tests.kube.server import Request
 from tests.support.ring_pods import injected_pod, stored
+from webhook.cli.installation import connected
 from webhook.cli.podlogs import MOST_LOGS, PodLogs
 from webhook.controller.rings.pods import member
 from webhook.diagnosis.rings import startup
@@ -76,21 +77,16 @@ def test_wrong_clock_of_this_machine_changes_neither_ages_nor_findings(
     assert re.search(r"web-1 .* 6\ds ", result.stdout), result.stdout
 
 
-def test_missing_right_to_read_logs_leaves_the_exit_code_and_is_named(api: Api) -> None:
-    result, _ = status(api, [crashing("web-1")], 403)
-    assert result.exit_code == 1
-    assert (
-        "error SupervisorExits: shop/web-1: the Supervisor exits with 86: a bind, the ring key or a peer is wrong; "
-        "the right to get pods/log would tell more"
-    ) in result.stdout
+USELESS = {"binary": b"\xff\xfe\x00" * 50_000, "escapes": b"\x1b[2J" * 20_000, "empty": b"", "forbidden": 403}
 
 
-@pytest.mark.parametrize(
-    "log", [b"\xff\xfe\x00" * 50_000, b"\x1b[2J" * 20_000, b""], ids=["binary", "escapes", "empty"]
-)
-def test_log_that_says_nothing_leaves_the_exit_code(log: bytes, api: Api) -> None:
+@pytest.mark.parametrize("log", USELESS.values(), ids=USELESS)
+def test_status_explains_by_the_exit_code_without_a_useful_log(log: bytes | int, api: Api) -> None:
     result, _ = status(api, [crashing("web-1", code=2)], log)
-    assert "error BadArguments: shop/web-1: the Supervisor exits with 2: it refuses its arguments\n" in result.stdout
+    end = "; the right to get pods/log would tell more\n" if log == 403 else "\n"
+    assert (
+        f"error BadArguments: shop/web-1: the Supervisor exits with 2: it refuses its arguments{end}" in result.stdout
+    )
 
 
 def test_number_of_logs_is_bounded(api: Api) -> None:
@@ -101,22 +97,11 @@ def test_number_of_logs_is_bounded(api: Api) -> None:
     assert counts == {"UnknownBind": MOST_LOGS, "SupervisorExits": 2 * MOST_LOGS}
 
 
-def test_following_reads_a_log_once_and_forgets_pods_that_are_ready() -> None:
-    read: list[str] = []
-
-    class Logs:
-        def log(self, pod: str, _container: str, **_query: Any) -> bytes:
-            read.append(pod)
-            return UNKNOWN_BIND
-
-    raw = crashing("web-1")
-    m = member(raw)
-    container = startup.unready(raw, m)
-    assert container is not None
-    logs = PodLogs(Logs())  # type: ignore[arg-type]  # all that it needs of a Client
-    for _ in range(2):
-        assert [reason.cause for reason in logs.reasons([(m, container)], time.time()).values()] == [Cause.UNKNOWN_BIND]
-    assert len(read) == 1
-    assert logs.reasons([], time.time()) == {}
-    logs.reasons([(m, container)], time.time())
-    assert len(read) == 2
+def test_pod_logs_are_cached_until_the_pod_is_ready(api: Api) -> None:
+    api["log"], raw = UNKNOWN_BIND, crashing("web-1")
+    pod = member(raw), startup.unready(raw, member(raw))
+    with connected(api.kubeconfig, "") as client:
+        logs = PodLogs(client)
+        for pods, reads in (([pod], 1), ([pod], 1), ([], 1), ([pod], 2)):
+            causes = [reason.cause for reason in logs.reasons(pods, time.time()).values()]
+            assert (causes, len(api.asked)) == ([Cause.UNKNOWN_BIND] * len(pods), reads)

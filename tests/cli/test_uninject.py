@@ -9,7 +9,7 @@ import jsonpatch
 from tests.cli.running import DEPLOYMENT, SERVICE, inject, jsons, uninject, values
 
 
-def test_text_comes_back_to_the_letter_with_its_comments() -> None:
+def test_uninject_restores_the_text_with_its_comments() -> None:
     text = f"# licence\n---\n{SERVICE}---\n# the ring\n{DEPLOYMENT}# the end\n"
     injected = inject(text).stdout
     assert "habitat.sh/injected" in injected
@@ -22,35 +22,28 @@ def test_text_comes_back_to_the_letter_with_its_comments() -> None:
     ]
 
 
-def test_uninject_keeps_later_additions() -> None:
-    (injected,) = values(inject(DEPLOYMENT).stdout)
-    container = injected["spec"]["template"]["spec"]["containers"][0]
-    container["args"].append("--verbose")
-    container["env"].append({"name": "MINE", "value": "1"})
-    (bare,) = jsons(uninject(json.dumps(injected)).stdout)
-    (expected,) = values(DEPLOYMENT)
-    expected["spec"]["template"]["spec"]["containers"][0] |= {
-        "args": ["--verbose"],
-        "env": [{"name": "MINE", "value": "1"}],
-    }
-    assert bare == expected
+def test_uninject_leaves_an_object_without_a_readable_record() -> None:
+    for line, why in (
+        ("", "NotInjected: it has no annotation habitat.sh/injected.\n"),
+        ("habitat.sh/injected: 'true'", "UnknownRecord: its annotation habitat.sh/injected cannot be read."),
+    ):
+        text = DEPLOYMENT.replace("# who it is", line)
+        result = uninject(text)
+        assert result.stdout == text
+        assert result.stderr.startswith(f"Deployment/redis: skipped: {why}")
 
 
-def test_object_that_was_not_injected_passes_untouched() -> None:
-    result = uninject(DEPLOYMENT)
-    assert result.stdout == DEPLOYMENT
-    assert result.stderr == "Deployment/redis: skipped: NotInjected: it has no annotation habitat.sh/injected.\n"
-
-
-def test_record_that_nobody_wrote_is_said_and_nothing_is_taken_out() -> None:
-    text = DEPLOYMENT.replace("# who it is", "habitat.sh/injected: 'true'")
-    result = uninject(text)
-    assert result.stdout == text
-    assert "skipped: UnknownRecord: its annotation habitat.sh/injected cannot be read." in (result.stderr)
-
-
-def test_patch_takes_the_injected_object_back() -> None:
+def test_uninject_patch_restores_the_object() -> None:
     injected = inject(DEPLOYMENT).stdout
     (patch,) = jsons(uninject(injected, "-o", "patch").stdout)
     assert (patch["kind"], patch["name"], patch["namespace"]) == ("Deployment", "redis", "shop")
     assert jsonpatch.apply_patch(values(injected)[0], patch["patch"]) == values(DEPLOYMENT)[0]
+
+
+def test_uninject_keeps_later_additions() -> None:
+    [injected] = values(inject(DEPLOYMENT).stdout)
+    [container] = injected["spec"]["template"]["spec"]["containers"]
+    added = {"args": ["--verbose"], "env": [{"name": "MINE", "value": "1"}]}
+    container |= {key: container[key] + more for key, more in added.items()}
+    [bare] = jsons(uninject(json.dumps(injected)).stdout)
+    assert bare["spec"]["template"]["spec"]["containers"] == [{"name": "redis", "image": "core/redis:7", **added}]

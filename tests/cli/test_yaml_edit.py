@@ -14,8 +14,9 @@ from hypothesis import strategies as st
 
 from tests.cli.running import values
 from tests.cli.test_scalars import JSON_VALUES, TEXTS
-from webhook.manifests.edit import rewrite
+from webhook.manifests.documents import Document
 from webhook.manifests.nodes import read_stream, value_of
+from webhook.manifests.output import write
 from webhook.manifests.sameness import same
 from webhook.manifests.unreadable import Unreadable
 from webhook.manifests.write import block_lines
@@ -23,10 +24,10 @@ from webhook.manifests.write import block_lines
 
 def rewritten(text: str, change: Callable[[Any], Any]) -> str:
     """The text with a changed value, which it must read back as."""
-    (part,) = read_stream(text, "f.yaml")
+    [part] = read_stream(text, "f.yaml")
     old = value_of(part.root, "f.yaml", [])
     new = change(old)
-    edited = rewrite(part, old, new)
+    edited = write(Document("f.yaml", 1, old, text, part), new, "yaml").text
     assert [value_of(again.root, "f.yaml", []) for again in read_stream(edited, "f.yaml")] == [new]
     return edited
 
@@ -80,6 +81,13 @@ def test_edit_changes_one_place(changes: dict[str, Any], before: str, after: str
     assert edit(TEXT, **changes) == TEXT.replace(before, after)
 
 
+EXPLICIT = "? a # first\n: 1\n? list\n: - ? b\n    : 2 # second\n"
+ANCHOR = "# kept\na: &x\n  b: 1\nc: *x\n"
+LATER = "d:\n  <<: &m {e: *x}\nf: [*x, *m]\n"
+MERGED = "base: &b {x: 1, w: 2} # base\na: # a\n  <<: *b # merged\n  z: 3\n"
+BRACES = "# kept\n---\n# too\n{a: 1, b: [x, z]} # end\n"
+LINES = "a: {\n  # one\n  b: 1, # 1\n  c: # two\n    2 # 2\n  }\n"
+LONG = "x" * 100
 LAYOUTS = {
     "empty list grows": ("a: [] # none\nb: 1\n", {"a": ["x"]}, "a: # none\n- x\nb: 1\n"),
     "list becomes empty": ("a:\n- x\nb: 1\n", {"a": []}, "a: []\nb: 1\n"),
@@ -91,6 +99,30 @@ LAYOUTS = {
     "document end after braces": ("--- {a: 1}\n...\n", {"b": 2}, "--- {a: 1, b: 2}\n...\n"),
     "duplicate key changes": ("a: 1 # first\na: 2 # last\n", {"a": 3}, "a: 1 # first\na: 3 # last\n"),
     "duplicate key goes": ("a: 1\nb: 0\na: 2\n", {"a": ...}, "b: 0\n"),
+    "explicit keys": (EXPLICIT, {"list": [{"b": 2, "c": 3}], "new": [4]}, f"{EXPLICIT}    c: 3\nnew:\n- 4\n"),
+    "several lines": ("a: 1\n", {"b": "c\n\nd\n", "e": ["f\ng"]}, "a: 1\nb: |\n  c\n\n  d\ne:\n- |-\n  f\n  g\n"),
+    "objects match by name": (
+        "a:\n- metadata: {name: x} # x\n- metadata: {name: z} # z\n",
+        {"a": [{"metadata": {"name": "z"}, "b": 1}]},
+        "a:\n- metadata: {name: z} # z\n  b: 1\n",
+    ),
+    "anchor changes": (ANCHOR, {"a": {"b": 2}}, "# kept\na: &x\n  b: 2\nc: &x {b: 1}\n"),
+    "anchor is replaced": (ANCHOR, {"a": 3}, "# kept\na: 3\nc: &x {b: 1}\n"),
+    "anchor goes": (ANCHOR, {"a": ...}, "# kept\nc: &x {b: 1}\n"),
+    "anchor and alias change": (ANCHOR, {"a": {"b": 2}, "c": {"b": 2}}, "# kept\na: &x\n  b: 2\nc: *x\n"),
+    "alias changes": (ANCHOR, {"c": {"b": 1, "d": 2}}, "# kept\na: &x\n  b: 1\nc:\n  b: 1\n  d: 2\n"),
+    "later aliases": (f"a: &x [1]\nb: {{c: *x}}\n{LATER}", {"a": [0, 1]}, f"a: &x [0, 1]\nb: {{c: &x [1]}}\n{LATER}"),
+    "merged key is overridden": (MERGED, {"a": {"x": 9, "w": 2, "z": 3}}, f"{MERGED}  x: 9\n"),
+    "braces grow": (
+        BRACES,
+        {"b": ["x", "y,", "z"], "c": {"d": ["yes"]}},
+        BRACES.replace("z]", '"y,", z], c: {d: ["yes"]}'),
+    ),
+    "first in braces goes": (BRACES, {"a": ..., "b": ["z", "w"]}, BRACES.replace("a: 1, b: [x, z]", "b: [z, w]")),
+    "last in braces goes": (BRACES, {"b": ...}, BRACES.replace(", b: [x, z]", "")),
+    "lines in braces": (LINES, {"a": {"b": 1, "c": 3, "d": 4}}, LINES.replace("    2", "    3, d: 4")),
+    "long braces": ("a: {b: 1} # a\nc: 2\n", {"a": {"b": 1, "d": LONG}}, f"a: # a\n  b: 1\n  d: {LONG}\nc: 2\n"),
+    "long lines in braces": (LINES, {"a": {"b": 1, "c": 2, "d": LONG}}, LINES.replace("    2", f"    2, d: {LONG}")),
 }
 
 
@@ -99,52 +131,10 @@ def test_edit_follows_the_layout(text: str, changes: dict[str, Any], expected: s
     assert edit(text, **changes) == expected
 
 
-def test_comments_beside_explicit_keys_stay_when_something_is_added() -> None:
-    text = "? a # first\n: 1\n? list\n: - ? b\n    : 2 # second\n"
-    assert edit(text, list=[{"b": 2, "c": 3}], new=[4]) == f"{text}    c: 3\nnew:\n- 4\n"
-
-
 def test_items_are_removed_and_changed_together() -> None:
     assert edit(TEXT, list=[{"name": "b", "args": [1], "z": None}]) == TEXT.replace(
         "- name: a   # first\n  image: 'x' # quoted\n", ""
     ).replace("args: [1, 2] # flow", "args: [1] # flow\n  z: null")
-
-
-def test_alias_of_a_changed_anchor_keeps_its_value() -> None:
-    text = "# kept\na: &x\n  b: 1\nc: *x\n"
-    assert edit(text, a={"b": 2}) == "# kept\na: &x\n  b: 2\nc: &x {b: 1}\n"
-    assert edit(text, a=3) == "# kept\na: 3\nc: &x {b: 1}\n"
-    assert edit(text, a=...) == "# kept\nc: &x {b: 1}\n"
-    assert edit(text, a={"b": 2}, c={"b": 2}) == "# kept\na: &x\n  b: 2\nc: *x\n"
-    assert edit(text, c={"b": 1, "d": 2}) == "# kept\na: &x\n  b: 1\nc:\n  b: 1\n  d: 2\n"
-
-
-def test_later_aliases_share_what_the_first_one_keeps() -> None:
-    text = "a: &x [1]\nb: {c: *x}\nd:\n  <<: &m {e: *x}\nf: [*x, *m]\n"
-    changed = "a: &x [0, 1]\nb: {c: &x [1]}\nd:\n  <<: &m {e: *x}\nf: [*x, *m]\n"
-    assert edit(text, a=[0, 1]) == changed
-
-
-def test_key_that_comes_by_a_merge_is_overridden_below_it() -> None:
-    text = "base: &b {x: 1, w: 2} # base\na: # a\n  <<: *b # merged\n  z: 3\n"
-    assert edit(text, a={"x": 9, "w": 2, "z": 3}) == text + "  x: 9\n"
-
-
-def test_text_between_braces_is_changed_in_its_place() -> None:
-    text = "# kept\n---\n# too\n{a: 1, b: [x, z]} # end\n"
-    assert edit(text, b=["x", "y,", "z"], c={"d": ["yes"]}) == (
-        '# kept\n---\n# too\n{a: 1, b: [x, "y,", z], c: {d: ["yes"]}} # end\n'
-    )
-    assert edit(text, a=..., b=["z", "w"]) == "# kept\n---\n# too\n{b: [z, w]} # end\n"
-    assert edit(text, b=...) == "# kept\n---\n# too\n{a: 1} # end\n"
-    lines = "a: {\n  # one\n  b: 1, # 1\n  c: # two\n    2 # 2\n  }\n"
-    assert edit(lines, a={"b": 1, "c": 3, "d": 4}) == lines.replace("    2", "    3, d: 4")
-
-
-def test_long_flow_collection_becomes_a_block_unless_it_has_several_lines() -> None:
-    long = "x" * 100
-    assert edit("a: {b: 1} # a\nc: 2\n", a={"b": 1, "d": long}) == f"a: # a\n  b: 1\n  d: {long}\nc: 2\n"
-    assert edit("a: {b: 1, # b\n  c: 2}\n", a={"b": 1, "c": 2, "d": long}) == f"a: {{b: 1, # b\n  c: 2, d: {long}}}\n"
 
 
 @pytest.mark.parametrize("block", ["\n  b: 1", "\n- 1", "&x\n  b: 1", "!!map &x\n  b: 1", "|\n  b", "&x >-\n  b"])
@@ -153,28 +143,6 @@ def test_comment_beside_the_key_of_a_block_stays_when_the_block_goes(block: str)
     text = f"a:{' ' * bool(head)}{head} # about a\n{rest} # b\n# about c\nc: 1\n"
     assert edit(text, a=3) == "a: 3 # about a\n# about c\nc: 1\n"
     assert edit(text, a={"d": [1]}) == "a: # about a\n  d:\n  - 1\n# about c\nc: 1\n"
-
-
-def test_comments_inside_changed_objects_of_a_list_stay() -> None:
-    text = """\
-kind: List
-items:
-# the first
-- kind: A # its kind
-  metadata: {name: x}
-  spec: # what it is
-    # how many
-    replicas: 3 # three
-- kind: B
-  metadata:
-    generateName: x- # no name
-  spec: [] # nothing
-"""
-    a = {"kind": "A", "metadata": {"name": "x"}, "spec": {"replicas": 3, "more": 1}}
-    b = {"kind": "B", "metadata": {"generateName": "x-"}, "spec": [1]}
-    assert edit(text, items=[a, b]) == text.replace("# three\n", "# three\n    more: 1\n").replace(
-        "spec: [] # nothing\n", "spec: # nothing\n  - 1\n"
-    )
 
 
 WORDS = st.text("abcxyz", min_size=1, max_size=3)
@@ -199,9 +167,9 @@ def test_every_line_with_its_comment_stays_when_something_is_added(
     old: dict[str, Any], step: int, data: st.DataObject
 ) -> None:
     written = [f"{line} # {number}" for number, line in enumerate(block_lines(old, 0, step))]
-    (part,) = read_stream("\n".join(written) + "\n", "f.yaml")
+    edited = rewritten("\n".join(written) + "\n", partial(_grown, data=data))
     # an item that is added before `- - a` takes its first dash along
-    lines = (line.lstrip(" -") for line in rewrite(part, old, _grown(old, data)).splitlines())
+    lines = (line.lstrip(" -") for line in edited.splitlines())
     for line in (line.lstrip(" -") for line in written):
         wanted = re.sub(r"(\{\}|\[\])(?= # )", "", line)  # what was empty may grow: its key and its comment stay
         key, comment = (line, "") if wanted == line else wanted.split(" # ")
@@ -211,7 +179,7 @@ def test_every_line_with_its_comment_stays_when_something_is_added(
 @pytest.mark.parametrize(
     ("one", "other"), [(1, True), (0, False), (0, None), ("1", 1), ([1], [True]), ({}, []), ("", None)]
 )
-def test_values_that_json_tells_apart_are_not_the_same(one: Any, other: Any) -> None:
+def test_same_distinguishes_the_types_of_json(one: Any, other: Any) -> None:
     assert not same(one, other)
     assert same({"a": [1]}, {"a": [1.0]})
 

@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 import re
-from typing import Any
 
 import pytest
 
+from tests.cli.running import values as read
 from webhook.manifests.documents import parse
 from webhook.manifests.nodes import MAX_DEPTH, read_stream, value_of
 from webhook.manifests.unreadable import Unreadable
-
-
-def read(text: str) -> list[Any]:
-    return [value_of(part.root, "f.yaml") for part in read_stream(text, "f.yaml") if part.root]
 
 
 def refusal(text: str) -> str:
@@ -24,6 +20,8 @@ def refusal(text: str) -> str:
 
 STREAMS = {
     "one document": "a: 1\n",
+    "nothing": "",
+    "only a comment": "# nothing here\n",
     "no last line break": "a: 1\n---\nb: 2",
     "comments everywhere": "# 1\n\n---\n# 2\na: 1 # 3\n# 4\n---   # 5\n# 6\nb: 2\n# 7\n",
     "empty documents": "---\n---\n# nothing\n---\na: 1\n---\n",
@@ -46,12 +44,6 @@ def test_documents_are_those_of_the_whole_stream(text: str) -> None:
     assert [document.part and document.part.line for document in documents] == [part.line for part in parts]
 
 
-def test_text_of_comments_alone_is_one_part_without_value() -> None:
-    (part,) = read_stream("# nothing here\n", "f.yaml")
-    assert (part.text, part.root) == ("# nothing here\n", None)
-    assert read_stream("", "f.yaml") == []
-
-
 def test_aliases_are_expanded_to_copies_of_their_own() -> None:
     (value,) = read("a: &x {b: [1]}\nc: *x\nd: [*x, *x]\n")
     assert value == {"a": {"b": [1]}, "c": {"b": [1]}, "d": [{"b": [1]}, {"b": [1]}]}
@@ -59,47 +51,44 @@ def test_aliases_are_expanded_to_copies_of_their_own() -> None:
     assert value["a"] == value["d"][0] == {"b": [1]}
 
 
-def test_merge_key_adds_what_is_not_said() -> None:
-    (value,) = read("base: &b {x: 1, w: 2}\nmore: &m {w: 3, z: 4}\na:\n  <<: [*b, *m]\n  x: 9\n")
-    assert value["a"] == {"x": 9, "w": 2, "z": 4}
+VALUES = {
+    "{<<: [{x: 1, w: 2}, {w: 3, z: 4}], x: 9}": {"x": 9, "w": 2, "z": 4},
+    '[!!str 12, !!int "0x1F", !!float 3, !!bool "yes", !!null ""]': ["12", 31, 3, True, None],
+    "!!map {a: !!seq [!!timestamp 2001-01-01, ! 5]}": {"a": ["2001-01-01", "5"]},
+    # Go's encoder writes 1e3 as 1000, and a field that is an integer takes no 1000.0.
+    "[1e3, 3.0, 1e20, -2e0, 1.5, 1e21]": [1000, 3, 10**20, -2, 1.5, 1e21],
+}
 
 
-def test_core_tags_are_obeyed() -> None:
-    assert read('[!!str 12, !!int "0x1F", !!float 3, !!bool "yes", !!null "", !!timestamp 2001-01-01, ! 5]') == [
-        ["12", 31, 3.0, True, None, "2001-01-01", "5"]
-    ]
-    assert read("!!map {a: !!seq [1]}") == [{"a": [1]}]
-
-
-def test_whole_numbers_written_as_floats_stay_whole_in_json() -> None:
-    """Go's encoder writes 1e3 as 1000, and a field that is an integer takes no 1000.0."""
-    assert repr(read("[1e3, 3.0, 1e20, -2e0, 1.5, 1e21]")) == "[[1000, 3, 100000000000000000000, -2, 1.5, 1e+21]]"
+@pytest.mark.parametrize("text", VALUES)
+def test_merge_keys_tags_and_numbers_are_read_as_by_kubernetes(text: str) -> None:
+    assert repr(read(text)) == repr([VALUES[text]])
 
 
 REFUSED = {
-    "a: 1\n b: 2\n": r"f.yaml:2:3: mapping values are not allowed",
-    "a: [1\nb: 2\n": r"f.yaml:2:2: .*expected ',' or ']'",
-    "a:\n\tb: 1\n": r"f.yaml:2:1: .*; use spaces for the indentation, not tabs",
-    "a: {{ .Values.a }}: b\n": r"f.yaml:1:\d+: .*; this looks like a Helm .*; render it first with `helm template`$",
-    "{{ .Values.a }}: b\n": r"f.yaml:1:1: a mapping cannot be a key; .*render it first",
-    "a: 1\nb: 2\na: 3\n": r"f.yaml:3:1: duplicate key 'a', first on line 1; remove one of them",
-    "a: 1\n---\nb: {c: 1, c: 2}\n": r"f.yaml:3:11: duplicate key 'c', first on line 3",
-    "yes: 1\n'true': 2\n": r"f.yaml:2:1: duplicate key 'true'",
-    "a: !!binary aGk=\n": r"f.yaml:1:4: Kubernetes does not support the tag !!binary; write the base64 text without",
-    "a: !Ref b\n": r"f.yaml:1:4: Kubernetes does not support the tag !Ref; quote it if it is a string, or remove",
-    "a: !!set {b}\n": r"f.yaml:1:4: Kubernetes does not support the tag !!set",
-    "a: !!int x\n": r"f.yaml:1:4: the value does not match its tag !!int",
-    "a: !!python/object:os.system {}\n": r"f.yaml:1:4: Kubernetes does not support the tag !!python/object:os.system",
-    "a: *b\n": r"f.yaml:1:4: the alias \*b has no anchor before it; quote it if it is a string, or add &b",
-    "a: 1\n---\nb: &x [*x]\n": r"f.yaml:3:8: the anchor &x contains itself",
-    "~: 1\n": r"f.yaml:1:1: the key is null, but must be a string; quote it",
-    "[1]: 2\n": r"f.yaml:1:1: a sequence cannot be a key; use a string",
-    "a: .inf\n": r"f.yaml:1:4: JSON has no number \.inf; quote it",
-    "a: 1\nb: \x01\n": r"f.yaml:2:4: the character U\+0001 is not allowed in YAML; escape it",
-    "😀: \0": r"f.yaml:1:4: the character U\+0000",
-    "a: &x {b: 1}\nc: {b: 2, <<: *x}\n": r"f.yaml:2:11: << overrides the key 'b' above it; write << first",
-    "a: &x {b: 1}\nc: {<<: *x, <<: *x}\n": r"f.yaml:2:13: duplicate <<; write one << with a list",
-    "a: &x [1]\nc: {<<: *x}\n": r"f.yaml:2:9: << has a scalar",
+    "a: 1\n b: 2\n": r"test:2:3: mapping values are not allowed",
+    "a: [1\nb: 2\n": r"test:2:2: .*expected ',' or ']'",
+    "a:\n\tb: 1\n": r"test:2:1: .*; use spaces for the indentation, not tabs",
+    "a: {{ .Values.a }}: b\n": r"test:1:\d+: .*; this looks like a Helm .*; render it first with `helm template`$",
+    "{{ .Values.a }}: b\n": r"test:1:1: a mapping cannot be a key; .*render it first",
+    "a: 1\nb: 2\na: 3\n": r"test:3:1: duplicate key 'a', first on line 1; remove one of them",
+    "a: 1\n---\nb: {c: 1, c: 2}\n": r"test:3:11: duplicate key 'c', first on line 3",
+    "yes: 1\n'true': 2\n": r"test:2:1: duplicate key 'true'",
+    "a: !!binary aGk=\n": r"test:1:4: Kubernetes does not support the tag !!binary; write the base64 text without",
+    "a: !Ref b\n": r"test:1:4: Kubernetes does not support the tag !Ref; quote it if it is a string, or remove",
+    "a: !!set {b}\n": r"test:1:4: Kubernetes does not support the tag !!set",
+    "a: !!int x\n": r"test:1:4: the value does not match its tag !!int",
+    "a: !!python/object:os.system {}\n": r"test:1:4: Kubernetes does not support the tag !!python/object:os.system",
+    "a: *b\n": r"test:1:4: the alias \*b has no anchor before it; quote it if it is a string, or add &b",
+    "a: 1\n---\nb: &x [*x]\n": r"test:3:8: the anchor &x contains itself",
+    "~: 1\n": r"test:1:1: the key is null, but must be a string; quote it",
+    "[1]: 2\n": r"test:1:1: a sequence cannot be a key; use a string",
+    "a: .inf\n": r"test:1:4: JSON has no number \.inf; quote it",
+    "a: 1\nb: \x01\n": r"test:2:4: the character U\+0001 is not allowed in YAML; escape it",
+    "😀: \0": r"test:1:4: the character U\+0000",
+    "a: &x {b: 1}\nc: {b: 2, <<: *x}\n": r"test:2:11: << overrides the key 'b' above it; write << first",
+    "a: &x {b: 1}\nc: {<<: *x, <<: *x}\n": r"test:2:13: duplicate <<; write one << with a list",
+    "a: &x [1]\nc: {<<: *x}\n": r"test:2:9: << has a scalar",
 }
 
 
@@ -134,7 +123,7 @@ def bomb(levels: int, width: int = 10) -> str:
     ids=["many levels", "many documents", "a long text"],
 )
 def test_bomb_of_aliases_is_refused_before_it_is_expanded(text: str) -> None:
-    assert re.match(r"f.yaml:\d+:\d+: the aliases expand to too much text; use fewer aliases", refusal(text))
+    assert re.match(r"test:\d+:\d+: the aliases expand to too much text; use fewer aliases", refusal(text))
 
 
 def test_nesting_beyond_any_object_is_refused() -> None:

@@ -46,9 +46,6 @@ class Case:
     def recorded(self) -> dict[str, str]:
         return goldens.recorded(self.folder, RESULTS)
 
-    def update(self) -> None:
-        goldens.update(self.folder, RESULTS, self.results())
-
     def habitats(self) -> list[dict[str, Any]]:
         """The Habitat objects of the input, each with what its list says of it."""
         return [dict(f.value) | {"kind": f.kind} for f in _objects(self.source) if f.kind == "Habitat"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 import shlex
 
 import pytest
@@ -9,12 +10,16 @@ import pytest
 from tests import ROOT
 from tests.convert.cases import found
 from tests.unit.making import env
-from webhook.convert import FIELDS, Fate, convert
-from webhook.convert.conversion import SECRETS
-from webhook.convert.fields import markdown
+from webhook.convert import FIELDS, Conversion, convert
+from webhook.convert.fields import Fate
 from webhook.inject import apply, inject
 
 PAGE = ROOT / "docs" / "migrate-from-the-operator.md"
+
+
+def converted(**service: str) -> Conversion:
+    spec = {"count": 1, "image": "i", "service": {"name": "redis", **service}}
+    return convert({"metadata": {"name": "a", "namespace": "x; reboot"}, "spec": spec}, secrets={"empty": frozenset()})
 
 
 def test_every_field_has_a_golden_in_which_it_has_the_declared_fate() -> None:
@@ -28,34 +33,24 @@ def test_every_field_has_a_golden_in_which_it_has_the_declared_fate() -> None:
 
 def test_secrets_are_read_by_the_keys_that_the_operator_read() -> None:
     """Where the engine's keys were others, a Secret would have to be made anew (docs/notes/supervisor.md#operator)."""
-    service = {"name": "redis"} | {path.rpartition(".")[2]: f"my-{option}" for path, option, _ in SECRETS}
-    template = convert({"metadata": {"name": "a"}, "spec": {"count": 3, "image": "i", "service": service}}).workload[
-        "spec"
-    ]["template"]
+    made = converted(configSecretName="my-config-secret", filesSecretName="my-files-secret", ringSecretName="my-key")
+    template = made.workload["spec"]["template"]
     after = apply(template, inject(template).operations)
     secrets = {v["secret"]["secretName"]: v["secret"].get("items") for v in after["spec"]["volumes"] if "secret" in v}
     assert secrets["my-config-secret"] == [{"key": "user.toml", "path": "user.toml"}]
     assert secrets["my-files-secret"] is None
-    assert env(after["spec"]["containers"][0])["HAB_RING_KEY"] == {
-        "secretKeyRef": {"name": "my-ring-key", "key": "ring-key"}
-    }
-    assert {option: key for _, option, key in SECRETS} == {
-        "config-secret": "user.toml",
-        "files-secret": "",
-        "ring-key": "ring-key",
-    }
+    key = env(after["spec"]["containers"][0])["HAB_RING_KEY"]
+    assert key == {"secretKeyRef": {"name": "my-key", "key": "ring-key"}}
 
 
-def test_ring_secret_whose_name_has_a_meaning_of_its_own_is_no_silent_change_of_keys() -> None:
-    service = {"name": "redis", "ringSecretName": "managed"}
-    [problem] = convert({"metadata": {"name": "web"}, "spec": {"count": 1, "image": "i", "service": service}}).problems
+def test_convert_refuses_a_ring_secret_with_a_reserved_name() -> None:
+    [problem] = converted(ringSecretName="managed").problems
     assert problem.startswith("spec.service.ringSecretName: habitat.sh/ring-key: managed has a special meaning")
     assert "copy the Secret to another name" in problem
 
 
-def test_ring_secret_with_a_dot_in_its_name_does_not_become_a_ring_of_another_namespace() -> None:
-    service = {"name": "redis", "ringSecretName": "ring.2018"}
-    made = convert({"metadata": {"name": "web"}, "spec": {"count": 1, "image": "i", "service": service}})
+def test_convert_names_no_ring_after_a_secret_with_a_dot() -> None:
+    made = converted(ringSecretName="ring.2018")
     said = made.workload["spec"]["template"]["metadata"]["annotations"]
     assert said == {"habitat.sh/service": "redis", "habitat.sh/ring-key": "ring.2018"}
     assert [row.text.rpartition(": ")[2] for row in made.rows if row.fate is Fate.BY_HAND] == ["set habitat.sh/ring"]
@@ -66,14 +61,14 @@ def test_page_has_the_table_of_fields(request: pytest.FixtureRequest) -> None:
     before, _, rest = PAGE.read_text().partition(begin)
     table, found_end, after = rest.partition(end)
     assert found_end, f"{PAGE.name} has lost the comments around its table"
+    rows = (f"| `{f.path}` | {f.fate.value} | {html.escape(f.becomes, quote=False)} |\n" for f in FIELDS)
+    wanted = "| field | | what becomes of it |\n|---|---|---|\n" + "".join(rows)
     if request.config.getoption("--update"):
-        PAGE.write_text(before + begin + markdown() + end + after)
-        table = markdown()
-    assert table == markdown(), "the table is stale: run pytest tests/convert --update"
+        PAGE.write_text(before + begin + wanted + end + after)
+        table = wanted
+    assert table == wanted, "the table is stale: run pytest tests/convert --update"
 
 
 def test_command_in_the_report_is_safe_to_paste() -> None:
-    spec = {"count": 1, "image": "i", "service": {"name": "redis", "configSecretName": "web"}}
-    made = convert({"metadata": {"name": "a", "namespace": "x; reboot"}, "spec": spec}, secrets={"web": frozenset()})
-    (said,) = [row.text for row in made.rows if "kubectl" in row.text]
+    (said,) = [row.text for row in converted(configSecretName="empty").rows if "kubectl" in row.text]
     assert "--namespace=x; reboot" in shlex.split(said.partition("replace it: ")[2])

@@ -14,7 +14,7 @@ from webhook.diagnosis.rings.causes import Cause, UnreadyReason
 from webhook.diagnosis.rings.diagnosis import build
 from webhook.diagnosis.rings.report import Scope
 from webhook.playground.actions import Action
-from webhook.playground.picture import Surroundings, picture
+from webhook.playground.picture import PageContext, picture
 
 NAMES = ("shop", "payments", "search", "billing", "stock", "mail", "login", "reports", "media", "web")
 
@@ -56,7 +56,7 @@ def shown(
     why = {m.uid: reason for m in members if (reason := (reasons or {}).get(m.name))}
     report = build(members, services(members), {}, Scope(""), why)
     known = {"cluster": "https://10.96.0.1:6443", "program": "habitat-webhook", "containers": {}}
-    return picture(report, Surroundings(**known | around), None)
+    return picture(report, PageContext(**known | around), None)
 
 
 def healthy(count: int) -> list[Member]:

@@ -16,9 +16,8 @@ from tests.demo.test_run import running
 from tests.live.test_run import PAGE, address
 from tests.playground.browser import browser, missing, resize
 from tests.playground.clusters import busy
-from webhook.playground.dashboard import dashboard
 from webhook.playground.feed import Feed
-from webhook.playground.page import page
+from webhook.playground.page import dashboard, page
 from webhook.playground.server import computing, listening, serving
 
 DOCS = ROOT / "docs"

@@ -176,7 +176,7 @@ def test_address_holds_the_page_and_back_undoes_an_example(page: Playground) -> 
     assert not page["enabled"].is_selected()
 
 
-def test_everything_works_with_the_keyboard_alone(page: Playground) -> None:
+def test_playground_works_with_the_keyboard_alone(page: Playground) -> None:
     stops = ["enabled", "button", "workload-tab", "examples", "textarea", "said", "copy", "download", "share", "button"]
     for stop in stops:
         page.press(Keys.TAB)
@@ -194,7 +194,7 @@ def test_everything_works_with_the_keyboard_alone(page: Playground) -> None:
 
 
 @pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
-def test_colors_of_the_users_own_hide_nothing(page: Playground, dark: bool) -> None:
+def test_playground_hides_nothing_with_forced_colors(page: Playground, dark: bool) -> None:
     browser.resize(page.driver, 1280, 800, dark=dark, forced=True)
     assert page.shows(page["enabled"])
     ink = "return getComputedStyle(arguments[0]).color"

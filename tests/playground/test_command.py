@@ -34,7 +34,7 @@ def test_playground_serves_until_it_is_interrupted() -> None:
         assert running.end(signal.SIGINT) == 0
 
 
-def test_port_that_is_taken_is_named(address: str) -> None:
+def test_playground_names_a_port_that_is_in_use(address: str) -> None:
     port = address.rpartition(":")[2]
     done = run("playground", f"--port={port}")
     assert done.exit_code == 2

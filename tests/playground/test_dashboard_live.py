@@ -37,7 +37,7 @@ def test_dashboard_follows_a_ring_and_an_outage(
             about = select_second_member_by_keyboard(page)
             assert "NoPeer" in about
             assert f"habitat-webhook check --kubeconfig {kubeconfig}" in about
-            place.tell_everybody(pods)
+            place.connect(pods)
             place.service()
             page.until(lambda: page.texts(".ring .finding h4") == [])
 

@@ -17,8 +17,8 @@ from tests.playground import browser
 from tests.playground.browser import Page
 from tests.playground.clusters import busy, healthy, ring, shown
 from webhook.admission.budget import Budget
-from webhook.playground.dashboard import dashboard
 from webhook.playground.feed import Feed
+from webhook.playground.page import dashboard
 from webhook.playground.review import Ask
 from webhook.playground.server import listening
 from webhook.playground.web import application
@@ -102,13 +102,16 @@ def test_dashboard_opens_problems_filters_and_sums_up(page: Page, feed: Feed) ->
     page.until(lambda: page.texts("#headline") == ["No ring yet in any namespace"])
 
 
-def test_graph_shows_who_came_and_who_left(page: Page, feed: Feed) -> None:
+def test_graph_marks_new_and_removed_members_for_a_while(page: Page, feed: Feed) -> None:
+    clock = "window.timers = []; window.setTimeout = (run) => timers.push(run); performance.now = () => window.now ?? 1"
+    page.driver.execute_script(clock)
     *others, last = ring(redis=3)
     feed.publish(shown([*others, last]))
     page.until(lambda: page.texts(".member .state") == ["leader", "", ""])
     feed.publish(shown([*others, replace(last, name="redis-9", uid="9", created=last.created + 9)]))
     page.until(lambda: page.texts(".member .state") == ["leader", "", "gone", "new"])
-    page.until(lambda: page.texts(".member .state") == ["leader", "", ""])  # after a while
+    page.driver.execute_script("window.now = 9000; timers.splice(0).forEach((run) => run())")
+    page.until(lambda: page.texts(".member .state") == ["leader", "", ""])
 
 
 @pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
@@ -135,7 +138,7 @@ def test_dashboard_announces_its_headline_and_names_members_as_they_are_shown(pa
         assert name[: len(words)] == words
 
 
-def test_colors_of_the_users_own_hide_no_state(page: Page, feed: Feed) -> None:
+def test_dashboard_hides_no_state_with_forced_colors(page: Page, feed: Feed) -> None:
     browser.resize(page.driver, 1280, 900, forced=True)
     feed.publish(busy())
     for part in (".ring .badge", ".dots i", ".finding .badge"):

@@ -19,31 +19,15 @@ def received(following: Iterator[bytes]) -> dict[str, Any]:
     return dict(json.loads(event.removeprefix(b"data: ")))
 
 
-def test_page_gets_everything_and_then_only_what_has_changed() -> None:
-    feed = Feed()
-    feed.publish({"overview": b"1", "a/b": b'"x"'})
-    early = feed.follow()
-    assert received(early) == {"overview": 1, "a/b": "x"}
-    feed.publish({"overview": b"1", "a/b": b'"y"'})
-    assert received(early) == {"a/b": "y"}
-    assert received(feed.follow()) == {"overview": 1, "a/b": "y"}
-
-
-def test_slow_page_skips_what_is_old() -> None:
-    feed = Feed()
-    feed.publish({"a": b"1"})
-    slow = feed.follow()
-    assert received(slow) == {"a": 1}
-    for value in (b"2", b"3", b"4"):
-        feed.publish({"a": value, "b": b"0"})
-    assert received(slow) == {"a": 4, "b": 0}
-
-
-def test_nothing_new_is_said_without_data(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_feed_sends_everything_and_then_only_the_newest_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "QUIET_SECONDS", 0.01)
     feed = Feed()
-    feed.publish({"a": b"1"})
-    following = feed.follow()
-    received(following)
-    feed.publish({"a": b"1"})
-    assert next(following).startswith(b":")
+    feed.publish({"a": b"1", "b": b'"x"'})
+    early = feed.follow()
+    assert received(early) == {"a": 1, "b": "x"}
+    for value in (b"2", b"3"):
+        feed.publish({"a": value, "b": b'"x"', "c": b"0"})
+    assert received(early) == {"a": 3, "c": 0}
+    assert received(feed.follow()) == {"a": 3, "b": "x", "c": 0}
+    feed.publish({"a": b"3"})
+    assert next(early).startswith(b":"), "a comment, without data"

@@ -10,19 +10,12 @@ import flask
 import pytest
 
 from tests.cli.running import DEPLOYMENT
-from webhook.playground.dashboard import dashboard
 from webhook.playground.feed import Feed
+from webhook.playground.page import dashboard
 from webhook.playground.server import LOOPBACK, WebhookClient, computing
 from webhook.playground.web import MOST_BYTES
 
 SAID: dict[str, Any] = {"manifest": "kind: Pod", "policy": "", "enabled": True, "defaults": {}}
-
-
-def test_other_host_names_are_refused(app: flask.Flask) -> None:
-    """A website that points its own name at this address gets nothing."""
-    client = app.test_client()
-    assert client.get("/start", headers={"Host": "evil.example:8632"}).status_code == 421
-    assert client.get("/start", headers={"Host": "localhost:8632"}).status_code == 200
 
 
 def test_page_may_load_nothing_from_elsewhere(app: flask.Flask) -> None:
@@ -55,30 +48,25 @@ def test_examples_of_the_menu_work_except_for_the_mistake(app: flask.Flask) -> N
         assert ("is invalid" in said[-1]) is (name == "mistake")
 
 
-def test_form_of_another_site_cannot_ask(app: flask.Flask) -> None:
-    assert app.test_client().post("/preview", data="{}", content_type="text/plain").status_code == 415
-
-
-def test_large_requests_are_refused(app: flask.Flask) -> None:
-    answer = app.test_client().post("/preview", json=SAID | {"manifest": "#" * MOST_BYTES})
-    assert answer.status_code == 413
-
-
 @pytest.mark.parametrize(
-    "body",
+    ("sent", "status"),
     [
-        [],
-        {},
-        SAID | {"manifest": 3},
-        SAID | {"enabled": "yes"},
-        SAID | {"defaults": {"group": 1}},
-        SAID | {"defaults": []},
+        ({"json": SAID, "headers": {"Host": "localhost:8632"}}, 200),
+        ({"json": SAID, "headers": {"Host": "evil.example:8632"}}, 421),  # a website that points its name here
+        ({"data": "{}", "content_type": "text/plain"}, 415),  # a form on another website
+        ({"json": SAID | {"manifest": "#" * MOST_BYTES}}, 413),
+        ({"json": []}, 400),
+        ({"json": {}}, 400),
+        ({"json": SAID | {"manifest": 3}}, 400),
+        ({"json": SAID | {"enabled": "yes"}}, 400),
+        ({"json": SAID | {"defaults": {"group": 1}}}, 400),
+        ({"json": SAID | {"defaults": []}}, 400),
     ],
 )
-def test_request_of_another_shape_is_told_what_is_expected(app: flask.Flask, body: Any) -> None:
-    answer = app.test_client().post("/preview", json=body)
-    assert answer.status_code == 400
-    assert "manifest" in answer.get_json()["message"]
+def test_page_answers_only_its_own_requests(app: flask.Flask, sent: dict[str, Any], status: int) -> None:
+    answer = app.test_client().post("/preview", **sent)
+    assert answer.status_code == status
+    assert status != 400 or "manifest" in answer.get_json()["message"]
 
 
 def test_webhook_answers_while_others_connect_and_say_nothing(webhook: WebhookClient, app: flask.Flask) -> None:
@@ -87,7 +75,7 @@ def test_webhook_answers_while_others_connect_and_say_nothing(webhook: WebhookCl
     assert answer.get_json()["reviews"] == 2
 
 
-def test_system_that_cannot_tell_the_cpu_time_of_a_thread_sets_no_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_computing_sets_no_limit_without_a_clock_for_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     """That is macOS."""
     monkeypatch.delattr(time, "pthread_getcpuclockid")
     with computing() as budget:

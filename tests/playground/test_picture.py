@@ -17,7 +17,7 @@ from webhook.cli.connection import as_arguments
 from webhook.controller.rings.pods import Member, member
 from webhook.diagnosis.rings.causes import Cause, UnreadyReason
 from webhook.diagnosis.rings.startup import Container
-from webhook.playground.actions import CONTROLLERS, action, once
+from webhook.playground.actions import CONTROLLERS, action, newest_first
 
 
 def part(name: str, *members: Member, **more: Any) -> dict[str, Any]:
@@ -30,6 +30,12 @@ def only(*members: Member, **more: Any) -> dict[str, Any]:
     return next(dict(m) for group in groups for m in group["members"] if m["id"] == f"shop/{members[-1].name}")
 
 
+def pair(name: str, **facts: Any) -> tuple[Member, Member]:
+    """Two pods that are each other's peers. name, facts: of the second."""
+    first = a_member("web-0", "10.0.0.1", ring_key="none", peers=["10.0.0.2"])
+    return first, a_member(name, "10.0.0.2", ring_key="none", peers=["10.0.0.1"], **facts)
+
+
 def test_ring_has_its_groups_with_their_leaders() -> None:
     found = part("shop/default", *ring(redis=3, web=2), a_member("db-0", "10.9.9.9", ring_key="none", service="db"))
     assert [(group["name"], group["leader"], len(group["members"])) for group in found["groups"]] == [
@@ -38,9 +44,6 @@ def test_ring_has_its_groups_with_their_leaders() -> None:
         ("web.default", "shop/web-0", 2),
     ]
     assert found["summary"] == "6 pods"
-
-
-def test_group_without_a_leader_says_so() -> None:
     (group,) = part("shop/default", *ring(redis=3, leads=False))["groups"]
     assert (group["leader"], group["election"]) == (None, "leader not known")
 
@@ -66,11 +69,11 @@ CASES = {
 @pytest.mark.parametrize("case", CASES)
 def test_pod_says_how_it_is_and_what_to_run_next(case: str) -> None:
     facts, look, said, command = CASES[case]
-    pods = [a_member("web-0", "10.0.0.1", ring_key="none", peers=["10.0.0.2"])]
-    pods.append(a_member("web-1", "10.0.0.2", ring_key="none", peers=["10.0.0.1"], **facts))
+    pods = pair("web-1", **facts)
     crashed = Container("web", 0.0, None, None, 1, "", again=True)
     found = only(*pods, containers={pods[1].uid: crashed} if case == "crashing" else {})
     assert (found["look"], found["said"], found["command"]) == (look, said, command)
+    assert "x; reboot" in shlex.split(only(*pair("x; reboot", **facts))["command"]), "it is safe to paste"
 
 
 def test_commands_lead_to_the_cluster_of_the_dashboard() -> None:
@@ -81,13 +84,6 @@ def test_commands_lead_to_the_cluster_of_the_dashboard() -> None:
     assert found["command"] == f"kubectl logs redis-1 -n shop --tail=50{connection}"
     assert part("overview", connection=connection)["connection"] == connection
     assert as_arguments(None, "") == ""
-
-
-@pytest.mark.parametrize("facts", [{}, {"running": False}], ids=["logs", "describe"])
-def test_command_is_safe_to_paste_whatever_the_names_are(facts: dict[str, Any]) -> None:
-    pods = [a_member("web-0", "10.0.0.1", ring_key="none", peers=["10.0.0.2"])]
-    pods.append(a_member("x; reboot", "10.0.0.2", ring_key="none", peers=["10.0.0.1"], **facts))
-    assert "x; reboot" in shlex.split(only(*pods)["command"])
 
 
 def test_finding_about_a_pod_is_its_reason() -> None:
@@ -108,7 +104,7 @@ def test_pod_that_was_labelled_by_hand_leads_to_an_explanation() -> None:
     assert found["command"] == "habitat-webhook explain pod/hand -n shop"
 
 
-def test_pods_of_a_deployment_are_told_apart_by_their_last_part() -> None:
+def test_labels_are_the_last_part_of_a_name_where_that_is_unique() -> None:
     names = ("redis-6bbf8fd879-b9t9q", "redis-6bbf8fd879-wfm85", "a-0", "long-name-of-a-set-0", "other-name-of-a-set-0")
     pods = [a_member(name, f"10.0.0.{i}", ring_key="none", age=100 - i) for i, name in enumerate(names)]
     (group,) = part("shop/default", *pods)["groups"]
@@ -125,7 +121,7 @@ def test_event_about_a_ring_is_shown_once() -> None:
     }
     owner = event | {"involvedObject": {"kind": "ReplicaSet", "name": "web", "namespace": "shop"}}
     repeated = event | {"message": "Again.", "series": {"lastObservedTime": "2026-03-01T12:05:00.000000Z"}}
-    (newest, one) = once(map(action, (event, owner, repeated)))
+    (newest, one) = newest_first(map(action, (event, owner, repeated)))
     assert (one.ring, one.note) == ("shop/default", "The ring is whole.")
     assert newest.at - one.at == 300
 
@@ -135,7 +131,7 @@ def test_events_of_every_part_of_the_controller_are_shown() -> None:
     assert set(re.findall(r'"(habitat.sh/.+?-controller)"', "".join(sources))) == set(CONTROLLERS)
 
 
-def test_ring_has_what_the_controller_did_for_it_where_the_newest_are_not_all() -> None:
+def test_ring_has_its_own_actions_only_if_the_overview_is_full() -> None:
     few = [did("one"), did("other", ring="else/default")]
     assert len(part("overview", *ring(redis=1), actions=few)["actions"]) == 2
     assert part("shop/default", *ring(redis=1), actions=few)["actions"] == []

@@ -5,13 +5,14 @@ from __future__ import annotations
 import json
 import random
 import re
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 from tests import ROOT
 from tests.admission.workloads import CASES as APPLIED
-from tests.cli.running import values
+from tests.cli.running import policy, values
 from tests.docs.page import anchors
 from tests.golden.cases import GOLDEN
 from tests.support.work import steps
@@ -38,6 +39,14 @@ spec:
 """
 
 
+Show = Callable[..., Preview]
+
+
+@pytest.fixture
+def show(webhook: WebhookClient) -> Show:
+    return lambda *texts, **namespace: preview(PreviewRequest(*texts, **namespace), webhook.ask)
+
+
 def source(folder: Path) -> str:
     return (ROOT / "deploy/examples" / f"{folder.name.removeprefix('example-')}.yaml").read_text()
 
@@ -55,9 +64,9 @@ def causes(made: Preview) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("folder", EXAMPLES, ids=lambda folder: folder.name)
-def test_preview_equals_inject_and_explains_every_new_line(webhook: WebhookClient, folder: Path) -> None:
+def test_preview_equals_inject_and_explains_every_new_line(show: Show, folder: Path) -> None:
     text = source(folder)
-    made = preview(PreviewRequest(text), webhook.ask)
+    made = show(text)
     assert without_records(made.text or "") == without_records((folder / "out.yaml").read_text())
     explained = {number for piece in made.pieces for number in range(piece.first, piece.last + 1)}
     lines = (made.text or "").splitlines()
@@ -69,85 +78,77 @@ def test_preview_equals_inject_and_explains_every_new_line(webhook: WebhookClien
 
 
 @pytest.mark.parametrize("name", APPLIED)
-def test_messages_are_those_of_the_real_kubectl(webhook: WebhookClient, name: str) -> None:
-    made = preview(PreviewRequest(json.dumps(APPLIED[name])), webhook.ask)
+def test_messages_are_those_of_the_real_kubectl(show: Show, name: str) -> None:
+    made = show(json.dumps(APPLIED[name]))
     printed = (TEXTS / f"{name.replace(' ', '-')}.txt").read_text().replace(" (server dry run)", "")
     said = re.sub(r"https://[^ )]*/docs/", "DOCS/", "\n".join(made.said))
     assert said.strip() == printed.strip()
 
 
-def test_mistake_is_marked_where_it_is(webhook: WebhookClient) -> None:
-    text = DEPLOYMENT.replace("habitat.sh/license:", "habitat.sh/topology: cluster\n        habitat.sh/license:")
-    made = preview(PreviewRequest(text), webhook.ask)
-    [mark] = made.marks
-    assert (mark.source, mark.line, mark.column, mark.level) == ("workload", 10, 9, "error")
-    assert mark.text.startswith('"cluster" is not a valid value; allowed: standalone, leader')
-    assert made.text == text
+WRONG = DEPLOYMENT.replace("license: accept-no-persist", "topology: cluster")
+NAMESPACE = "apiVersion: v1\nkind: Namespace\nmetadata:\n  name: default\n"
+MISTAKES = {
+    "value": (WRONG, 10, 9, '"cluster" is not a valid value; allowed: standalone, leader'),
+    "second document": (f"{DEPLOYMENT}---\n{WRONG}", 25, 9, '"cluster"'),
+    "item without a name": (DEPLOYMENT + "          env:\n          - {name: A}\n          - {value: a}\n", 17, 13, ""),
+    "namespace": (NAMESPACE + "  annotations:\n    default.habitat.sh/http-port: 9000\n", 6, 5, "9000 is a number"),
+    "syntax": ("kind: Pod\nspec: {\n", 3, 1, ""),
+}
 
 
-def test_mistake_in_the_second_document_is_marked_there(webhook: WebhookClient) -> None:
-    text = f"{DEPLOYMENT}---\n{DEPLOYMENT.replace('service: redis', 'service: a b')}"
-    made = preview(PreviewRequest(text), webhook.ask)
-    assert [mark.line for mark in made.marks] == [DEPLOYMENT.count("\n") + 10]
-    assert made.pieces
+@pytest.mark.parametrize("what", MISTAKES)
+def test_preview_marks_a_mistake_where_it_is(show: Show, what: str) -> None:
+    text, line, column, message = MISTAKES[what]
+    made = show(text)
+    [mark] = [mark for mark in made.marks if mark.level == "error"]
+    assert (mark.source, mark.line, mark.column) == ("workload", line, column)
+    assert mark.text.startswith(message)
+    assert bool(made.pieces) is (what == "second document")
+    assert made.pieces or made.text == (None if what == "syntax" else text)
 
 
-def test_json_documents_need_no_separator(webhook: WebhookClient) -> None:
+def test_json_documents_need_no_separator(show: Show) -> None:
     """kubectl and jq write them in a row, and `kubectl apply` reads them."""
     right, wrong = (json.dumps(values(text)[0]) for text in (DEPLOYMENT, DEPLOYMENT.replace(": redis", ": a b")))
-    made = preview(PreviewRequest(f"{right}\n\n{wrong}\n{right}"), webhook.ask)
+    made = show(f"{right}\n\n{wrong}\n{right}")
     assert {mark.line for mark in made.marks} == {3}
-    separated = preview(PreviewRequest(f"{right}\n\n---\n{wrong}\n---\n{right}"), webhook.ask)
+    separated = show(f"{right}\n\n---\n{wrong}\n---\n{right}")
     assert values(made.text or "") == values(separated.text or "")
     assert made.pieces
 
 
-def test_document_with_only_a_comment_is_no_mistake(webhook: WebhookClient) -> None:
+def test_document_with_only_a_comment_is_no_mistake(show: Show) -> None:
     """Helm writes such documents."""
     text = f"---\n# Source: empty.yaml\n---\n{DEPLOYMENT}---\n"
-    made = preview(PreviewRequest(text), webhook.ask)
+    made = show(text)
     assert made.marks == []
     assert (made.text or "").startswith("---\n# Source: empty.yaml\n---\napiVersion")
 
 
-def test_text_that_is_not_yaml_is_marked_and_has_no_result(webhook: WebhookClient) -> None:
-    made = preview(PreviewRequest("kind: Pod\nspec: {\n"), webhook.ask)
-    assert made.text is None
-    assert [(mark.level, mark.line) for mark in made.marks] == [("error", 3)]
-
-
-def test_switches_stand_for_a_namespace(webhook: WebhookClient) -> None:
-    made = preview(PreviewRequest(DEPLOYMENT, defaults={"group": "blue"}), webhook.ask)
+def test_switches_stand_for_a_namespace(show: Show) -> None:
+    made = show(DEPLOYMENT, defaults={"group": "blue"})
     assert causes(made)["habitat.sh/group: blue"] == "Set by namespace default."
-    off = preview(PreviewRequest(DEPLOYMENT, enabled=False), webhook.ask)
+    off = show(DEPLOYMENT, enabled=False)
     assert not off.pieces
     assert "habitat.sh/injection=enabled" in off.said[0]
 
 
-def test_namespace_in_the_text_wins_over_the_switches(webhook: WebhookClient) -> None:
-    namespace = "apiVersion: v1\nkind: Namespace\nmetadata:\n  name: default\n"
-    made = preview(PreviewRequest(f"{namespace}---\n{DEPLOYMENT}", enabled=True), webhook.ask)
+def test_namespace_in_the_text_wins_over_the_switches(show: Show) -> None:
+    made = show(f"{NAMESPACE}---\n{DEPLOYMENT}", enabled=True)
     assert made.described
     assert not made.pieces
 
 
-def test_rule_of_the_policy_is_named_as_the_cause(webhook: WebhookClient) -> None:
-    policy = """\
-apiVersion: policy.habitat.sh/v1
-kind: Policy
-rules:
-  - name: json-logs
-    force: {log-format: json}
-"""
-    made = preview(PreviewRequest(DEPLOYMENT, policy), webhook.ask)
+def test_rule_of_the_policy_is_named_as_the_cause(show: Show) -> None:
+    made = show(DEPLOYMENT, policy("name: json-logs, force: {log-format: json}"))
     assert causes(made)["habitat.sh/log-format: json"] == "Set by policy rule json-logs."
-    wrong = preview(PreviewRequest(DEPLOYMENT, policy.replace("json}", "xml}")), webhook.ask)
-    assert [(mark.source, mark.line) for mark in wrong.marks] == [("policy", 5)]
+    wrong = show(DEPLOYMENT, policy("name: xml-logs, force: {log-format: xml}"))
+    assert [(mark.source, mark.line) for mark in wrong.marks] == [("policy", 4)]
     assert wrong.pieces
 
 
-def test_annotation_that_caused_a_line_is_found(webhook: WebhookClient) -> None:
-    made = preview(PreviewRequest(DEPLOYMENT), webhook.ask)
+def test_annotation_that_caused_a_line_is_found(show: Show) -> None:
+    made = show(DEPLOYMENT)
     assert {piece.said for piece in made.pieces if piece.cause.option == "license"} == {10}
     assert "The pod's security context" not in causes(made)
 
@@ -180,8 +181,8 @@ items:
 
 
 @pytest.mark.parametrize("text", [MERGED, json.dumps(values(MERGED)[0], indent=2)], ids=["aliases", "json"])
-def test_each_line_has_one_cause_at_most_and_those_of_the_user_have_none(webhook: WebhookClient, text: str) -> None:
-    made = preview(PreviewRequest(text), webhook.ask)
+def test_preview_gives_only_new_lines_a_cause_and_only_one(show: Show, text: str) -> None:
+    made = show(text)
     explained = [number for piece in made.pieces for number in range(piece.first, piece.last + 1)]
     assert explained == sorted(set(explained))
     lines = (made.text or "").splitlines()
@@ -190,41 +191,28 @@ def test_each_line_has_one_cause_at_most_and_those_of_the_user_have_none(webhook
     assert not {"<<: *labels", 'y: "1"', "image: core/redis", "app: redis"} & set(new)
 
 
-def test_mistake_in_an_item_without_a_name_is_marked_at_the_item(webhook: WebhookClient) -> None:
-    made = preview(
-        PreviewRequest(DEPLOYMENT + "          env:\n          - {name: A}\n          - {value: 3}\n"), webhook.ask
-    )
-    assert {mark.line for mark in made.marks} == {17}
-
-
 def damaged(text: str, chance: random.Random) -> str:
     """A text with a few lines and characters that are gone, doubled or misplaced, as while someone types."""
     lines = text.splitlines()
     for _ in range(chance.randint(1, 4)):
         at = chance.randrange(len(lines))
-        kind = chance.randrange(5)
-        if kind == 0:
-            lines[at] = lines[at][: chance.randint(0, len(lines[at]))]
-        elif kind == 1:
-            lines[at] = " " * chance.randint(0, 8) + lines[at].strip()
-        elif kind == 2:
-            lines[at] = re.sub(
-                r": .*",
-                ": " + chance.choice(["[]", "{}", "null", "1e400", "99999999999999999999", "&a *a", "- x", "{a: 1}"]),
-                lines[at],
-            )
-        elif kind == 3:
-            lines.insert(at, lines[chance.randrange(len(lines))])
-        else:
-            lines[at:at] = ["---", "kind: List", "items: [{}, 3]", "---"]
+        line, value = lines[at], chance.choice(["[]", "{}", "null", "1e400", "9" * 20, "&a *a", "- x", "{a: 1}"])
+        changes = (
+            [line[: chance.randint(0, len(line))]],
+            [" " * chance.randint(0, 8) + line.strip()],
+            [re.sub(r": .*", f": {value}", line)],
+            [chance.choice(lines), line],
+            ["---", "kind: List", "items: [{}, 3]", "---", line],
+        )
+        lines[at : at + 1] = chance.choice(changes)
     return "\n".join(lines)
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_half_typed_text_is_always_answered(webhook: WebhookClient, seed: int) -> None:
+def test_half_typed_text_is_always_answered(show: Show, seed: int) -> None:
     chance = random.Random(seed)
     for folder in EXAMPLES:
-        made = preview(PreviewRequest(damaged(source(folder), chance)), webhook.ask)
+        made = show(damaged(source(folder), chance))
         assert made.text is not None or made.marks
 
 
@@ -236,29 +224,20 @@ def test_half_typed_text_is_always_answered(webhook: WebhookClient, seed: int) -
         ("- name: redis\n          image", "- image", "name is missing"),
     ],
 )
-def test_unreadable_manifest_is_refused_as_by_the_api_server(
-    webhook: WebhookClient, found: str, typed: str, message: str
-) -> None:
-    made = preview(PreviewRequest(DEPLOYMENT.replace(found, typed)), webhook.ask)
+def test_unreadable_manifest_is_refused_as_by_the_api_server(show: Show, found: str, typed: str, message: str) -> None:
+    made = show(DEPLOYMENT.replace(found, typed))
     assert message in made.marks[0].text
     assert made.said[0].startswith('The Deployment "redis" is invalid: spec.template.')
     assert not made.pieces
 
 
-def test_default_of_a_namespace_that_is_a_number_is_marked(webhook: WebhookClient) -> None:
-    said = "annotations:\n    default.habitat.sh/http-port: 9000"
-    namespace = f"apiVersion: v1\nkind: Namespace\nmetadata:\n  name: default\n  {said}\n"
-    made = preview(PreviewRequest(f"{namespace}---\n{DEPLOYMENT}"), webhook.ask)
-    assert [(mark.line, mark.text.partition(";")[0]) for mark in made.marks] == [(6, "9000 is a number")]
-
-
-def test_values_that_kubernetes_does_not_know_are_answered(webhook: WebhookClient) -> None:
+def test_values_that_kubernetes_does_not_know_are_answered(show: Show) -> None:
     unknown = DEPLOYMENT.replace("apps/v1", "")
     huge = DEPLOYMENT.replace("license: accept-no-persist", "files-secret: files") + (
         "          resources: {limits: {cpu: 99999999999999999999}}\n"
     )
     for text in (unknown, huge):
-        assert preview(PreviewRequest(text), webhook.ask).pieces
+        assert show(text).pieces
 
 
 @pytest.mark.parametrize(
@@ -274,9 +253,9 @@ def test_values_that_kubernetes_does_not_know_are_answered(webhook: WebhookClien
     ],
     ids=["empty", "comment", "deep", "aliases", "containers", "args", "documents"],
 )
-def test_preview_work_is_linear_in_the_text(webhook: WebhookClient, start: str, repeated: str) -> None:
+def test_preview_work_is_linear_in_the_text(show: Show, start: str, repeated: str) -> None:
     def work(count: int) -> int:
-        return steps(lambda: preview(PreviewRequest(start + repeated * count), webhook.ask))
+        return steps(lambda: show(start + repeated * count))
 
     work(1)  # imports and caches
     assert work(1000) <= 11 * work(100)

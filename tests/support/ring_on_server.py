@@ -20,17 +20,14 @@ class Place:
     cluster: Cluster
     namespace: str
 
-    def create(self, body: Mapping[str, Any], resource: str) -> dict[str, Any]:
-        """One object; it is where it says, or here."""
-        where = body["metadata"].get("namespace", self.namespace)
-        status, made = self.cluster.request("POST", f"/api/v1/namespaces/{where}/{resource}", body)
+    def create(self, body: Mapping[str, Any], resource: str) -> None:
+        status, made = self.cluster.request("POST", f"/api/v1/namespaces/{self.namespace}/{resource}", body)
         assert status == 201, made
-        return dict(made)
 
-    def pods(self, *names: str, ring_key: str = "none", **annotations: str) -> dict[str, str]:
+    def pods(self, *names: str, **annotations: str) -> dict[str, str]:
         """Pods as the webhook makes them: name -> address."""
         for name in names:
-            self.create(injected_pod(name, self.namespace, ring_key=ring_key, **annotations), "pods")
+            self.create(injected_pod(name, self.namespace, ring_key="none", **annotations), "pods")
         return {name: self.address(name) for name in names}
 
     def address(self, name: str) -> str:
@@ -42,20 +39,16 @@ class Place:
 
         return self.cluster.wait(f"{self.namespace}/{name} to run", running)
 
-    def tell(self, name: str, addresses: Sequence[str]) -> None:
-        """Write a pod's list."""
+    def set_peers(self, name: str, addresses: Sequence[str]) -> None:
         self.cluster.kubectl(
             *("annotate", "pod", name, "-n", self.namespace, "--overwrite", f"--field-manager={PEERS_MANAGER}"),
             "habitat.sh/peers=" + "\n".join(addresses),
         )
 
-    def tell_everybody(self, pods: Mapping[str, str]) -> None:
-        """Each of the pods about all others."""
+    def connect(self, pods: Mapping[str, str]) -> None:
+        """Give each pod all others as its peers."""
         for name, address in pods.items():
-            self.tell(name, [other for other in pods.values() if other != address])
+            self.set_peers(name, [other for other in pods.values() if other != address])
 
-    def service(self, ring: str = "default", **spec: Any) -> None:
-        """The ring's Service, with some fields as somebody else would have them."""
-        made = service.desired(Ring(self.namespace, ring))
-        made["spec"] |= spec
-        self.create(made, "services")
+    def service(self, ring: str = "default") -> None:
+        self.create(service.desired(Ring(self.namespace, ring)), "services")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import html
 import itertools
 import re
 import shutil
@@ -15,8 +14,10 @@ import click
 from webhook.annotations.options import DEFAULT_PREFIX, ON_WORKLOADS, PREFIX, REGISTRY, WRITTEN, Option
 from webhook.annotations.problems import nearest
 from webhook.annotations.situation import DOCS_URL
+from webhook.cli.answer import format_option, markdown_cell, markdown_table
 from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
+from webhook.diagnosis.findings import wrapped
 from webhook.manifests.jsonstream import dump_json
 from webhook.runtime.terminal import say
 
@@ -27,6 +28,7 @@ Examples:
   habitat-webhook annotations -o schema > habitat-annotations.schema.json
 """
 
+_FORMATS = "markdown: the reference page. schema: a JSON Schema (draft 2020-12) of a pod's annotations."
 _NAME_COLUMN = 28
 _FACT_COLUMN = 12
 _LEAST_WIDTH, _GREATEST_WIDTH = 60, 120
@@ -55,14 +57,7 @@ def _complete(_context: click.Context, _argument: click.Parameter, incomplete: s
 
 @click.command("annotations", cls=Command, epilog=_EPILOG)
 @click.argument("names", nargs=-1, metavar="[NAME]...", shell_complete=_complete)
-@click.option(
-    "-o",
-    "--output",
-    type=click.Choice(["text", "json", "markdown", "schema"]),
-    default="text",
-    show_default=True,
-    help="markdown: the reference page. schema: a JSON Schema (draft 2020-12) of a pod's annotations.",
-)
+@format_option("text", "json", "markdown", "schema", text=_FORMATS)
 def explain_annotations(names: tuple[str, ...], output: str) -> None:
     """List all annotations, or explain one.
 
@@ -138,24 +133,26 @@ def _property(option: Option) -> dict[str, Any]:
 
 def markdown() -> str:
     """Return the page docs/annotations.md. Error messages link to its rows."""
-    return "\n".join(itertools.chain([_INTRODUCTION], _reference(), _written()))
-
-
-def _reference() -> Iterator[str]:
+    lines = [_INTRODUCTION]
     for group, options in itertools.groupby(_ALL, key=lambda option: option.group):
-        yield f"## {group}\n" if group.lower() not in _EXPLAINED else f"## The {group.lower()}\n"  # a unique anchor
-        yield "| annotation | meaning | default | becomes | also set by |"
-        yield "|---|---|---|---|---|"
-        for option in options:
-            cells = [
-                f'<a id="{option.name}"></a>`{option.name}`',
-                _cell(f'{option.doc} Allowed: {_allowed(option)}. Example: `"{option.example}"`'),
-                f"`{_default(option)}`" if _default(option) else "",
-                _cell(option.becomes),
-                ", ".join(scope for scope in option.scope if scope in ("namespace", "policy")),
-            ]
-            yield f"| {' | '.join(cells)} |"
-        yield ""
+        lines += [
+            f"## {group}\n" if group.lower() not in _EXPLAINED else f"## The {group.lower()}\n"
+        ]  # a unique anchor
+        lines += markdown_table(("annotation", "meaning", "default", "becomes", "also set by"), map(_cells, options))
+    lines.append("## Written by the system\n")
+    lines.append("Do not set these yourself. In a copy of a live pod the webhook replaces them.\n")
+    lines += markdown_table(("annotation", "holds"), ((key, markdown_cell(doc)) for key, doc in WRITTEN.items()))
+    return "\n".join(lines)
+
+
+def _cells(option: Option) -> list[str]:
+    return [
+        f'<a id="{option.name}"></a>`{option.name}`',
+        markdown_cell(f'{option.doc} Allowed: {_allowed(option)}. Example: `"{option.example}"`'),
+        f"`{_default(option)}`" if _default(option) else "",
+        markdown_cell(option.becomes),
+        ", ".join(scope for scope in option.scope if scope in ("namespace", "policy")),
+    ]
 
 
 _SCOPES = {
@@ -166,33 +163,19 @@ _SCOPES = {
 }
 
 
-def _written() -> Iterator[str]:
-    yield "## Written by the system\n"
-    yield "Do not set these yourself. In a copy of a live pod the webhook replaces them.\n"
-    yield "| annotation | holds |"
-    yield "|---|---|"
-    for key, doc in WRITTEN.items():
-        yield f"| {key} | {_cell(doc)} |"
-    yield ""
-
-
 def _table(width: int) -> Iterator[str]:
     for group, options in itertools.groupby(_ALL, key=lambda option: option.group):
         yield click.style(group, bold=True)
         for option in options:
-            yield from _row(option, width)
+            default = f" Default: {_default(option)}." if _default(option) else ""
+            yield from _columns(option.name, [option.doc, f"Value: {_allowed(option)}.{default}"], width)
         yield ""
     yield click.style("Written by the system", bold=True)
     for key, doc in WRITTEN.items():
         yield from _columns(key.removeprefix(PREFIX), [doc], width)
     yield ""
     place = f"Put them on the pod template, unless the list says otherwise. Each name begins with {PREFIX}."
-    yield from _wrapped(f"{place} `{PROGRAM} annotations NAME` explains one.", width)
-
-
-def _row(option: Option, width: int) -> Iterator[str]:
-    default = f" Default: {_default(option)}." if _default(option) else ""
-    yield from _columns(option.name, [option.doc, f"Value: {_allowed(option)}.{default}"], width)
+    yield from wrapped(f"{place} `{PROGRAM} annotations NAME` explains one.", width, "")
 
 
 def _card(option: Option, width: int) -> Iterator[str]:
@@ -213,14 +196,9 @@ def _card(option: Option, width: int) -> Iterator[str]:
 
 
 def _columns(name: str, paragraphs: list[str], width: int, *, column: int = _NAME_COLUMN) -> Iterator[str]:
-    lines = [line for text in paragraphs for line in _wrapped(text, width - column)]
-    yield f"  {click.style(name.ljust(column - 2), fg='cyan')}{lines[0]}"
-    for line in lines[1:]:
-        yield " " * column + line
-
-
-def _wrapped(text: str, width: int) -> list[str]:
-    return textwrap.wrap(text, width, break_long_words=False, break_on_hyphens=False)
+    first, *rest = (line for text in paragraphs for line in wrapped(text, width - column, ""))
+    yield f"  {click.style(name.ljust(column - 2), fg='cyan')}{first}"
+    yield from (" " * column + line for line in rest)
 
 
 def _allowed(option: Option) -> str:
@@ -232,7 +210,3 @@ def _default(option: Option) -> str:
     if option.default is None:
         return ""
     return ",".join(option.default) if isinstance(option.default, tuple) else str(option.default)
-
-
-def _cell(text: str) -> str:
-    return html.escape(text, quote=False).replace("|", "\\|")

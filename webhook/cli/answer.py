@@ -1,13 +1,15 @@
-"""Write the result of a command as text or JSON."""
+"""Write the result of a command as text, Markdown or JSON."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+import html
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 import click
 
 from webhook.annotations.problems import one_line
+from webhook.cli.connection import Decorator
 from webhook.manifests.jsonstream import dump_json
 from webhook.runtime.terminal import say
 
@@ -21,7 +23,7 @@ Exit status:
 """
 
 
-def format_option(*formats: str, text: str | None = None) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+def format_option(*formats: str, text: str | None = None) -> Decorator:
     """Return -o. The first format is the default. text: its help."""
     return click.option("-o", "--output", type=click.Choice(formats), default=formats[0], show_default=True, help=text)
 
@@ -32,6 +34,16 @@ output_option = format_option("text", "json")
 def note(*texts: str) -> None:
     for text in texts:
         say(f"{click.style('note:', fg='yellow')} {one_line(text)}", err=True)
+
+
+def markdown_table(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> list[str]:
+    """Return the lines of a table, and an empty one."""
+    head, *body = (f"| {' | '.join(cells)} |" for cells in (heading, *rows))
+    return [head, "|---" * len(heading) + "|", *body, ""]
+
+
+def markdown_cell(text: str) -> str:
+    return html.escape(text, quote=False).replace("|", "\\|")
 
 
 def answer(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from webhook.objects.raw import controller_of, mapping
 from webhook.objects.workloads import TEMPLATES, KubeObject, descend
 
 _FIXED = {"Pod", "Job"}
@@ -34,14 +35,10 @@ def obstacles(found: KubeObject) -> Iterator[str]:
     """Yield the reasons why an injected object cannot be applied, with what to do."""
     if wrong := unknown_type(found):
         yield wrong
-    metadata = found.value.get("metadata")
-    if not isinstance(metadata, dict) or not metadata.get("uid"):
+    if not mapping(found.value, "metadata").get("uid"):
         return
-    owners = metadata.get("ownerReferences")
-    for owner in owners if isinstance(owners, list) else ():
-        if isinstance(owner, dict) and owner.get("controller") is True:
-            its = f"{owner.get('kind')}/{owner.get('name')}"
-            yield f"it was created by {its}, which replaces it: change the manifest of {its} instead"
-            return
-    if found.kind in _FIXED:
+    if owner := controller_of(found.value):
+        its = f"{owner.get('kind')}/{owner.get('name')}"
+        yield f"it was created by {its}, which replaces it: change the manifest of {its} instead"
+    elif found.kind in _FIXED:
         yield "it exists, and its containers cannot change: use `kubectl replace --force` instead of `kubectl apply`"

@@ -1,4 +1,4 @@
-"""What the commands that ask Habitat Builder have in common."""
+"""Options of the commands that query Habitat Builder."""
 
 from __future__ import annotations
 

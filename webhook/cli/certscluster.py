@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -13,11 +13,12 @@ import click
 
 from certs.stores import REQUESTED, Secret, Stored
 from webhook.cli.answer import EXIT_STATUS, answer, output_option
-from webhook.cli.connection import connection_options, namespace_option, together, wait_option
+from webhook.cli.connection import connection_options, namespace_option, wait_option
 from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.installation import connected, said
-from webhook.diagnosis.certificates import CertificateReport, as_json, as_text, look, signer
+from webhook.diagnosis.certificates import CertificateReport, as_json, as_text, examine, signer
+from webhook.diagnosis.findings import timestamp
 from webhook.kube.client import Client
 
 _POLL_SECONDS = 1.0
@@ -29,70 +30,74 @@ Examples:
 {EXIT_STATUS}"""
 
 
-_place = together(
-    namespace_option("Namespace of the installation.", default="habitat-webhook"),
-    click.option("--ca-secret", default="habitat-webhook-ca", show_default=True, help="Secret of the CA."),
-    click.option("--tls-secret", default="habitat-webhook-tls", show_default=True, help="Secret of the certificate."),
-    connection_options,
-)
+def _with_cluster(command: Callable[..., None]) -> Callable[..., None]:
+    """Add the options that name an installation, and pass it to the command as its first argument."""
+
+    @namespace_option("Namespace of the installation.", default="habitat-webhook")
+    @click.option("--ca-secret", default="habitat-webhook-ca", show_default=True, help="Secret of the CA.")
+    @click.option("--tls-secret", default="habitat-webhook-tls", show_default=True, help="Secret of the certificate.")
+    @connection_options
+    @functools.wraps(command)
+    def run(kubeconfig: Path | None, context: str, namespace: str, ca_secret: str, tls_secret: str, **own: Any) -> None:
+        with connected(kubeconfig, context) as client:
+            command(_Cluster(client, namespace, ca_secret, tls_secret), **own)
+
+    return run
 
 
 @click.command(cls=Command, epilog=_STATUS_EPILOG)
-@_place
+@_with_cluster
 @output_option
-def status(output: str, **place: Any) -> None:
+def status(cluster: _Cluster, output: str) -> None:
     """Show the CA, the certificate and the caBundles, and what is wrong with them.
 
     Reads two Secrets, and the webhook configurations with the label habitat.sh/ca-bundle=managed. Private keys are not
     shown.
     """
-    with _connected(**place) as cluster:
-        found = cluster.report()
+    found = cluster.report()
     answer(output, lambda: as_json(found), lambda: as_text(found), wrong=not found.well)
 
 
 @click.command(cls=Command)
-@_place
+@_with_cluster
 @wait_option("it is done")
-def rotate(wait: int, **place: Any) -> None:
+def rotate(cluster: _Cluster, wait: int) -> None:
     """Replace the CA. No call to the webhook fails meanwhile.
 
     The controller publishes the new CA in every caBundle, and signs the webhook's certificate with it about a minute
     later. The old CA stays trusted until its last certificate has expired.
     """
-    with _connected(**place) as cluster:
-        before = cluster.report()
-        if before.authorities is not None and before.authorities.next is not None:
-            raise Failure(f"the CA is already being replaced; `{PROGRAM} certs status` shows the progress")
-        cluster.ask(cluster.authority, before.found.authority)
-        click.echo("requested a new CA; the controller publishes it within seconds")
-        old = before.authorities.current.certificate if before.authorities else None
+    before = cluster.report()
+    if before.authorities is not None and before.authorities.next is not None:
+        raise Failure(f"the CA is already being replaced; `{PROGRAM} certs status` shows the progress")
+    cluster.request(cluster.authority, before.found.authority)
+    click.echo("requested a new CA; the controller publishes it within seconds")
+    old = before.authorities.current.certificate if before.authorities else None
 
-        def done(now: CertificateReport) -> bool:
-            kept, leaf = now.authorities, now.leaf
-            return bool(kept and leaf and kept.current.certificate != old and signer(leaf, kept) == "current")
+    def done(now: CertificateReport) -> bool:
+        kept, leaf = now.authorities, now.leaf
+        return bool(kept and leaf and kept.current.certificate != old and signer(leaf, kept) == "current")
 
-        if wait:
-            cluster.wait(wait, done)
-            click.echo("the new CA has signed the webhook's certificate")
+    if wait:
+        cluster.wait(wait, done)
+        click.echo("the new CA has signed the webhook's certificate")
 
 
 @click.command(cls=Command)
-@_place
+@_with_cluster
 @wait_option("it is done")
-def renew(wait: int, **place: Any) -> None:
+def renew(cluster: _Cluster, wait: int) -> None:
     """Replace the webhook's certificate. The CA stays the same.
 
     The kubelet brings the new certificate to the webhook's pods within two minutes. They serve it without a restart.
     """
-    with _connected(**place) as cluster:
-        before = cluster.report()
-        cluster.ask(cluster.serving, before.found.serving)
-        click.echo("requested a new certificate; the controller issues it within seconds")
-        old = before.leaf.certificate if before.leaf else None
-        if wait:
-            cluster.wait(wait, lambda now: now.leaf is not None and now.leaf.certificate != old)
-            click.echo("the new certificate is in its Secret")
+    before = cluster.report()
+    cluster.request(cluster.serving, before.found.serving)
+    click.echo("requested a new certificate; the controller issues it within seconds")
+    old = before.leaf.certificate if before.leaf else None
+    if wait:
+        cluster.wait(wait, lambda now: now.leaf is not None and now.leaf.certificate != old)
+        click.echo("the new certificate is in its Secret")
 
 
 class _Cluster:
@@ -106,10 +111,10 @@ class _Cluster:
 
     def report(self) -> CertificateReport:
         with said(self._client, "read the Secrets of the certificates and list webhook configurations"):
-            return look(self._client, *self._names)
+            return examine(self._client, *self._names)
 
-    def ask(self, store: Secret, found: Stored | None) -> None:
-        """Leave a request for the controller at a Secret."""
+    def request(self, store: Secret, found: Stored | None) -> None:
+        """Annotate a Secret, so that the controller replaces its content."""
         if found is None:
             raise Failure(
                 f"{store.name} is missing. The controller creates it if it runs with --certificates=managed: see "
@@ -117,7 +122,7 @@ class _Cluster:
             )
         if not found.ours:
             raise Failure(f"{store.name} was not created by {PROGRAM}, which leaves it alone")
-        annotations = {REQUESTED: f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"}
+        annotations = {REQUESTED: timestamp(datetime.now(UTC))}
         with said(self._client, f"patch {store.name}"):
             self._client.patch(store.path, {"metadata": {"annotations": annotations}})
 
@@ -128,9 +133,3 @@ class _Cluster:
             if time.monotonic() > end:
                 raise Failure(f"not done after {seconds} s; `{PROGRAM} certs status` says what is wrong")
             time.sleep(_POLL_SECONDS)
-
-
-@contextmanager
-def _connected(kubeconfig: Path | None, context: str, **names: str) -> Iterator[_Cluster]:
-    with connected(kubeconfig, context) as client:
-        yield _Cluster(client, **names)

@@ -13,10 +13,8 @@ from webhook.cli.connection import connection_options, namespace_option, wait_op
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.installation import connected, said
 from webhook.diagnosis.check import before, checks
-from webhook.diagnosis.check.check import Check
 from webhook.diagnosis.check.seen import ClusterSnapshot
 from webhook.diagnosis.findings import as_json, as_lines, has_errors, total
-from webhook.kube.client import Client
 from webhook.runtime.findings import Finding, Severity
 
 VERSION = 2
@@ -55,8 +53,14 @@ def check(
     """
     if pre and try_in:
         raise click.UsageError("--try-in needs an installation, so it cannot be used with --pre")
-    with connected(kubeconfig, context) as client:
-        found = _checked(client, before.CHECKS if pre else checks.CHECKS, namespace, try_in, wait)
+    with connected(kubeconfig, context) as client, said(client, "check the installation"):
+        deadline = time.monotonic() + wait
+        while True:
+            snapshot = ClusterSnapshot(client, namespace, try_in)
+            found = [each.finding(snapshot) for each in (before.CHECKS if pre else checks.CHECKS)]
+            if not has_errors(found) or time.monotonic() >= deadline:
+                break
+            time.sleep(_POLL_SECONDS)
     errors = has_errors(found)
     answer(
         output,
@@ -64,17 +68,6 @@ def check(
         lambda: "\n".join([*(line for f in found for line in as_lines(f)), (_ready if pre else _works)(found)]),
         wrong=errors,
     )
-
-
-def _checked(client: Client, wanted: Sequence[Check], namespace: str, try_in: str, wait: int) -> list[Finding]:
-    end = time.monotonic() + wait
-    while True:
-        with said(client, "check the installation"):
-            seen = ClusterSnapshot(client, namespace, try_in)
-            found = [each.finding(seen) for each in wanted]
-        if not has_errors(found) or time.monotonic() >= end:
-            return found
-        time.sleep(_POLL_SECONDS)
 
 
 def _works(found: Sequence[Finding]) -> str:

@@ -7,7 +7,6 @@ import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -24,7 +23,7 @@ from webhook.controller.follow.rollout import KINDS
 from webhook.controller.rings import service
 from webhook.controller.rings.pods import SELECTOR, Member, member
 from webhook.diagnosis.channels import FollowerStatus
-from webhook.diagnosis.reading import items, read_namespace
+from webhook.diagnosis.reading import collection, items, read_namespace, server_time
 from webhook.diagnosis.rings.diagnosis import build, doubtful, managed_keys
 from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.startup import Container, unready
@@ -43,7 +42,7 @@ SECRETS_SECONDS = 5.0
 _SYNC_SECONDS = 60
 _DEBOUNCE_SECONDS = 0.2
 _FEW_SECRETS = 3
-"""So many are asked for one by one, which takes fewer rights than a list."""
+"""So many are read one by one, which takes fewer rights than a list."""
 
 T = TypeVar("T")
 Object = dict[str, Any]
@@ -91,14 +90,14 @@ class Cluster:
         self._answers: dict[object, tuple[float, Any]] = {}
         self._logs = PodLogs(client)
 
-    def look(self) -> RingObjects:
+    def read(self) -> RingObjects:
         """Read all pods and Services once."""
-        with self._said():
+        with self._listing_pods():
             pods = [_pod(raw) for labels in SELECTORS for raw in items(self.client, self.path("pods"), labels)]
             if not self.may_list("services"):
-                return RingObjects(once(pods), None)
+                return RingObjects(_unique(pods), None)
             services = map(service.projection, items(self.client, self.path("services")))
-            return RingObjects(once(pods), list(filter(None, services)))
+            return RingObjects(_unique(pods), list(filter(None, services)))
 
     def report(self, seen: RingObjects, *, explained: bool = True) -> RingReport:
         """Examine what was read, and which Secrets exist. explained: also read logs of pods that are not ready."""
@@ -112,21 +111,19 @@ class Cluster:
 
     @property
     def now(self) -> float:
-        """Return the API server's time in seconds since the epoch. The clock of this machine may be wrong."""
-        return (self.client.clock() or datetime.now(UTC)).timestamp()
+        """Return the API server's time in seconds since the epoch."""
+        return server_time(self.client).timestamp()
 
     def path(self, resource: str, root: str = "/api/v1") -> str:
-        """Return the path of a collection."""
-        namespace = self.scope.namespace
-        return path_to(f"{root}/namespaces", namespace, resource) if namespace else f"{root}/{resource}"
+        return collection(root, resource, self.scope.namespace)
 
     def may_list(self, resource: str) -> bool:
-        with self._said():
+        with self._listing_pods():
             return unless(lambda: next(self.client.list(self.path(resource), limit=1)), 403) is not None
 
     def check_pods(self) -> None:
         """Raise Failure if pods cannot be listed."""
-        with self._said():
+        with self._listing_pods():
             next(self.client.list(self.path("pods"), labels=SELECTOR, limit=1))
 
     def check_namespace(self) -> None:
@@ -139,7 +136,7 @@ class Cluster:
                 raise Failure(f"there is no namespace {self.scope.namespace}") from None
 
     def _secrets_of(self, places: Collection[tuple[str, str]]) -> dict[tuple[str, str], bool | None]:
-        """Return which Secrets exist. One list finds those of many rings. The others are asked for one by one."""
+        """Return which Secrets exist. One list finds those of many rings. The others are read one by one."""
         listed: frozenset[tuple[str, str]] = frozenset()
         if len(places) > _FEW_SECRETS:
             listed = self._cached("secrets", self._list_secrets, listed, {403: listed})
@@ -159,26 +156,20 @@ class Cluster:
 
     def followers(self) -> tuple[FollowerStatus, ...]:
         """Return the workloads that follow a channel, or none if you may not list workloads."""
-        return self._cached("followers", self._list_followers, ())
-
-    def _list_followers(self) -> tuple[FollowerStatus, ...]:
-        return tuple(
-            found
+        found = (
+            FollowerStatus.read(kind, raw)
             for kind in KINDS
             for raw in items(self.client, self.path(f"{kind.lower()}s", "/apis/apps/v1"), FOLLOWED, metadata_only=True)
-            if (found := FollowerStatus.read(kind, raw))
         )
+        return self._cached("followers", lambda: tuple(filter(None, found)), ())
 
     def _has_members_elsewhere(self, ring: Ring) -> bool:
         """Return whether the ring has, or may have, pods in other namespaces."""
         labels = f"{service.RING_LABEL}={ring}"
-        found = self._cached(
-            ring, lambda: bool(next(self.client.list("/api/v1/pods", labels=labels, limit=1))[0]), None
-        )
-        return found is not False
+        return self._cached(ring, lambda: bool(next(self.client.list("/api/v1/pods", labels=labels, limit=1))[0]), True)
 
-    def _cached(self, key: object, ask: Callable[[], T], unknown: T, errors: dict[int, T] | None = None) -> T:
-        """Return an answer of the last seconds, or ask again.
+    def _cached(self, key: object, fetch: Callable[[], T], unknown: T, errors: dict[int, T] | None = None) -> T:
+        """Return an answer of the last seconds, or fetch a new one.
 
         errors: what an HTTP status means. Any other error says nothing, so the last answer stays.
         """
@@ -186,13 +177,13 @@ class Cluster:
         at, known = self._answers.get(key, (float("-inf"), unknown))
         if time.monotonic() - at >= SECRETS_SECONDS:
             try:
-                known = ask()
+                known = fetch()
             except ApiError as error:
                 known = (errors or {}).get(error.status, known)
             self._answers[key] = time.monotonic(), known
         return known
 
-    def _said(self) -> AbstractContextManager[None]:
+    def _listing_pods(self) -> AbstractContextManager[None]:
         """Turn an ApiError about pods or Services into a Failure."""
         where, advice = f"namespace {self.scope.namespace}", " list and watch pods and Services"
         if not self.scope.namespace:
@@ -207,7 +198,7 @@ def connected(place: RingOptions) -> Iterator[Cluster]:
         yield Cluster(client, place)
 
 
-def once(pods: Iterable[Pod]) -> list[Pod]:
+def _unique(pods: Iterable[Pod]) -> list[Pod]:
     """Remove duplicates: a pod whose labels are being changed may match both selectors."""
     return list({m.uid: (m, container) for m, container in pods}.values())
 
@@ -223,20 +214,20 @@ class Trouble(Log):
     def __init__(self, changed: Callable[[], None]) -> None:
         super().__init__("warning")
         self._changed = changed
-        self._said: dict[str, str] = {}
+        self._errors: dict[str, str] = {}
 
     def __call__(self, level: str, message: str, **fields: Any) -> None:
         name = str(fields.get("informer", ""))
         if message in ("informer interrupted", "informer failed") and level in ("warning", "error"):
-            self._said[name] = str(fields.get("error") or message)
-        elif message != "informer recovered" or self._said.pop(name, None) is None:
+            self._errors[name] = str(fields.get("error") or message)
+        elif message != "informer recovered" or self._errors.pop(name, None) is None:
             return
         self._changed()
 
     @property
     def text(self) -> str:
         """Return the current error, "" for none."""
-        return next(iter(self._said.copy().values()), "")
+        return next(iter(self._errors.copy().values()), "")
 
 
 class Following:
@@ -293,5 +284,5 @@ class Following:
             informer.stop()
 
     def seen(self) -> RingObjects:
-        pods = once(pod for informer in self._pods for pod in informer.store.values())
+        pods = _unique(pod for informer in self._pods for pod in informer.store.values())
         return RingObjects(pods, None if self._services is None else list(self._services.store.values()))

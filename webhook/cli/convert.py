@@ -14,8 +14,10 @@ from webhook.cli.group import Command
 from webhook.cli.manifestoptions import manifest_options
 from webhook.cli.report import Entry, Status
 from webhook.cli.transform import Result, not_an_object, run
-from webhook.convert import GROUP, KIND, Conversion, Fate, foreign, lost_selectors, owner
+from webhook.convert import Conversion
 from webhook.convert import convert as convert_habitat
+from webhook.convert.fields import Fate
+from webhook.convert.operator import GROUP, KIND, foreign, lost_selectors, owner
 from webhook.manifests.documents import Document, Manifests
 from webhook.objects.workloads import KubeObject, Path, objects
 from webhook.runtime.findings import counted

@@ -20,9 +20,9 @@ from webhook.diagnosis.rings.report import Presence, RingReport
 from webhook.kube.errors import ApiError
 from webhook.kube.informer import Informer
 from webhook.playground.actions import CONTROLLERS, Action, action
-from webhook.playground.dashboard import dashboard as application
 from webhook.playground.feed import Feed
-from webhook.playground.picture import Outage, Surroundings, picture
+from webhook.playground.page import dashboard as application
+from webhook.playground.picture import Outage, PageContext, picture
 from webhook.playground.server import computing, serving
 from webhook.runtime.findings import Finding, Severity
 
@@ -40,11 +40,11 @@ Exit status:
 """
 
 _INSTALLATION_SECONDS = 30.0
-"""How often to look at what is not watched: Secrets, and whether webhook and controller run."""
+"""How often to read what is not watched: Secrets, and whether webhook and controller run."""
 
 
 _SHARE = 0.2
-"""The most that pictures of a cluster that changes all the time take of a CPU."""
+"""The largest share of a CPU that pictures take, however often the cluster changes."""
 
 RIGHTS = {
     "services": ("list and watch Services", "You do not see whether the Services of rings are right."),
@@ -80,14 +80,14 @@ def dashboard(port: int | None, *, no_open: bool, **place: Any) -> None:
 
 
 class Watching:
-    """Keeps the picture current. name: of the cluster. connection: as in Surroundings. feed: gets the picture."""
+    """Keeps the picture current. name: of the cluster. connection: as in PageContext. feed: gets the picture."""
 
     def __init__(
         self, cluster: Cluster, name: str, program: str, connection: str = "", feed: Feed | None = None
     ) -> None:
         self.feed = feed or Feed()
         self._cluster = cluster
-        self._around = partial(Surroundings, cluster=name, program=program, connection=connection)
+        self._around = partial(PageContext, cluster=name, program=program, connection=connection)
         self._following = Following(cluster)
         self._events: list[Informer[Action]] = []
         if cluster.may_list("events"):
@@ -145,7 +145,7 @@ class Watching:
         return [": ".join(RIGHTS[resource]) for resource, missing in without.items() if missing]
 
     def _examine(self) -> None:
-        """Look whether webhook and controller run. Developers often may not, and nothing is said then."""
+        """Check whether webhook and controller run. Developers often may not, and nothing is shown then."""
         if time.monotonic() - self._examined < _INSTALLATION_SECONDS:
             return
         self._examined = time.monotonic()

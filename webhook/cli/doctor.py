@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from webhook.annotations.problems import one_line
-from webhook.cli.answer import EXIT_WRONG, output_option
+from webhook.cli.answer import answer, output_option
 from webhook.cli.cluster import Cluster, RingOptions
 from webhook.cli.connection import connection_options, namespace_option
 from webhook.cli.errors import Failure
@@ -29,7 +29,6 @@ from webhook.diagnosis.restarts import RestartTarget, restart
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, unless
 from webhook.kube.paths import path_to
-from webhook.manifests.jsonstream import dump_json
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject
 from webhook.runtime.findings import Finding, Severity, counted
@@ -53,11 +52,11 @@ Exit status:
 
 @dataclass(slots=True)
 class DoctorReport:
-    """What was examined, and what was found. unseen: what you may not read. outdated: see `Examiner`."""
+    """What was examined, and what was found. unchecked: what you may not read. outdated: see `Examiner`."""
 
     pods: int = 0
     workloads: int = 0
-    unseen: list[str] = field(default_factory=list)
+    unchecked: list[str] = field(default_factory=list)
     findings: Sequence[Finding] = ()
     outdated: Sequence[RestartTarget] = ()
     restarted: list[RestartTarget] = field(default_factory=list)
@@ -90,22 +89,18 @@ def doctor(namespace: str, kubeconfig: Path | None, context: str, output: str, *
         raise click.UsageError("--yes needs --fix")
     with connected(kubeconfig, context) as client:
         report = _examined(client, installation(client, namespace), namespace)
-        if output == "text":
-            _show(report)
         if fix:
-            _fix(client, report, ask=output == "text" and not yes and sys.stdin.isatty())
             if output == "text":
-                _show_fixed(report)
-    if output == "json":
-        click.echo(dump_json(_json(report)))
-    if report.errors_left:
-        click.get_current_context().exit(EXIT_WRONG)
+                say(_findings_text(report), err=False)
+            _fix(client, report, ask=output == "text" and not yes and sys.stdin.isatty())
+    text = _restarts_text if fix else _findings_text
+    answer(output, lambda: _json(report), lambda: text(report), wrong=report.errors_left > 0)
 
 
 def _examined(client: Client, found: Installation, namespace: str) -> DoctorReport:
     report = DoctorReport()
-    report.unseen += [f"outdated settings: {found.difference}"] if found.difference else []
-    report.unseen += found.notes
+    report.unchecked += [f"outdated settings: {found.difference}"] if found.difference else []
+    report.unchecked += found.notes
     namespaces = _namespaces(client, namespace, report)
     agrees = found.agrees if found.exact else False
     examiner = Examiner(found.entries, found.around, namespaces, found.trial, agrees=agrees)
@@ -123,7 +118,7 @@ def _examined(client: Client, found: Installation, namespace: str) -> DoctorRepo
         _endpoints(client, entry, examiner, report)
     if examiner.uncompared:
         what = f"outdated settings of {counted(examiner.uncompared, 'pod')}"
-        report.unseen.append(f"{what}: no test pod was injected to compare with; `{PROGRAM} check` says why")
+        report.unchecked.append(f"{what}: no test pod was injected to compare with; `{PROGRAM} check` says why")
     report.findings = [*examiner.findings, *_rings(client, namespace, found)]
     report.outdated = list(examiner.outdated.values())
     return report
@@ -156,7 +151,7 @@ def _unless_forbidden(what: str, report: DoctorReport) -> Iterator[None]:
     except ApiError as error:
         if error.status != 403:
             raise
-        report.unseen.append(f"{what}: {error.message}")
+        report.unchecked.append(f"{what}: {error.message}")
 
 
 def _endpoints(client: Client, entry: Entry, examiner: Examiner, report: DoctorReport) -> None:
@@ -174,7 +169,7 @@ def _rings(client: Client, namespace: str, found: Installation) -> list[Finding]
     """Return the errors that `status` shows, and the rings without a key."""
     shared = found.around.settings.shared_rings
     cluster = Cluster(client, RingOptions(namespace=namespace, all_namespaces=not namespace, shared=shared))
-    report = cluster.report(cluster.look())
+    report = cluster.report(cluster.read())
     in_rings = [
         replace(finding, about=f"Ring/{status.ring.name}", namespace=status.ring.namespace)
         for status in report.rings
@@ -200,22 +195,17 @@ def _fix(client: Client, report: DoctorReport, *, ask: bool) -> None:
             report.left.append(replace(target, why_not=str(error)))
 
 
-def _show(report: DoctorReport) -> None:
-    for finding in report.findings:
-        say("\n".join(as_lines(finding)), err=False)
-    for what in report.unseen:
-        say(f"{click.style('not checked:', fg='yellow')} {one_line(what)}", err=False)
-    looked = f"{counted(report.pods, 'pod')}, {counted(report.workloads, 'workload')}"
-    say(f"{looked}: {total(report.findings)}", err=False)
+def _findings_text(report: DoctorReport) -> str:
+    lines = [line for finding in report.findings for line in as_lines(finding)]
+    lines += [f"{click.style('not checked:', fg='yellow')} {one_line(what)}" for what in report.unchecked]
+    examined = f"{counted(report.pods, 'pod')}, {counted(report.workloads, 'workload')}"
+    return "\n".join([*lines, f"{examined}: {total(report.findings)}"])
 
 
-def _show_fixed(report: DoctorReport) -> None:
-    for target in report.restarted:
-        say(one_line(f"restarted {_label(target)}"), err=False)
-    for target in report.left:
-        say(one_line(f"not restarted: {_label(target)}: {target.why_not}"), err=False)
-    if not report.restarted and not report.left:
-        say("nothing to restart", err=False)
+def _restarts_text(report: DoctorReport) -> str:
+    lines = [f"restarted {_label(target)}" for target in report.restarted]
+    lines += [f"not restarted: {_label(target)}: {target.why_not}" for target in report.left]
+    return "\n".join(map(one_line, lines)) or "nothing to restart"
 
 
 def _json(report: DoctorReport) -> dict[str, Any]:
@@ -224,7 +214,7 @@ def _json(report: DoctorReport) -> dict[str, Any]:
         "ok": not report.errors_left,
         "pods": report.pods,
         "workloads": report.workloads,
-        "notLookedAt": report.unseen,
+        "notLookedAt": report.unchecked,
         "findings": list(map(as_json, report.findings)),
         "restarted": [_target(t) for t in report.restarted],
         "notRestarted": [_target(t) | {"why": t.why_not} for t in report.left],

@@ -38,9 +38,9 @@ def _text(status: RingStatus) -> Iterator[str]:
     for number, group in enumerate(graph.groups, start=1):
         yield f"group {number}: {counted(len(group), 'pod')}"
         for m in group:
-            told = [names[other.uid] for other in graph.told[m.uid]]
-            told += [f"{address} ({unknown})" for address in graph.strangers.get(m.uid, ())]
-            yield one_line(f"  {names[m.uid]:{left}}  {m.address:{middle}}  -> {', '.join(told) or 'none'}")
+            peers = [names[other.uid] for other in graph.peers[m.uid]]
+            peers += [f"{address} ({unknown})" for address in graph.unknown.get(m.uid, ())]
+            yield one_line(f"  {names[m.uid]:{left}}  {m.address:{middle}}  -> {', '.join(peers) or 'none'}")
 
 
 def as_dot(rings: Sequence[RingStatus]) -> str:
@@ -66,15 +66,15 @@ def _pods(status: RingStatus) -> Iterator[str]:
         tooltip = f"{seeded}, {'ready' if m.ready else 'not ready'}"
         yield f"{_quoted(full_name(m))} [{_attributes(label=label, color=color, tooltip=tooltip)}]"
     tooltip = "no pod in sight" if status.in_part else "no pod"
-    for address in dict.fromkeys(a for found in status.graph.strangers.values() for a in found):
+    for address in dict.fromkeys(a for found in status.graph.unknown.values() for a in found):
         style = _attributes(label=address, color=_GRAY, tooltip=tooltip, style="rounded,dashed")
         yield f"{_quoted(f'{status.ring}/{address}')} [{style}]"
 
 
 def _arrows(status: RingStatus) -> Iterator[str]:
     for m in status.graph.nodes:
-        named = [full_name(other) for other in status.graph.told[m.uid]]
-        named += [f"{status.ring}/{address}" for address in status.graph.strangers.get(m.uid, ())]
+        named = [full_name(other) for other in status.graph.peers[m.uid]]
+        named += [f"{status.ring}/{address}" for address in status.graph.unknown.get(m.uid, ())]
         yield from (f"{_quoted(full_name(m))} -> {_quoted(name)}" for name in named)
 
 

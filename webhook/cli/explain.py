@@ -59,8 +59,8 @@ Object = Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
-    """What the user asked for. labels: of every namespace, None for its own."""
+class _Query:
+    """What to explain. labels: of every namespace, None for its own."""
 
     names: Sequence[tuple[Resource, str]]
     files: Sequence[str]
@@ -98,7 +98,7 @@ def explain(
     namespace_labels: Mapping[str, str] | None,
     *,
     offline: bool,
-    **asked: Any,
+    **options: Any,
 ) -> None:
     """Say why the pods of a workload are injected, or are not.
 
@@ -107,22 +107,22 @@ def explain(
 
     Policy, cluster domain and shared rings are those of the installation, unless you give others.
     """
-    names, given = _sorted(asked.pop("names"), offline=offline)
-    request = Asked(names=names, files=(*given, *asked.pop("files")), labels=namespace_labels, **asked)
-    if bool(request.names) == bool(request.files):
+    names, given = _split(options.pop("names"), offline=offline)
+    query = _Query(names=names, files=(*given, *options.pop("files")), labels=namespace_labels, **options)
+    if bool(query.names) == bool(query.files):
         raise click.UsageError("Name workloads, such as deployment/web, or files; not both.")
     with ExitStack() as stack:
         client = None if offline else stack.enter_context(connected(kubeconfig, context, "; or use --offline"))
-        found = _installation(request, client)
+        found = _installation(query, client)
         chosen: dict[str, Any] = {"cluster_domain": cluster_domain} if cluster_domain else {}
         if shared is not None:
             chosen["shared_rings"] = shared
         around = replace(found.around, settings=replace(found.around.settings, **chosen))
         if policy is not None:
             around = replace(around, policy=policy)
-        subjects, written = _subjects(request, client)
+        subjects, written = _subjects(query, client)
         assumed: list[str] = []
-        namespace = cache(lambda name: _namespace(name, written.get(name, {}), request, client, assumed))
+        namespace = cache(lambda name: _namespace(name, written.get(name, {}), query, client, assumed))
         made = [explained(subject, found.entries, around, namespace(subject.namespace)) for subject in subjects]
     known = [*assumed, *found.notes]
     notes = [*(f"{text}; use --namespace-labels for others" for text in assumed), *found.notes]
@@ -144,8 +144,8 @@ def _is_wrong(made: Explanation) -> bool:
     return asks and made.code != Reason.OPTED_OUT.code
 
 
-def _sorted(words: tuple[str, ...], *, offline: bool) -> tuple[list[tuple[Resource, str]], tuple[str, ...]]:
-    """Tell workloads from files."""
+def _split(words: tuple[str, ...], *, offline: bool) -> tuple[list[tuple[Resource, str]], tuple[str, ...]]:
+    """Separate the names of workloads from those of files."""
     if len(words) == 2 and words[0].lower() in BY_WORD:
         words = ("/".join(words),)  # kubectl also takes: deployment web
     files = tuple(word for word in words if offline or _is_file(word))
@@ -169,19 +169,19 @@ def _workload(word: str) -> tuple[Resource, str]:
     return resource, name
 
 
-def _installation(asked: Asked, client: Client | None) -> Installation:
-    if asked.webhooks:
+def _installation(query: _Query, client: Client | None) -> Installation:
+    if query.webhooks:
         try:
-            there: list[Entry] = entries(_configurations(asked.webhooks))
+            there: list[Entry] = entries(_configurations(query.webhooks))
         except SelectorError as error:
-            raise Failure(f"{', '.join(asked.webhooks)}: {error}") from None
+            raise Failure(f"{', '.join(query.webhooks)}: {error}") from None
         if not there:
-            raise Failure(f"{', '.join(asked.webhooks)}: it has no webhook configuration")
+            raise Failure(f"{', '.join(query.webhooks)}: it has no webhook configuration")
         note = "--webhooks is given, so the settings of the installed webhook are not read: its defaults are assumed"
         return Installation(there, UNKNOWN, notes=() if client is None else (note,))
     if client is None:
         return Installation(shipped(), UNKNOWN)
-    return installation(client, asked.namespace or client.namespace, assume=True)
+    return installation(client, query.namespace or client.namespace, assume=True)
 
 
 def _configurations(files: Sequence[str]) -> Iterator[Mapping[str, Any]]:
@@ -194,12 +194,14 @@ def _configurations(files: Sequence[str]) -> Iterator[Mapping[str, Any]]:
                 yield found.value
 
 
-def _namespace(name: str, written: Object, asked: Asked, client: Client | None, assumed: list[str]) -> Namespace | None:
+def _namespace(
+    name: str, written: Object, query: _Query, client: Client | None, assumed: list[str]
+) -> Namespace | None:
     """Return what is known of a namespace, None for nothing.
 
     written: the Namespace among the files, which counts while the cluster has none. assumed: gets a note.
     """
-    raw, labels = written, asked.labels
+    raw, labels = written, query.labels
     if client is not None:
         with said(client, f"get namespace {name}"):
             stored = unless(lambda: unless(lambda: read_namespace(client, name), 404) or written, 403)
@@ -217,16 +219,16 @@ def _namespace(name: str, written: Object, asked: Asked, client: Client | None, 
     return Namespace.of({"metadata": {**metadata, "name": name, "labels": {**labels, NAME_LABEL: name}}})
 
 
-def _subjects(asked: Asked, client: Client | None) -> tuple[list[Subject], dict[str, Object]]:
+def _subjects(query: _Query, client: Client | None) -> tuple[list[Subject], dict[str, Object]]:
     """Return the workloads, and the Namespaces among the files by name."""
-    usual = asked.namespace or (client.namespace if client else "default")
-    if client is not None and asked.names:
-        return [_named(resource, name, client, usual) for resource, name in asked.names], {}
-    found = [f for document in read_documents(asked.files, recursive=asked.recursive) for f in objects(document.value)]
+    usual = query.namespace or (client.namespace if client else "default")
+    if client is not None and query.names:
+        return [_named(resource, name, client, usual) for resource, name in query.names], {}
+    found = [f for document in read_documents(query.files, recursive=query.recursive) for f in objects(document.value)]
     namespaces = {f.name: readable(f).value for f in found if (f.api_version, f.kind) == ("v1", "Namespace")}
     made = list(_written(found, usual))
     if not made:
-        raise Failure(f"{', '.join(asked.files)}: it has no workload to explain")
+        raise Failure(f"{', '.join(query.files)}: it has no workload to explain")
     return made, namespaces
 
 

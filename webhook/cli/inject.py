@@ -12,7 +12,7 @@ from webhook.cli.connection import domain_option, shared_option
 from webhook.cli.group import Command
 from webhook.cli.manifestoptions import manifest_options, policy_options
 from webhook.cli.report import Entry, Status
-from webhook.cli.transform import Change, misshapen, namespaces, run, template_changes
+from webhook.cli.transform import Change, misshapen, namespaces, run, skipped, template_changes
 from webhook.diagnosis.explain.surroundings import Surroundings
 from webhook.inject import EngineSettings, Outcome, Reason, Situation
 from webhook.inject import inject as inject_pod
@@ -43,7 +43,7 @@ _ASSUMED = Situation().namespace
 _NAMESPACE_ASSUMED = f"No namespace is named, so {_ASSUMED!r} is assumed. Use -n NAME for another one."
 
 _LATER = (
-    "skipped: InjectedLater: the settings are valid, but Knative refuses an injected template. "
+    "InjectedLater: the settings are valid, but Knative refuses an injected template. "
     "Apply the manifest as it is: the webhook injects the pods when they are created."
 )
 
@@ -99,10 +99,9 @@ def _changed(found: KubeObject, outcome: Outcome, note: str) -> Change:
         # The problems with their links, as the API server's answer has them.
         return Change(_invalid(found, tuple(outcome.message().split("\n- ")[1:]), warnings))
     if reason is Reason.INJECTED and not found.takes_injection:
-        return Change(Entry(found.label, Status.SKIPPED, _LATER, warnings))
+        return skipped(found, _LATER, *warnings)
     if reason is not Reason.INJECTED or outcome.record is None:
-        headline = " ".join(filter(None, (f"skipped: {reason.code}:", reason.sentence, reason.advice)))
-        return Change(Entry(found.label, Status.SKIPPED, headline, warnings))
+        return skipped(found, f"{reason.code}: {reason.sentence} {reason.advice}".rstrip(), *warnings)
     verb = "updated in" if descend(found.template, ("metadata", "annotations", INJECTED)) else "injected into"
     headline = f"{verb} container {outcome.container}: {summary(outcome.record)}"
     entry = Entry(found.label, Status.CHANGED, headline, warnings, note=note)
@@ -110,7 +109,7 @@ def _changed(found: KubeObject, outcome: Outcome, note: str) -> Change:
 
 
 def summary(made: Record) -> str:
-    """Say in words what an injection consists of: "Supervisor args, 9 variables, 3 ports"."""
+    """Summarize an injection: "Supervisor args, 9 variables, 3 ports"."""
     added = {
         "init container": made.added.get("initContainers", ()),
         "variable": made.added.get("env", ()),
@@ -136,5 +135,5 @@ def _misplaced(found: KubeObject) -> tuple[str, ...]:
 
 
 def _place(found: KubeObject) -> str:
-    """Where the pod template is: "spec.template", "" for a Pod."""
+    """Return where the pod template is: "spec.template", "" for a Pod."""
     return ".".join(map(str, found.template_path or ()))

@@ -93,12 +93,14 @@ def outdated(files: tuple[str, ...], builder: str, target: str, output: str, *, 
     """
     if write and "-" in files:
         raise click.UsageError("--write updates files, and cannot be used with standard input.")
-    asked = client(builder, target)
+    builder_client = client(builder, target)
     unreadable: list[Unreadable] = []
     read = read_documents(files, recursive=recursive, errors=unreadable)
     documents = list({(Path(each.source).resolve(), each.number): each for each in read}.values())
     workloads = [workload for document in documents for workload in _followers(document)]
-    answers = asked.ask((w.follows.package, w.follows.channel) for w in workloads if isinstance(w.follows, Follower))
+    answers = builder_client.ask(
+        (w.follows.package, w.follows.channel) for w in workloads if isinstance(w.follows, Follower)
+    )
     verdicts = [_verdict(workload, answers) for workload in workloads]
     if write:
         verdicts = _written(documents, verdicts)

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import shutil
-import textwrap
 import threading
 
 import click
 
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.webpage import announce, page_options, served
-from webhook.diagnosis.findings import shortened
+from webhook.diagnosis.findings import shortened, wrapped
 from webhook.playground.page import page
 from webhook.playground.scenes import Scene, scenes
 from webhook.playground.server import computing, serving
@@ -53,6 +52,6 @@ def _show(scene: Scene) -> None:
         line = f"  + {part:14} {'  '.join(items)}"
         if items:
             click.secho(shortened(line, width), fg="green")
-    for line in textwrap.wrap(scene.refusal, width - 4, break_long_words=False, break_on_hyphens=False):
+    for line in wrapped(scene.refusal, width - 4, ""):
         click.secho(f"  ! {line}", fg="red")
     click.echo()

@@ -19,11 +19,10 @@ MOST_LOGS = 20
 _AT_A_TIME = 8
 _LINES = 50
 _BYTES = 64 * 1024
-_PATIENCE_SECONDS = 5.0
+_TIMEOUT_SECONDS = 5.0
 """Time limit for one log, which the API server fetches from the node."""
 
-_GOOD_SECONDS = 30.0
-"""How long a log is cached."""
+_CACHE_SECONDS = 30.0
 
 Lines = Sequence[str] | NoLog
 Key = tuple[object, ...]
@@ -39,11 +38,11 @@ class PodLogs:
     def reasons(self, pods: Iterable[tuple[Member, Container]], now: float) -> dict[str, UnreadyReason]:
         """Return why, by the pod's uid; without pods that may only need time. now: as in `Cluster.now`."""
         staged = [(m, container, container.stage(now)) for m, container in pods]
-        asked: dict[Key, tuple[Member, Container, Stage]] = {}
+        needed: dict[Key, tuple[Member, Container, Stage]] = {}
         for each in staged:
             if each[2] in (Stage.ENDED, Stage.UNREADY):
-                asked.setdefault(_key(*each), each)
-        self._refresh(dict(islice(asked.items(), MOST_LOGS)))
+                needed.setdefault(_key(*each), each)
+        self._refresh(dict(islice(needed.items(), MOST_LOGS)))
         found = {}
         for m, container, stage in staged:
             _, lines = self._read.get(_key(m, container, stage), (0.0, NoLog.MISSING))
@@ -51,14 +50,14 @@ class PodLogs:
                 found[m.uid] = reason
         return found
 
-    def _refresh(self, asked: dict[Key, tuple[Member, Container, Stage]]) -> None:
-        """Read the logs that are asked for, unless that was done just now, and forget all others."""
+    def _refresh(self, needed: dict[Key, tuple[Member, Container, Stage]]) -> None:
+        """Read the logs that are needed, unless they are cached, and forget all others."""
         now = time.monotonic()
-        kept = {key: known for key, known in self._read.items() if key in asked and now - known[0] < _GOOD_SECONDS}
-        wanted = [key for key in asked if key not in kept]
+        kept = {key: known for key, known in self._read.items() if key in needed and now - known[0] < _CACHE_SECONDS}
+        wanted = [key for key in needed if key not in kept]
         if wanted:
             with ThreadPoolExecutor(_AT_A_TIME) as threads:
-                logs = threads.map(lambda key: self._tail(*asked[key]), wanted)
+                logs = threads.map(lambda key: self._tail(*needed[key]), wanted)
                 kept |= {key: (now, lines) for key, lines in zip(wanted, logs, strict=True)}
         self._read = kept
 
@@ -66,7 +65,7 @@ class PodLogs:
         previous = stage is Stage.ENDED and container.again
         try:
             text = self._client.log(
-                m.path, container.name, previous=previous, lines=_LINES, most=_BYTES, seconds=_PATIENCE_SECONDS
+                m.path, container.name, previous=previous, lines=_LINES, most=_BYTES, seconds=_TIMEOUT_SECONDS
             )
         except ApiError as error:
             return NoLog.FORBIDDEN if error.status == 403 else NoLog.MISSING

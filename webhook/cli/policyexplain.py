@@ -56,12 +56,11 @@ def explain(
     # A policy without shared rings leaves them to the installation, whose list is not known here.
     around = Surroundings(EngineSettings(shared_rings=policy.document.shared_rings or None), policy)
     judged = []
-    for document in documents:
-        for found in [] if document.empty else objects(document.value):
-            if isinstance(found.template, dict):
-                there = found.namespace or namespace
-                situation = around.known(there, known(there), found.pod, found.claim_templates)
-                judged.append((found, there, judge(policy, found.pod, situation)))
+    for found in (found for document in documents for found in objects(document.value)):
+        if isinstance(found.template, dict):
+            there = found.namespace or namespace
+            situation = around.known(there, known(there), found.pod, found.claim_templates)
+            judged.append((found, there, judge(policy, found.pod, situation)))
     if not judged:
         raise Failure(f"{', '.join(files)}: it has no workload to explain")
     answer(

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import html
 from collections.abc import Iterator
 
 import click
 
-from webhook.cli.answer import format_option
+from webhook.cli.answer import format_option, markdown_cell, markdown_table
 from webhook.cli.group import PROGRAM, Command
 from webhook.manifests.jsonstream import dump_json
 from webhook.policy.cases import SUITE
@@ -44,15 +43,13 @@ def markdown() -> str:
 def _precedence() -> Iterator[str]:
     yield "Strongest first: the first source that sets a value wins."
     yield ""
-    yield "| source | written as | overrides |"
-    yield "|---|---|---|"
-    rows = list(table())
+    rows, cells = list(table()), []
     for level in Level:
         won = [row.weaker.title for row in rows if row.stronger is level and row.result != REFUSED]
         refused = [row.weaker.title for row in rows if row.stronger is level and row.result == REFUSED]
         text = ", ".join(won) + "".join(f"; a {title} with another value is refused" for title in refused)
-        yield f"| {level.title} | {level.said} | {text} |"
-    yield ""
+        cells.append((level.title, level.said, text))
+    yield from markdown_table(("source", "written as", "overrides"), cells)
 
 
 def _limits() -> Iterator[str]:
@@ -64,30 +61,23 @@ def _limits() -> Iterator[str]:
 
 def _objects(top: Object) -> Iterator[str]:
     """Yield a table for each object, the outer ones first."""
-    waiting, seen = [top], {top.name}
-    while waiting:
-        made = waiting.pop(0)
-        yield f"### {made.name[0].upper()}{made.name[1:]}"
-        yield ""
-        yield "| key | value | meaning | example |"
-        yield "|---|---|---|---|"
+    objects = [top]
+    for made in objects:
+        rows = []
         for name, key in made.keys.items():
             below = _below(key.shape)
-            if below and below.name not in seen:
-                seen.add(below.name)
-                waiting.append(below)
+            if below and all(below.name != known.name for known in objects):
+                objects.append(below)
             needed = " (needed)" if key.required else ""
-            example = f"`{key.example}`" if key.example else ""
-            doc = _cell(key.doc).replace("*", "\\*")
-            yield f"| `{name}`{needed} | {_cell(key.shape.said)} | {doc} | {example} |"
-        yield ""
+            doc = markdown_cell(key.doc).replace("*", "\\*")
+            rows.append(
+                (f"`{name}`{needed}", markdown_cell(key.shape.said), doc, f"`{key.example}`" if key.example else "")
+            )
+        yield f"### {made.name[0].upper()}{made.name[1:]}\n"
+        yield from markdown_table(("key", "value", "meaning", "example"), rows)
 
 
 def _below(shape: Shape) -> Object | None:
     if isinstance(shape, Many):
         return _below(shape.item)
     return shape if isinstance(shape, Object) else None
-
-
-def _cell(text: str) -> str:
-    return html.escape(text, quote=False).replace("|", "\\|")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -37,18 +36,8 @@ Exit status:
 """
 
 
-@dataclass(frozen=True, slots=True)
-class _Result:
-    """The result of one case. differences: (what, expected, found)."""
-
-    file: Path
-    case: Case
-    differences: tuple[tuple[str, str, str], ...]
-
-    def facts(self) -> dict[str, Any]:
-        names = ("what", "expected", "found")
-        found = [dict(zip(names, difference, strict=True)) for difference in self.differences]
-        return {"file": str(self.file), "line": self.case.line, "case": self.case.name, "differences": found}
+Result = dict[str, Any]
+"""The result of one case, as `-o json` shows it."""
 
 
 @click.command("test", cls=Command, epilog=_EPILOG)
@@ -62,13 +51,11 @@ def run_tests(places: tuple[Path, ...], output: str) -> None:
     results = [result for place in places for file in _files(place) for result in _run(file)]
     if not results:
         raise Failure(f"no test found: {', '.join(map(str, places))} has no .yaml file of kind {KIND}")
-    failed = [result for result in results if result.differences]
-    total = f"{len(results) - len(failed)} passed" + (f", {len(failed)} failed" if failed else "")
-    lines = [
-        *(line for result in results for line in _lines(result)),
-        click.style(total, fg="red" if failed else "green"),
-    ]
-    answer(output, lambda: [result.facts() for result in results], lambda: "\n".join(lines), wrong=bool(failed))
+    failed = sum(bool(result["differences"]) for result in results)
+    total = f"{len(results) - failed} passed" + (f", {failed} failed" if failed else "")
+    lines = [line for result in results for line in _lines(result)]
+    lines.append(click.style(total, fg="red" if failed else "green"))
+    answer(output, lambda: results, lambda: "\n".join(lines), wrong=failed > 0)
 
 
 def _files(place: Path) -> list[Path]:
@@ -89,7 +76,7 @@ def _is_suite(file: Path) -> bool:
     return any((key.value, value.value) == ("kind", KIND) for root in roots for key, value in root.pairs)
 
 
-def _run(file: Path) -> Iterator[_Result]:
+def _run(file: Path) -> Iterator[Result]:
     try:
         suite: Suite = read_object(read_bytes(file), str(file), SUITE)
     except OSError as error:
@@ -98,7 +85,9 @@ def _run(file: Path) -> Iterator[_Result]:
         raise Failure(str(error)) from error
     policy = loaded(file.parent / suite.policy)
     for case in suite.cases:
-        yield _Result(file, case, tuple(_differences(file, case, policy)))
+        found = _differences(file, case, policy)
+        differences = [dict(zip(("what", "expected", "found"), each, strict=True)) for each in found]
+        yield {"file": str(file), "line": case.line, "case": case.name, "differences": differences}
 
 
 def _differences(file: Path, case: Case, policy: Policy) -> Iterator[tuple[str, str, str]]:
@@ -110,11 +99,7 @@ def _differences(file: Path, case: Case, policy: Policy) -> Iterator[tuple[str, 
 
 
 def _workload(file: Path, case: Case) -> KubeObject:
-    if case.file:
-        documents = read_documents([str(file.parent / case.file)], recursive=False)
-        values = [document.value for document in documents if not document.empty]
-    else:
-        values = [case.workload]
+    values = [each.value for each in read_documents([str(file.parent / case.file)])] if case.file else [case.workload]
     found = [one for value in values for one in objects(value) if isinstance(one.template, dict)]
     if len(found) != 1:
         where = f"{file}:{case.line}: case {case.name!r}"
@@ -122,15 +107,15 @@ def _workload(file: Path, case: Case) -> KubeObject:
     return found[0]
 
 
-def _lines(result: _Result) -> Iterator[str]:
-    if not result.differences:
-        yield f"{click.style('ok', fg='green')}    {result.case.name}"
+def _lines(result: Result) -> Iterator[str]:
+    if not result["differences"]:
+        yield f"{click.style('ok', fg='green')}    {result['case']}"
         return
-    yield f"{click.style('FAIL', fg='red')}  {result.case.name}  ({result.file}:{result.case.line})"
-    for what, expected, found in result.differences:
-        yield f"      {what}"
-        yield click.style(f"        - {_indented(expected)}", fg="red")
-        yield click.style(f"        + {_indented(found)}", fg="green")
+    yield f"{click.style('FAIL', fg='red')}  {result['case']}  ({result['file']}:{result['line']})"
+    for each in result["differences"]:
+        yield f"      {each['what']}"
+        yield click.style(f"        - {_indented(each['expected'])}", fg="red")
+        yield click.style(f"        + {_indented(each['found'])}", fg="green")
 
 
 def _indented(text: str) -> str:

@@ -36,7 +36,6 @@ class Entry:
     details: tuple[tuple[str, str], ...] = ()
 
     def warned(self, *warnings: str) -> Entry:
-        """Return the entry with more warnings."""
         return replace(self, warnings=(*self.warnings, *warnings)) if warnings else self
 
     def lines(self) -> Iterable[str]:

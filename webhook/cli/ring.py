@@ -1,4 +1,4 @@
-"""`habitat-webhook ring`: look at one ring closely."""
+"""`habitat-webhook ring`: draw the peer lists of rings."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def graph(name: str, output: str, **place: Any) -> None:
     RING is the name of a ring, or name.namespace. Without it, all rings of the namespace are shown.
     """
     with connected(RingOptions(**place)) as cluster:
-        report = cluster.report(cluster.look(), explained=False)
+        report = cluster.report(cluster.read(), explained=False)
     draw = as_dot if output == "dot" else as_text
     click.echo((draw(_chosen(report, name)) + "\n").encode(), nl=False)
 

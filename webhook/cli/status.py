@@ -59,7 +59,7 @@ def status(output: str, *, watch: bool, **place: Any) -> None:
     with connected(RingOptions(**place)) as cluster:
         if watch:
             _follow(cluster, output)
-        report = replace(cluster.report(cluster.look()), followers=cluster.followers())
+        report = replace(cluster.report(cluster.read()), followers=cluster.followers())
         if not report.rings and not report.outside:
             cluster.check_namespace()
         _write(_text(report, output, _style(output, cluster.now)))

@@ -92,4 +92,4 @@ def _peer(peer: Peer, *, in_part: bool) -> dict[str, Any]:
 
 
 def _time(seconds: float) -> str:
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return findings.timestamp(datetime.fromtimestamp(seconds, UTC))

@@ -11,6 +11,7 @@ import click
 
 from webhook.annotations.problems import Problem, one_line
 from webhook.annotations.shape import problems_of, type_problem
+from webhook.cli.answer import EXIT_WRONG
 from webhook.cli.applicable import is_patch, obstacles, unknown_type
 from webhook.cli.difference import difference
 from webhook.cli.errors import Failure
@@ -23,7 +24,6 @@ from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject, Path, descend, objects, pointer, replaced
 from webhook.runtime.terminal import say
 
-EXIT_INVALID = 1
 _CHECKED_LATER = "these templates are not checked: the webhook checks and injects the pods when they are created"
 _PATCH = (
     "it stays as it is, because it has only some fields of a {kind}. "
@@ -40,6 +40,11 @@ class Change:
     entry: Entry
     template: Any = None
     operations: tuple[dict[str, Any], ...] = ()
+
+
+def skipped(found: KubeObject, why: str, *warnings: str) -> Change:
+    """Leave an object as it is. why: a reason code, a colon and a sentence."""
+    return Change(Entry(found.label, Status.SKIPPED, f"skipped: {why}", warnings))
 
 
 Transformation = Callable[[KubeObject, str], Change]
@@ -121,7 +126,6 @@ def _print(files: Mapping[str, _File], output: str | None) -> None:
 
 
 def _colored(line: str) -> str:
-    """Color a line of a diff."""
     return click.style(line, fg=_COLORS.get(line[0]), bold=line.startswith(("---", "+++")) or None)
 
 
@@ -136,7 +140,7 @@ def _sides(document: Document, value: Any) -> tuple[str, str]:
 
 
 def _exit(errors: Sequence[Unreadable], held: Mapping[str, _File], output: str | None, *, partly: bool) -> None:
-    """Say what was not written, and end the process with the right status. partly: whether anything was."""
+    """Report what was not written, and end the process with the right status. partly: whether anything was."""
     if held and output != "report":
         problems = sum(len(entry.problems) for file in held.values() for entry in file.entries)
         what = f"Nothing of {', '.join(held)}" if partly else "Nothing"
@@ -146,7 +150,7 @@ def _exit(errors: Sequence[Unreadable], held: Mapping[str, _File], output: str |
     if errors and partly and output != "report":
         click.echo("Everything else was written.", err=True)
     if errors or held:
-        click.get_current_context().exit(Failure.exit_code if errors else EXIT_INVALID)
+        click.get_current_context().exit(Failure.exit_code if errors else EXIT_WRONG)
 
 
 def namespaces(documents: Iterable[Document], labels: Mapping[str, str] | None) -> Callable[[str], Namespace | None]:
@@ -215,16 +219,15 @@ def _change(
     path = found.template_path
     if not found.kind:
         return Change(not_an_object(document))
+    kind = f"{'an' if found.kind[0] in 'AEIO' else 'a'} {found.kind}"
     if found.has_other_templates:
-        headline = f"skipped: NotChecked: {_article(found.kind)} {found.kind} has pod templates in several places."
-        return Change(Entry(found.label, Status.SKIPPED, headline, (_CHECKED_LATER,)))
+        return skipped(found, f"NotChecked: {kind} has pod templates in several places.", _CHECKED_LATER)
     if path is None and found.misspelled:
-        return Change(Entry(found.label, Status.SKIPPED, f"skipped: UnknownType: {unknown_type(found)}"))
+        return skipped(found, f"UnknownType: {unknown_type(found)}")
     if path is None:
-        headline = f"skipped: NotAWorkload: {_article(found.kind)} {found.kind} has no pod template."
-        return Change(Entry(found.label, Status.SKIPPED, headline))
+        return skipped(found, f"NotAWorkload: {kind} has no pod template.")
     if in_folder and is_patch(found):
-        return Change(Entry(found.label, Status.SKIPPED, f"skipped: Patch: {_PATCH.format(kind=found.kind)}"))
+        return skipped(found, f"Patch: {_PATCH.format(kind=found.kind)}")
     if not isinstance(found.template, dict):
         where = ".".join(map(str, path))
         problem = f"{where}: the pod template is missing; add it, or remove the object ({document.place})"
@@ -238,10 +241,6 @@ def _change(
 def not_an_object(document: Document) -> Entry:
     headline = "skipped: NotAnObject: it has no kind, so it is not a Kubernetes object."
     return Entry(document.place, Status.SKIPPED, headline)
-
-
-def _article(kind: str) -> str:
-    return "an" if kind[0] in "AEIO" else "a"
 
 
 def _patch(found: KubeObject, path: Path, operations: Sequence[dict[str, Any]], namespace: str) -> dict[str, Any]:

@@ -9,7 +9,7 @@ from webhook.annotations.options import INJECTED
 from webhook.cli.group import Command
 from webhook.cli.manifestoptions import manifest_options
 from webhook.cli.report import Entry, Status
-from webhook.cli.transform import Change, run, template_changes
+from webhook.cli.transform import Change, run, skipped, template_changes
 from webhook.inject import uninject as uninject_pod
 from webhook.manifests.documents import Manifests
 from webhook.objects.workloads import KubeObject, descend
@@ -43,15 +43,15 @@ def _change(found: KubeObject, _namespace: str) -> Change:
     template = found.template
     bare = uninject_pod(template)
     if bare is template:
-        return Change(Entry(found.label, Status.SKIPPED, _why_not(template)))
+        return skipped(found, _why_not(template))
     operations = tuple(jsonpatch.make_patch(template, bare).patch)
     return Change(Entry(found.label, Status.CHANGED, "uninjected"), bare, operations)
 
 
 def _why_not(template: object) -> str:
     if descend(template, ("metadata", "annotations", INJECTED)) is None:
-        return f"skipped: NotInjected: it has no annotation {INJECTED}."
+        return f"NotInjected: it has no annotation {INJECTED}."
     return (
-        f"skipped: UnknownRecord: its annotation {INJECTED} cannot be read. Restore the annotation, or remove "
+        f"UnknownRecord: its annotation {INJECTED} cannot be read. Restore the annotation, or remove "
         "everything that is named habitat-* by hand."
     )

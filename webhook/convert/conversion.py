@@ -88,7 +88,10 @@ class _Converter:
             objects = [{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec}]
         else:
             objects = self._stateful(name, metadata, template, claim)
-        self._kind("Deployment" if claim is None else "StatefulSet")
+        kind = "Deployment" if claim is None else "StatefulSet because of persistentStorage, with a headless Service"
+        for path, text in (("apiVersion", "apps/v1"), ("kind", kind)):
+            if path in self.values:
+                self.source.report(path, text)
         if not self.source.problems:
             self._rehearse(template, namespace, stateful=claim is not None)
         problems = tuple(map(str, self.source.problems))
@@ -127,11 +130,11 @@ class _Converter:
         if count is None:
             if not self._refused("spec.count"):
                 text = "missing, which the operator treated as 0: set `replicas` to the number you want"
-                self.source.say("spec.count", text, Fate.BY_HAND)
+                self.source.report("spec.count", text, Fate.BY_HAND)
             return 0
         if count < 0:
             self.source.problem("spec.count", f"{count} is less than 0", "allowed: a whole number from 0")
-        self.source.say("spec.count", f"replicas: {count}")
+        self.source.report("spec.count", f"replicas: {count}")
         return int(count)
 
     def _stateful(self, name: str, metadata: Object, template: Object, claim: Object) -> list[Object]:
@@ -153,53 +156,47 @@ class _Converter:
             stateful,
         ]
 
-    def _kind(self, kind: str) -> None:
-        why = " because of persistentStorage, with a headless Service" if kind == "StatefulSet" else ""
-        for path, text in (("apiVersion", "apps/v1"), ("kind", kind + why)):
-            if path in self.values:
-                self.source.say(path, text)
-
     # its pods
 
     def _template(self, name: str, licence: str | None) -> Object:
-        said = self._annotations()
+        options = self._annotations()
         if licence:
-            said["license"] = licence
+            options["license"] = licence
         container: Object = {"name": CONTAINER, "image": self._needed("spec.image", "the image")}
         if env := self.values.get("spec.env"):
             container["env"] = env
             names = [str(v.get("name")) if isinstance(v, dict) else "?" for v in env]
-            self.source.say("spec.env", f"env of the container: {', '.join(names)}")
-        if (path := self._mount_path()) and "data-volume" not in said:
+            self.source.report("spec.env", f"env of the container: {', '.join(names)}")
+        if (path := self._mount_path()) and "data-volume" not in options:
             container["volumeMounts"] = [{"name": VOLUME, "mountPath": path}]
         spec: Object = {"containers": [container]}
         if account := self.values.get("spec.serviceAccountName"):
             spec = {"serviceAccountName": account, **spec}
-        annotations = {PREFIX + option: text for option, text in said.items()}
+        annotations = {PREFIX + option: text for option, text in options.items()}
         return {"metadata": {"labels": {NAME_LABEL: name}, "annotations": annotations}, "spec": spec}
 
     def _annotations(self) -> dict[str, str]:
-        said = {"service": self._needed("spec.service.name", "the name of the Habitat package in the image")}
+        options = {"service": self._needed("spec.service.name", "the name of the Habitat package in the image")}
         for option in ("group", "topology", "channel"):
             if text := self.values.get(f"spec.service.{option}"):
-                said[option] = text
+                options[option] = text
         if bind := self._bind():
-            said["bind"] = bind
+            options["bind"] = bind
         for path, option, key in SECRETS:
             if secret := self.values.get(path):
-                said[option] = secret
+                options[option] = secret
                 self._check_secret(path, secret, key)
         if key_secret := self.values.get(_RING_SECRET):
-            self._ring(said, key_secret)
+            self._ring(options, key_secret)
         if self._is_data():
-            said["data-volume"] = VOLUME
-        return said
+            options["data-volume"] = VOLUME
+        return options
 
     def _bind(self) -> str:
         binds: list[Any] = self.values.get("spec.service.bind", [])
         texts = [text for index, bind in enumerate(binds) if (text := self._one_bind(index, bind))]
         if texts:
-            self.source.say("spec.service.bind", f"{PREFIX}bind: {','.join(texts)}")
+            self.source.report("spec.service.bind", f"{PREFIX}bind: {','.join(texts)}")
         return ",".join(texts)
 
     def _one_bind(self, index: int, bind: Any) -> str:
@@ -209,12 +206,12 @@ class _Converter:
             return ""
         for member in bind:
             if member not in _BIND_MEMBERS:
-                self.source.say(
+                self.source.report(
                     f"{path}.{member}", "the operator does not know this field, so it had no effect", Fate.BY_HAND
                 )
         if not bind.get("group"):
             text = "missing: set to default; with the operator, a bind without a group did not start"
-            self.source.say(f"{path}.group", text, Fate.BY_HAND)
+            self.source.report(f"{path}.group", text, Fate.BY_HAND)
         text = f"{bind.get('name') or ''}:{bind.get('service') or ''}.{bind.get('group') or 'default'}"
         try:
             return BIND.parse(text)
@@ -226,26 +223,26 @@ class _Converter:
         keys = self.secrets.get(secret)
         if keys is None or not key or key in keys:
             return
-        said = ", ".join(sorted(keys)) or "none"
+        has = ", ".join(sorted(keys)) or "none"
         namespace = self.values.get("metadata.namespace")
         where = (f"--namespace={namespace}",) if namespace else ()
         create = ("kubectl", "create", "secret", "generic", secret, *where, f"--from-file={key}=FILE")
         command = shlex.join((*create, "--dry-run=client", "-o", "yaml"))
-        text = f"the Secret {secret} has no key {key} (its keys: {said}); replace it: {command}"
-        self.source.say(path, text, Fate.BY_HAND)
+        text = f"the Secret {secret} has no key {key} (its keys: {has}); replace it: {command}"
+        self.source.report(path, text, Fate.BY_HAND)
 
-    def _ring(self, said: dict[str, str], secret: str) -> None:
+    def _ring(self, options: dict[str, str], secret: str) -> None:
         """Set a ring for this key, because pods with different keys can never be peers."""
         if secret in ("managed", "none"):
             what = f"{PREFIX}ring-key: {secret} has a special meaning and cannot be the name of a Secret"
             self.source.problem(_RING_SECRET, what, "copy the Secret to another name, and use that")
             return
         if "." not in secret and not RING.mistake(secret):  # a dot would mean a ring of another namespace
-            said["ring"] = secret
+            options["ring"] = secret
             return
         what = f"{PREFIX}ring-key: {secret}; pods with another key cannot be in the same ring"
         text = f"{what}, and this one cannot have the same name as its key: set {PREFIX}ring"
-        self.source.say(_RING_SECRET, text, Fate.BY_HAND)
+        self.source.report(_RING_SECRET, text, Fate.BY_HAND)
 
     # its storage
 
@@ -259,13 +256,13 @@ class _Converter:
         size = self._needed(_SIZE, "the size of each pod's volume, such as 1Gi")
         if size and not _QUANTITY.fullmatch(size):
             self.source.problem(_SIZE, f"{shown(size)} is not a quantity", "allowed: such as 500Mi, 1Gi or 2T")
-        self.source.say(_SIZE, f"volumeClaimTemplate {VOLUME}: {size}")
+        self.source.report(_SIZE, f"volumeClaimTemplate {VOLUME}: {size}")
         storage_class = self.values.get(_CLASS, "")
         if storage_class:
-            self.source.say(_CLASS, f"volumeClaimTemplate {VOLUME}: storageClassName: {storage_class}")
+            self.source.report(_CLASS, f"volumeClaimTemplate {VOLUME}: storageClassName: {storage_class}")
         elif not self._refused(_CLASS):
             text = 'missing: set to "", as with the operator, which requests volumes without a class'
-            self.source.say(_CLASS, f"{text}; to use the cluster's default class, remove that line", Fate.BY_HAND)
+            self.source.report(_CLASS, f"{text}; to use the cluster's default class, remove that line", Fate.BY_HAND)
         return {
             "metadata": {"name": VOLUME, "labels": {NAME_LABEL: name}},
             "spec": {
@@ -282,10 +279,10 @@ class _Converter:
         if path and (not path.startswith("/") or ":" in path):
             self.source.problem(_MOUNT, f"{shown(path)} is not a path", "allowed: an absolute path without a colon")
         elif path and self._is_data():
-            self.source.say(_MOUNT, f"{PREFIX}data-volume: {VOLUME}")
+            self.source.report(_MOUNT, f"{PREFIX}data-volume: {VOLUME}")
         elif path:
             text = f"volumeMount at {path}; it belongs to root, as before: set fsGroup 42 if the service runs as hab"
-            self.source.say(_MOUNT, text)
+            self.source.report(_MOUNT, text)
         return path
 
     def _is_data(self) -> bool:

@@ -117,12 +117,3 @@ FIELDS: tuple[Field, ...] = (
 BY_PATH = {field.path: field for field in FIELDS}
 BRANCHES = frozenset(path.rsplit(".", depth)[0] for path in BY_PATH for depth in range(1, path.count(".") + 1))
 """Paths that have fields below them, such as "metadata", "spec" and "spec.service"."""
-
-
-def markdown() -> str:
-    """Return the table of all fields for the documentation."""
-    lines = ["| field | | what becomes of it |", "|---|---|---|"]
-    lines += [
-        f"| `{f.path}` | {f.fate.value} | {f.becomes.replace('<', '&lt;').replace('>', '&gt;')} |" for f in FIELDS
-    ]
-    return "\n".join(lines) + "\n"

@@ -33,7 +33,7 @@ class Source:
         """Return a path from FIELDS as it is in this object."""
         return self.spec + path.removeprefix(SPEC) if path.startswith(SPEC) else path
 
-    def say(self, path: str, text: str, fate: Fate = Fate.CONVERTED) -> None:
+    def report(self, path: str, text: str, fate: Fate = Fate.CONVERTED) -> None:
         """Set the report's text for a path."""
         place = self.place(path)
         self.rows[place] = ReportRow(place, fate, text)

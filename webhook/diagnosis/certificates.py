@@ -22,7 +22,8 @@ from certs.stores import Secret, Stored
 from webhook.annotations.problems import one_line
 from webhook.controller.certificates.configurations import Configuration, listed
 from webhook.diagnosis import findings
-from webhook.diagnosis.findings import as_lines, has_errors, total
+from webhook.diagnosis.findings import as_lines, has_errors, timestamp, total
+from webhook.diagnosis.reading import server_time
 from webhook.kube.client import Client
 from webhook.runtime.findings import Finding, FindingKind, Severity
 
@@ -30,7 +31,7 @@ VERSION = 1
 
 T = TypeVar("T")
 
-_PATIENCE = timedelta(hours=1)
+_GRACE = timedelta(hours=1)
 _SHORT = 16
 _LOG = "read the controller's log: kubectl -n NAMESPACE logs deployment/habitat-webhook-controller"
 _REPAIRED = f"The controller repairs this within seconds. If it does not, {_LOG}"
@@ -123,12 +124,11 @@ class CertificateReport:
         return not has_errors(self.findings)
 
 
-def look(client: Client, namespace: str, ca_secret: str, tls_secret: str) -> CertificateReport:
+def examine(client: Client, namespace: str, ca_secret: str, tls_secret: str) -> CertificateReport:
     """Read both Secrets and the webhook configurations, and examine them. Raises ApiError."""
     ca, tls = Secret(client, namespace, ca_secret, "Opaque"), Secret(client, namespace, tls_secret, "kubernetes.io/tls")
     read = ca.read(), tls.read(), listed(client)
-    now = client.clock() or datetime.now(UTC)
-    return report(Found(now, *read, f"{namespace}/{ca_secret}", f"{namespace}/{tls_secret}"))
+    return report(Found(server_time(client), *read, f"{namespace}/{ca_secret}", f"{namespace}/{tls_secret}"))
 
 
 def report(found: Found) -> CertificateReport:
@@ -195,7 +195,7 @@ def _authorities(found: Found, wrong: list[Finding]) -> Authorities | None:
     elif state is CaState.PUBLISHED:
         message = "the CA is being replaced; the next one signs when every caBundle has held it for a minute"
         wrong.append(finding(CertificateCode.ROTATING, message))
-    elif found.now >= leaf.due(kept.current.certificate) + _PATIENCE:
+    elif found.now >= leaf.due(kept.current.certificate) + _GRACE:
         wrong.append(finding(CertificateCode.CA_OVERDUE, "the controller should have published the next CA"))
     if found.authority.requested:
         wrong.append(finding(CertificateCode.ROTATION_REQUESTED, "a new CA was requested"))
@@ -212,7 +212,7 @@ def _leaf(found: Found, kept: Authorities | None, wrong: list[Finding]) -> Leaf 
         wrong.append(finding(CertificateCode.LEAF_EXPIRED, "the certificate has expired"))
     elif found.now < serving.certificate.not_valid_before_utc:
         wrong.append(finding(CertificateCode.CLOCK_BEHIND, "the certificate is not valid yet"))
-    elif found.now >= leaf.due(serving.certificate) + _PATIENCE:
+    elif found.now >= leaf.due(serving.certificate) + _GRACE:
         wrong.append(finding(CertificateCode.LEAF_OVERDUE, "the controller should have renewed the certificate"))
     if kept and signer(serving, kept) == "unknown":
         wrong.append(finding(CertificateCode.LEAF_UNKNOWN, "no current CA has signed the certificate"))
@@ -257,12 +257,12 @@ def as_json(made: CertificateReport) -> dict[str, Any]:
     kept, serving, now = made.authorities, made.leaf, made.found.now
     return {
         "version": VERSION,
-        "time": _time(now),
+        "time": timestamp(now),
         "ok": made.well,
         "state": rotation.state(kept, now).value if kept else None,
         "ca": _certificate(kept.current.certificate, now) if kept else None,
         "next": _certificate(kept.next.certificate, now) if kept and kept.next else None,
-        "old": [_certificate(o.certificate, now) | {"keptUntil": _time(o.until)} for o in kept.old] if kept else [],
+        "old": [_certificate(o.certificate, now) | {"keptUntil": timestamp(o.until)} for o in kept.old] if kept else [],
         "leaf": _certificate(serving.certificate, now)
         | {"names": names(serving), "signer": signer(serving, kept) if kept else None}
         if serving
@@ -293,15 +293,11 @@ def names(serving: Leaf) -> list[str]:
 def _certificate(certificate: x509.Certificate, now: datetime) -> dict[str, Any]:
     return {
         "fingerprint": bundle.fingerprint(certificate),
-        "notBefore": _time(certificate.not_valid_before_utc),
-        "notAfter": _time(certificate.not_valid_after_utc),
-        "renewedFrom": _time(leaf.due(certificate)),
+        "notBefore": timestamp(certificate.not_valid_before_utc),
+        "notAfter": timestamp(certificate.not_valid_after_utc),
+        "renewedFrom": timestamp(leaf.due(certificate)),
         "secondsLeft": int(leaf.remaining(certificate, now).total_seconds()),
     }
-
-
-def _time(at: datetime) -> str:
-    return f"{at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
 
 
 def as_text(made: CertificateReport) -> str:

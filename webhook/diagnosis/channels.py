@@ -12,7 +12,7 @@ from webhook.annotations.options import FOLLOW
 from webhook.annotations.problems import one_line
 from webhook.builder.follow import owner
 from webhook.controller.follow.workload import Record
-from webhook.objects.raw import mapping
+from webhook.objects.raw import annotations_of, mapping
 from webhook.runtime.findings import counted
 
 _BEHIND = frozenset({"waiting", "building", "no-image", "held", "changed", "paused", "unknown"})
@@ -32,7 +32,7 @@ class FollowerStatus:
     def read(cls, kind: str, raw: Mapping[str, Any]) -> FollowerStatus | None:
         """Read the metadata of a workload. Returns None if it follows no channel any more."""
         metadata = mapping(raw, "metadata")
-        channel = mapping(metadata, "annotations").get(FOLLOW.key)
+        channel = annotations_of(raw).get(FOLLOW.key)
         if not channel:
             return None
         # The record of an owned workload is a copy, too.
@@ -43,7 +43,6 @@ class FollowerStatus:
         return cls(kind, metadata["namespace"], metadata["name"], channel, record)
 
     def as_json(self) -> dict[str, Any]:
-        """Return the values for `-o json`."""
         return {
             "kind": self.kind,
             "namespace": self.namespace,
@@ -67,7 +66,6 @@ class FollowerStatus:
 
 
 def as_lines(followers: tuple[FollowerStatus, ...]) -> Iterator[str]:
-    """Yield the text about all followers."""
     yield f"{click.style('channels', bold=True)}: followed by {counted(len(followers), 'workload')}"
     for follower in followers:
         yield f"└─ {follower.as_line()}" if follower is followers[-1] else f"├─ {follower.as_line()}"

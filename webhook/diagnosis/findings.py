@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from datetime import UTC, datetime
 from typing import Any
 
 import click
@@ -30,11 +31,11 @@ def as_lines(finding: Finding, width: int | None = None) -> list[str]:
     return [first, *more, *(f"  {line}" for line in advice)]
 
 
-def wrapped(text: str, width: int | None) -> list[str]:
-    """Break a text into lines, but no word."""
+def wrapped(text: str, width: int | None, indent: str = "  ") -> list[str]:
+    """Break a text into lines, but no word. indent: of all lines but the first."""
     if width is None:
         return [text]
-    return textwrap.wrap(text, width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
+    return textwrap.wrap(text, width, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)
 
 
 def total(findings: Collection[Finding]) -> str:
@@ -75,3 +76,7 @@ def remarks(**texts: Iterable[str]) -> Iterator[str]:
 
 def shortened(line: str, most: int) -> str:
     return line if len(line) <= most else line[: most - 1] + "…"
+
+
+def timestamp(at: datetime) -> str:
+    return f"{at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"

@@ -1,8 +1,9 @@
-"""Read collections and namespaces from a cluster. Everything raises ApiError."""
+"""Read collections, namespaces and the time from a cluster. Everything raises ApiError."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from typing import Any
 
 from webhook.kube.client import Client
@@ -17,3 +18,13 @@ def items(client: Client, path: str, labels: str = "", *, metadata_only: bool = 
 
 def read_namespace(client: Client, name: str) -> dict[str, Any]:
     return client.get(path_to("/api/v1/namespaces", name), metadata_only=True)
+
+
+def collection(root: str, resource: str, namespace: str) -> str:
+    """Return the path of a collection. root: such as "/api/v1". namespace: "" for all."""
+    return path_to(f"{root}/namespaces", namespace, resource) if namespace else f"{root}/{resource}"
+
+
+def server_time(client: Client) -> datetime:
+    """Return the API server's time if it is known, because the clock of this machine may be wrong."""
+    return client.clock() or datetime.now(UTC)

@@ -9,6 +9,7 @@ from typing import Any
 
 from webhook.controller.rings.pods import owner
 from webhook.diagnosis.explain.resources import BY_KIND, DAEMON_SET, DEPLOYMENT, POD, REPLICA_SET, STATEFUL_SET
+from webhook.diagnosis.findings import timestamp
 from webhook.kube.client import Client
 from webhook.objects.raw import mapping
 
@@ -97,7 +98,7 @@ def held_back(workload: Mapping[str, Any]) -> str:
 
 def restart(client: Client, workload: Workload) -> None:
     """Restart a workload. Raises ApiError."""
-    annotations = {RESTARTED: f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"}
+    annotations = {RESTARTED: timestamp(datetime.now(UTC))}
     patch = {"spec": {"template": {"metadata": {"annotations": annotations}}}}
     path = BY_KIND[workload.group, workload.kind].path(workload.namespace, workload.name)
     client.patch(path, patch, manager=_MANAGER)

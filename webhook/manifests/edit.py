@@ -35,7 +35,7 @@ _HEAD = re.compile(r"(?:[ \t]*(?:[&!]\S*|[|>][-+0-9]*))*+")
 _WIDTH = 80
 """The longest value between braces; a longer one is written as lines."""
 
-_GONE = object()
+_REMOVED = object()
 
 _MARK = "habitat.sh/new-value-"
 _BLOCK_TEXT = re.compile(r"\|-?\r?\n")
@@ -44,12 +44,6 @@ _SKETCHED = 100
 """The length from which on a mark saves time."""
 
 _COLON = re.compile(r"\s*:")
-
-
-def rewrite(part: Part, old: Any, new: Any) -> str:
-    """Return the text of `part` with the value `new` instead of `old`."""
-    text = edited(part, old, new)
-    return write_anew(part, new) if text is None else text
 
 
 def write_anew(part: Part, new: Any) -> str:
@@ -89,7 +83,7 @@ class _Editor:
     edits: start, end, and what replaces the text between them, in the result and in its sketch.
     marks: what stands for new values in the sketch.
 
-    anchors: the value that an anchor has now, by the id of its changed node; _GONE for a removed anchor. Nodes are
+    anchors: the value that an anchor has now, by the id of its changed node; _REMOVED for a removed anchor. Nodes are
     visited in the order of the text, so this is what an alias at the current position refers to.
     """
 
@@ -225,7 +219,7 @@ class _Editor:
         while left:
             one = left.pop()
             if one.anchor:
-                self.anchors[id(one)] = _GONE
+                self.anchors[id(one)] = _REMOVED
             left += one.items
             left += (child for pair in one.pairs for child in pair)
 

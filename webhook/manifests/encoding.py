@@ -33,7 +33,7 @@ def encode(text: str, before: bytes) -> bytes:
 
 
 def _encoding(content: bytes) -> tuple[bytes, str]:
-    """Return the byte order mark and the encoding. Without a mark, the zeros of UTF-16 tell it (YAML 1.2.2, §5.2)."""
+    """Return the byte order mark and the encoding. Without a mark, the zeros of UTF-16 show it (YAML 1.2.2, §5.2)."""
     for mark, encoding in _MARKS:
         if content.startswith(mark):
             return mark, encoding

@@ -16,6 +16,7 @@ _INDENT = 4  # kubectl's own
 _MOST_DIGITS = 308
 """A longer number is infinite to Kubernetes, and Python refuses to read more than 4,300 digits."""
 
+_ONLY_64_BITS = "Kubernetes supports only 64-bit numbers"
 _TOO_DEEP = f"nested more than {MAX_DEPTH} levels deep"
 _SPACE = re.compile(r"[ \t\r\n]*")
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*+"|[\n{}\[\],]')
@@ -49,16 +50,12 @@ def read_json(text: str, source: str, notes: list[Unreadable]) -> list[tuple[Any
     def number(digits: str) -> float:
         value = float(digits)
         if math.isinf(value):
-            raise Unreadable(
-                source, f"the number {digits} is out of range", advice="Kubernetes supports only 64-bit numbers"
-            )
+            raise Unreadable(source, f"the number {digits} is out of range", advice=_ONLY_64_BITS)
         return json_number(value)
 
     def integer(digits: str) -> int:
         if len(digits) > _MOST_DIGITS:
-            raise Unreadable(
-                source, f"a number has {len(digits)} digits", advice="Kubernetes supports only 64-bit numbers"
-            )
+            raise Unreadable(source, f"a number has {len(digits)} digits", advice=_ONLY_64_BITS)
         return int(digits)
 
     decoder = json.JSONDecoder(

@@ -101,7 +101,7 @@ def read_stream(text: str, source: str, *, first_line: int = 0, most_nodes: int 
 
 
 def _refusal(error: Exception, text: str, source: str, first_line: int) -> Unreadable:
-    """Return the error with its line, which libyaml does not tell for unprintable characters."""
+    """Return the error with its line, which libyaml does not report for unprintable characters."""
     if found := _UNPRINTABLE.search(text):
         before = text[: found.start()]
         what = f"the character U+{ord(found[0]):04X} is not allowed in YAML"

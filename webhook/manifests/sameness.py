@@ -2,33 +2,11 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from typing import Any
 
-
-class Numbers:
-    """Numbers JSON values: equal values get the same number. Each value is read once.
-
-    1 and 1.0 are equal, 1 and true are not.
-    """
-
-    def __init__(self) -> None:
-        self._numbers: dict[Any, int] = {}
-        self._read: dict[int, tuple[int, Any]] = {}  # by id; holds the value, so that no other can get its id
-
-    def of(self, value: Any) -> int:
-        if not isinstance(value, dict | list):
-            return self._number(("scalar", isinstance(value, bool), value))
-        if id(value) not in self._read:
-            if isinstance(value, dict):
-                number = self._number(("object", frozenset((key, self.of(child)) for key, child in value.items())))
-            else:
-                number = self._number(("list", *map(self.of, value)))
-            self._read[id(value)] = number, value
-        return self._read[id(value)][0]
-
-    def _number(self, key: Any) -> int:
-        return self._numbers.setdefault(key, len(self._numbers))
+_canonical = json.JSONEncoder(sort_keys=True).encode
 
 
 def same(one: Any, other: Any) -> bool:
@@ -45,15 +23,13 @@ def same(one: Any, other: Any) -> bool:
     return bool(one == other) and (kind is bool) is (type(other) is bool)
 
 
-def align(old: list[Any], new: list[Any], numbers: Numbers | None = None) -> list[int | None]:
+def align(old: list[Any], new: list[Any]) -> list[int | None]:
     """Return the new index of each old item, in rising order; None for a removed one.
 
     Items match by the name that Kubernetes merges by, or by their value: first the unique ones, then their neighbors.
     Items that are left in between count as changed in place.
     """
-    numbers = numbers or Numbers()
-    before = [_identity(item, numbers) for item in old]
-    after = [_identity(item, numbers) for item in new]
+    before, after = list(map(_identity, old)), list(map(_identity, new))
     counts, new_counts = Counter(before), Counter(after)
     places = {identity: index for index, identity in enumerate(after) if new_counts[identity] == 1}
     found: list[int | None] = [None] * len(old)
@@ -82,9 +58,9 @@ def align(old: list[Any], new: list[Any], numbers: Numbers | None = None) -> lis
     return found
 
 
-def _identity(item: Any, numbers: Numbers) -> Any:
+def _identity(item: Any) -> str | tuple[str, str]:
     name = _name(item)
-    return numbers.of(item) if name is None else (str(item.get("kind")), name)
+    return _canonical(item) if name is None else (str(item.get("kind")), name)
 
 
 def _name(item: Any) -> str | None:

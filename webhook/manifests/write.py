@@ -14,62 +14,34 @@ _SIMPLE_KEY_LIMIT = 128
 
 def block_lines(value: Any, indent: int, step: int = 0) -> list[str]:
     """Return the lines of a value at column `indent`. step: how far sequences are indented below their key."""
-    lines: list[str] = []
-    if not _add_below(lines, value, indent, indent, step):
-        lines.append(" " * indent + _inline(value))
+    if not _is_block(value):
+        return [" " * indent + _inline(value)]
+    lines = []
+    if isinstance(value, dict):
+        for key, child in value.items():
+            lines += entry_lines(key, child, indent, step)
+    else:
+        for child in value:
+            lines += item_lines(child, indent, step)
     return lines
 
 
 def entry_lines(key: str, value: Any, indent: int, step: int = 0) -> list[str]:
     """Return the lines of `key: value` in a block mapping at column `indent`."""
-    lines: list[str] = []
-    _add_entry(lines, key, value, indent, step)
-    return lines
+    name, pad = render_text(key), " " * indent
+    above, head = ([f"{pad}? {name}"], f"{pad}:") if len(name) > _SIMPLE_KEY_LIMIT else ([], f"{pad}{name}:")
+    if not _is_block(value):
+        return above + _scalar_lines(head, value, indent)
+    return [*above, head, *block_lines(value, indent + (INDENT if isinstance(value, dict) else step), step)]
 
 
 def item_lines(value: Any, indent: int, step: int = 0) -> list[str]:
     """Return the lines of `- value` in a block sequence at column `indent`."""
-    lines: list[str] = []
-    _add_item(lines, value, indent, step)
-    return lines
-
-
-def _add_below(lines: list[str], value: Any, indent: int, dashes: int, step: int) -> bool:
-    """Add the entries of an object at column `indent`, or the items of a list at column `dashes`.
-
-    Return False for everything else, which stands on the line of its key.
-    """
-    if not value or not isinstance(value, _NESTED):
-        return False
-    if isinstance(value, dict):
-        for key, child in value.items():
-            _add_entry(lines, key, child, indent, step)
-    else:
-        for child in value:
-            _add_item(lines, child, dashes, step)
-    return True
-
-
-def _add_entry(lines: list[str], key: str, value: Any, indent: int, step: int) -> None:
-    name, pad = render_text(key), " " * indent
-    if len(name) > _SIMPLE_KEY_LIMIT:
-        lines.append(f"{pad}? {name}")
-        name = ""
-    if isinstance(value, str) and "\n" not in value:  # by far the most
-        lines.append(f"{pad}{name}: {render_text(value)}")
-    elif isinstance(value, _NESTED) and value:
-        lines.append(f"{pad}{name}:")
-        _add_below(lines, value, indent + INDENT, indent + step, step)
-    else:
-        _add_scalar(lines, f"{pad}{name}:", value, indent)
-
-
-def _add_item(lines: list[str], value: Any, indent: int, step: int) -> None:
-    first = len(lines)
-    if _add_below(lines, value, indent + INDENT, indent + INDENT, step):
-        lines[first] = f"{' ' * indent}- {lines[first][indent + INDENT :]}"
-    else:
-        _add_scalar(lines, " " * indent + "-", value, indent)
+    dash = " " * indent + "-"
+    if not _is_block(value):
+        return _scalar_lines(dash, value, indent)
+    first, *rest = block_lines(value, indent + INDENT, step)
+    return [f"{dash} {first[indent + INDENT :]}", *rest]
 
 
 def flow_text(value: Any) -> str:
@@ -87,15 +59,16 @@ def flow_entry(key: str, value: Any) -> str:
     return f"{'? ' if len(name) > _SIMPLE_KEY_LIMIT else ''}{name}: {flow_text(value)}"
 
 
-def _add_scalar(lines: list[str], head: str, value: Any, indent: int) -> None:
+def _is_block(value: Any) -> bool:
+    return isinstance(value, _NESTED) and bool(value)
+
+
+def _scalar_lines(head: str, value: Any, indent: int) -> list[str]:
     block = literal_lines(value) if isinstance(value, str) and "\n" in value else None
     if block is None:
-        lines.append(f"{head} {_inline(value)}")
-        return
+        return [f"{head} {_inline(value)}"]
     header, texts = block
-    pad = " " * (indent + INDENT)
-    lines.append(f"{head} {header}")
-    lines += (pad + text if text else "" for text in texts)
+    return [f"{head} {header}", *(text and " " * (indent + INDENT) + text for text in texts)]
 
 
 def _inline(value: Any) -> str:

@@ -11,7 +11,7 @@ from webhook.controller.rings import service
 from webhook.objects.raw import mapping
 
 CONTROLLERS = tuple(f"habitat.sh/{part}-controller" for part in ("ring", "follow", "injection", "certificate"))
-"""Who reports the Events that the page shows, as webhook/controller/ names itself."""
+"""The reportingComponent of the Events that the page shows, as in webhook/controller/."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,8 +42,8 @@ def action(raw: Mapping[str, Any]) -> Action:
     )
 
 
-def once(actions: Iterable[Action]) -> list[Action]:
-    """Return the newest first. The controller tells some things on the ring's Service and on the owners of its pods."""
+def newest_first(actions: Iterable[Action]) -> list[Action]:
+    """Return each action once. The controller reports some both on the ring's Service and on the owners of its pods."""
     found: dict[tuple[str, str], Action] = {}
     for each in sorted(actions, key=lambda a: (bool(a.ring), a.at)):
         found[each.reason, each.note] = each

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from webhook.manifests.nodes import Node, key_of, value_of
-from webhook.manifests.sameness import Numbers, align
+from webhook.manifests.sameness import align
 
 _SOURCE = "the result"
 _KEYED = ("labels", "annotations")
@@ -32,11 +32,8 @@ class Added:
 
 
 class AddedLines:
-    """Finds new values in a text."""
-
     def __init__(self, text: str) -> None:
         self._starts = [0, *(index + 1 for index, character in enumerate(text) if character == "\n")]
-        self._numbers = Numbers()
 
     def added(self, old: Any, node: Node, place: str = "") -> Iterator[Added]:
         """Yield the values that a node of the text has and the old value does not."""
@@ -63,7 +60,7 @@ class AddedLines:
 
     def _list(self, old: list[Any], node: Node, place: str) -> Iterator[Added]:
         new = value_of(node, _SOURCE, [])
-        before = dict(zip(align(old, new, self._numbers), old, strict=True))
+        before = dict(zip(align(old, new), old, strict=True))
         for index, item in enumerate(node.items):
             if index in before:
                 yield from self.added(before[index], item, place)

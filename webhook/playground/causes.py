@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
 
 from webhook.annotations.consistency import config_variable
 from webhook.annotations.options import BY_NAME, FLAGGED, INJECTED, PREFIX, SECRETS
@@ -116,7 +115,6 @@ class Causes:
         self._said = {value.option: value for value in values(spec)}
 
     def of(self, added: Added) -> InjectionCause:
-        """Return the cause of an injected value."""
         name = _name(added)
         if name in _OTHERS:
             return _OTHERS[name]
@@ -144,7 +142,7 @@ class Causes:
 
 def _name(added: Added) -> str:
     """Return the name of an injected value: the flag, the name, the key, or the field."""
-    value: Any = added.value
+    value = added.value
     if isinstance(value, str) and added.place == "args":
         return value.partition("=")[0]
     if isinstance(value, dict) and isinstance(value.get("name"), str):

@@ -1,4 +1,4 @@
-"""Say how a pod of a ring is, why, and which command to run next. Pure."""
+"""Describe the state of a pod in a ring, its cause, and the command to run next. Pure."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _WORDS = {
     State.NOT_INJECTED: "It has the label of the ring, but no Supervisor.",
 }
 _UNREADY_WORDS = "Its Supervisor runs, but the pod is not ready."
-_PATIENCE = "Nothing is known to be wrong: a new pod needs a moment."
+_NOTHING_WRONG = "Nothing is known to be wrong: a new pod needs a moment."
 
 UNREADY = "not ready"
 """The state of a pod whose Supervisor runs."""
@@ -36,7 +36,7 @@ def member_json(pod: PodStatus, findings: Sequence[Finding]) -> dict[str, Any]:
     errors = [f for f in findings if f.kind.severity is Severity.ERROR]
     unready = state_of(pod) == UNREADY
     waits = unready or pod.state in (State.RESTARTING, State.STARTING, State.WAITS_FOR_KEY)
-    said = [_UNREADY_WORDS if unready else _WORDS[pod.state], *([_PATIENCE] if waits and not findings else [])]
+    said = [_UNREADY_WORDS if unready else _WORDS[pod.state], *([_NOTHING_WRONG] if waits and not findings else [])]
     return {
         "id": full_name(m),
         "look": "going" if pod.state is State.GOING else "error" if errors else "waiting" if waits else "ready",
@@ -55,7 +55,7 @@ def state_of(pod: PodStatus) -> str:
 
 
 def command(pod: PodStatus, findings: Sequence[Finding], container: Container | None, program: str) -> str:
-    """Return the command that tells more about a pod. container: None if the pod is ready."""
+    """Return the command that shows more about a pod. container: None if the pod is ready."""
     m = pod.member
     if any(finding.advice.startswith(BY_CONTROLLER) for finding in findings):
         return f"{program} check"

@@ -1,4 +1,4 @@
-"""Serve the playground: its page, examples, and previews."""
+"""Serve the playground with its examples and previews, alone or beside the dashboard."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import orjson
 from webhook.admission.budget import Budget, OverBudgetError
 from webhook.annotations.options import REGISTRY
 from webhook.annotations.situation import DOCS_URL
+from webhook.playground.feed import Feed
 from webhook.playground.preview import PreviewRequest, preview
 from webhook.playground.review import Ask
 from webhook.playground.web import application, json_answer
@@ -28,16 +29,19 @@ def page(ask: Ask, budget: Budget) -> flask.Flask:
     return app
 
 
+def dashboard(feed: Feed, ask: Ask, budget: Budget) -> flask.Flask:
+    """Return the application that shows the rings of a feed, and the playground beside them."""
+    app = application()
+    add_page(app, "/playground", ask, budget)
+    app.add_url_rule("/", "index", lambda: app.send_static_file("rings.html"))
+    app.add_url_rule("/rings", "rings", lambda: flask.Response(feed.follow(), content_type="text/event-stream"))
+    return app
+
+
 def add_page(app: flask.Flask, path: str, ask: Ask, budget: Budget) -> None:
     """Serve the page at a path of an application."""
-
-    @app.get(path)
-    def playground() -> flask.Response:
-        return app.send_static_file("index.html")
-
-    @app.get("/start")
-    def start() -> flask.Response:
-        return json_answer(_START)
+    app.add_url_rule(path, "playground", lambda: app.send_static_file("index.html"))
+    app.add_url_rule("/start", "start", lambda: json_answer(_START))
 
     @app.post("/preview")
     def answer() -> flask.Response:

@@ -18,7 +18,7 @@ from webhook.controller.rings.pods import Member, full_name, short_name
 from webhook.diagnosis.findings import as_json
 from webhook.diagnosis.rings.report import KeyStatus, PodStatus, Presence, RingReport, RingStatus, State
 from webhook.diagnosis.rings.startup import Container
-from webhook.playground.actions import Action, once
+from webhook.playground.actions import Action, newest_first
 from webhook.playground.members import command, labels, member_json, state_of
 from webhook.runtime.findings import Finding, Severity, counted
 
@@ -31,7 +31,7 @@ NO_SERVICE = "not injected"
 
 _OPEN = "no leader, the election is open"
 _UNKNOWN = "leader not known"
-"""No Supervisor has told the controller."""
+"""No Supervisor has reported a leader to the controller."""
 
 _ACTIONS = 12
 _ACTIONS_OF_A_RING = 8
@@ -46,7 +46,7 @@ class Outage:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Surroundings:
+class PageContext:
     """What the page shows beside the rings.
 
     cluster: how the user knows it. program: how the command line was called. connection: the options that lead commands
@@ -64,9 +64,9 @@ class Surroundings:
     containers: Mapping[str, Container]
 
 
-def picture(report: RingReport, around: Surroundings, outage: Outage | None) -> dict[str, bytes]:
+def picture(report: RingReport, around: PageContext, outage: Outage | None) -> dict[str, bytes]:
     """Return the parts of the picture in JSON, by name."""
-    actions = once(around.actions or ())
+    actions = newest_first(around.actions or ())
     by_ring = defaultdict(list)
     for action in actions if len(actions) > _ACTIONS else ():  # otherwise, all of them are beside the rings
         by_ring[action.ring].append(action)
@@ -94,10 +94,10 @@ def _id(status: RingStatus) -> str:
     return f"{status.ring.namespace}/{status.ring.name}"
 
 
-def _ring(status: RingStatus, around: Surroundings, actions: Sequence[Action]) -> dict[str, Any]:
+def _ring(status: RingStatus, around: PageContext, actions: Sequence[Action]) -> dict[str, Any]:
     present = [p.member for p in status.pods if p.state not in (State.GOING, State.NOT_INJECTED)]
     about = _by_pod(status.findings)
-    peers = {uid: [full_name(other) for other in others] for uid, others in status.graph.told.items()}
+    peers = {uid: [full_name(other) for other in others] for uid, others in status.graph.peers.items()}
     return {
         "name": status.ring.name,
         "namespace": status.ring.namespace,
@@ -113,7 +113,7 @@ def _ring(status: RingStatus, around: Surroundings, actions: Sequence[Action]) -
     }
 
 
-def _outside(report: RingReport, around: Surroundings) -> dict[str, Any]:
+def _outside(report: RingReport, around: PageContext) -> dict[str, Any]:
     about = _by_pod(report.findings)
     return {
         "name": "Pods in no ring",
@@ -151,7 +151,7 @@ def _group(
     name: str,
     pods: Sequence[PodStatus],
     about: Mapping[str, Sequence[Finding]],
-    around: Surroundings,
+    around: PageContext,
     peers: Mapping[str, Sequence[str]],
 ) -> dict[str, Any]:
     members = []

@@ -14,17 +14,16 @@ import orjson
 from webhook.annotations.options import DEFAULT_PREFIX, PREFIX
 from webhook.inject import inject
 from webhook.inject.decide import INJECTION_LABEL
-from webhook.manifests.edit import rewrite, write_anew
+from webhook.manifests.edit import edited, write_anew
 from webhook.manifests.jsonstream import is_json_object
 from webhook.manifests.nodes import Node, Part, read_stream, value_of
 from webhook.manifests.unreadable import Unreadable
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject, descend, objects, replaced
-from webhook.playground import kubectl
 from webhook.playground.added import AddedLines
 from webhook.playground.causes import ANNOTATED, Causes, InjectionCause
 from webhook.playground.places import locate, mentioned, steps
-from webhook.playground.review import Ask, Reviewed, review, unreadable
+from webhook.playground.review import Ask, Reviewed, created_line, review, unreadable
 from webhook.playground.server import ReviewFailedError, World
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError
@@ -32,7 +31,7 @@ from webhook.policy.reader import PolicyError
 MANIFEST, POLICY = "workload", "policy"
 _DEFAULT = "default"
 _NEXT_JSON = re.compile(r"(?<=\})(\s*\n)(?=\{)")
-"""Between two JSON documents. A separator on the same line keeps the numbers of the lines."""
+"""Between two JSON documents, where kubectl needs no `---`. A separator on the same line keeps the line numbers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +103,7 @@ def preview(request: PreviewRequest, ask: Ask) -> Preview:
     made = Preview()
     policy = _policy(request.policy, made)
     try:
-        parts = _parts(request.manifest)
+        parts = read_stream(_NEXT_JSON.sub(r"\1--- ", request.manifest), MANIFEST)
         values = [value_of(part.root, MANIFEST, []) if part.root else None for part in parts]
     except Unreadable as error:
         text = f"{error.what}; {error.advice}" if error.advice else error.what
@@ -120,11 +119,6 @@ def preview(request: PreviewRequest, ask: Ask) -> Preview:
     for part, value in zip(parts, values, strict=True):
         made.text += part.text if part.root is None or value is None else reviewer.document(part, part.root, value)
     return made
-
-
-def _parts(manifest: str) -> list[Part]:
-    """Read the documents. Like kubectl, accept JSON documents without `---` between them."""
-    return read_stream(_NEXT_JSON.sub(r"\1--- ", manifest), MANIFEST)
 
 
 def _is_namespace(found: KubeObject) -> bool:
@@ -165,12 +159,12 @@ class _Reviewer:
             elif refused := unreadable(found):
                 self._add(refused, found, locate(root, found.path)[1])
             elif found.template_path is None:
-                self._made.said.append(kubectl.created(found))
+                self._made.said.append(created_line(found))
             elif (template := self._template(found, locate(root, found.path)[1])) is not None:
                 templates.append((found, template))
         new = replaced(value, (((*found.path, *(found.template_path or ())), made) for found, made in templates))
         is_json = is_json_object(part.text[root.start - part.offset :])
-        text = write_anew(part, new) if templates and is_json else rewrite(part, value, new)
+        text = (None if templates and is_json else edited(part, value, new)) or write_anew(part, new)
         if templates:
             self._explain(root, text, [found for found, _ in templates])
         return text

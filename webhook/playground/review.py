@@ -14,7 +14,6 @@ from webhook.annotations.shape import problems_of
 from webhook.inject.patch import rehearse
 from webhook.inject.reasons import Reason
 from webhook.objects.workloads import KubeObject, Path
-from webhook.playground import kubectl
 from webhook.playground.pods import created, without_additions
 from webhook.playground.server import TimedResponse, World
 
@@ -48,7 +47,7 @@ class Reviewed:
 
 
 def unreadable(found: KubeObject) -> Reviewed | None:
-    """Return the answer about an object whose fields have wrong types, or None. No webhook is asked about it."""
+    """Return the answer about an object whose fields have wrong types, or None. No webhook is called for it."""
     parts: dict[Path, Any] = {(): {"metadata": found.value.get("metadata")}}
     if found.template_path is not None:
         parts[found.template_path] = found.template
@@ -56,7 +55,7 @@ def unreadable(found: KubeObject) -> Reviewed | None:
     if not problems:
         return None
     status = denial(found.kind, found.name, "", [(p.field, f"{p.what}; {p.allowed}") for p in problems])
-    made = Reviewed(said=[kubectl.refused(status)])
+    made = Reviewed(said=[_refused_line(status)])
     _refuse(made, found, status, "")
     return made
 
@@ -69,7 +68,7 @@ def review(found: KubeObject, world: World, ask: Ask) -> Reviewed:
         made.said += (f"Warning: {text}" for text in made.warnings)
         if not answer["allowed"]:
             _refuse(made, found, answer["status"], "")
-            made.said.append(kubectl.refused(answer["status"]))
+            made.said.append(_refused_line(answer["status"]))
             return made
     pod = created(found, world.namespace.name)
     answer = _answer(made, ask("/mutate", pod, world))
@@ -77,9 +76,9 @@ def review(found: KubeObject, world: World, ask: Ask) -> Reviewed:
         made.said += (f"Warning: {text}" for text in made.warnings)
     if not answer["allowed"]:
         _refuse(made, found, answer["status"], "".join(f"{step}." for step in found.template_path or ()))
-        made.said.append(kubectl.created(found) if found.template_path else kubectl.refused(answer["status"]))
+        made.said.append(created_line(found) if found.template_path else _refused_line(answer["status"]))
         return made
-    made.said.append(kubectl.created(found))
+    made.said.append(created_line(found))
     audit = answer["auditAnnotations"]
     reason = _REASONS[audit["reason"]]
     if "patch" in answer:
@@ -89,6 +88,21 @@ def review(found: KubeObject, world: World, ask: Ask) -> Reviewed:
     else:
         made.summary = f"{found.label} is not injected. {reason.sentence} {reason.advice}".rstrip()
     return made
+
+
+def created_line(found: KubeObject) -> str:
+    """Return what `kubectl apply` prints about a created object."""
+    resource = ".".join(filter(None, (found.kind.lower(), found.group)))
+    return f"{resource}/{found.name} created"
+
+
+def _refused_line(status: Mapping[str, Any]) -> str:
+    details = status.get("details")
+    if not details:
+        return f"Error from server ({status['reason']}): {status['message']}"
+    causes = [f"{cause['field']}: {cause['message']}" for cause in details["causes"]]
+    text = causes[0] if len(causes) == 1 else "".join(f"\n* {cause}" for cause in causes)
+    return f'The {details["kind"]} "{details["name"]}" is invalid: {text}'
 
 
 def _answer(made: Reviewed, answer: TimedResponse) -> dict[str, Any]:

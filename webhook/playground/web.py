@@ -48,5 +48,4 @@ def application() -> flask.Flask:
 
 
 def json_answer(value: Any, status: int = 200) -> flask.Response:
-    """Return a response in JSON."""
     return flask.Response(orjson.dumps(value), status, content_type="application/json")

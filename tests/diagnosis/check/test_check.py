@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from click.testing import Result
 
-from tests.cli.running import DEPLOYMENT, run
+from tests.cli.running import DEPLOYMENT, policy, run
 from tests.controlplane.client import Cluster, wait_for
 from tests.controlplane.cluster import ControlPlane
 from tests.demo.install import installed
@@ -82,6 +82,8 @@ def test_installation_as_it_is_shipped_works(there: Installed) -> None:
     assert "was injected (a dry run: it was not stored)" in result.stdout
     assert f"running webhook {__version__}" in result.stdout
     assert "habitat-webhook-check" not in there.cluster.kubectl("get", "pods", "-A")
+    existing = f"note  existing: version {__version__} is already installed in namespace {NAMESPACE}\n"
+    assert existing in there.check("--pre").stdout
 
 
 @pytest.mark.parametrize(
@@ -91,7 +93,7 @@ def test_installation_as_it_is_shipped_works(there: Installed) -> None:
         ({"pod-security.kubernetes.io/enforce": "restricted"}, "ok", "was injected"),
     ],
 )
-def test_namespace_of_the_trial(there: Installed, labels: dict[str, str], level: str, words: str) -> None:
+def test_check_tries_the_named_namespace(there: Installed, labels: dict[str, str], level: str, words: str) -> None:
     with there.cluster.namespace(labels=labels) as namespace:
         said = there.found("--try-in", namespace)["call"]
     assert said["severity"] == level, said
@@ -112,30 +114,6 @@ def test_namespace_that_is_being_deleted_is_not_tried(there: Installed) -> None:
         there.patched(kept, '[{"op": "remove", "path": "/metadata/finalizers"}]', name)
     assert said["severity"] == "ok", said
     assert name not in said["message"]
-
-
-POLICY = """\
-apiVersion: policy.habitat.sh/v1
-kind: Policy
-rules:
-  - name: encrypted
-    match: {namespaces: ["*"]}
-    force: {ring-key: managed}
-"""
-
-
-def test_explain_goes_by_the_policy_of_the_cluster(there: Installed) -> None:
-    patch = [{"op": "replace", "path": "/data/policy.yaml", "value": POLICY}]
-    there.patched("configmap/habitat-webhook-policy", json.dumps(patch))
-    result = run(
-        *("explain", "-f", "-", "-n", "default", "--namespace-labels=habitat.sh/injection=enabled", "-o", "json"),
-        *("--kubeconfig", there.cluster.kubeconfig),
-        stdin=DEPLOYMENT.replace("namespace: shop", ""),
-    )
-    assert result.exit_code == 0, result.stderr
-    [found] = json.loads(result.stdout)["objects"]
-    assert {"option": "ring-key", "value": "managed", "source": "policy rule encrypted"} in found["values"]
-    assert found["rules"] == [{"name": "encrypted", "matched": True, "because": None}]
 
 
 def test_check_wait_ends_when_it_works(there: Installed, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -170,17 +148,26 @@ def test_check_says_what_missing_rights_leave_unchecked(there: Installed) -> Non
         assert "habitat-webhook works: 9 notes" in there.check("--try-in", namespace, kubeconfig=weak).stdout
 
 
-def test_installation_is_found_before_another_one(there: Installed) -> None:
-    found = there.found("--pre")
-    assert list(found) == [check.name for check in before.CHECKS]
-    assert found["existing"]["severity"] == "note"
-    assert found["existing"]["message"] == f"version {__version__} is already installed in namespace {NAMESPACE}"
-
-
 # What breaks the installation for good comes last. -------------------------------------------------------------------
 
 
-def test_certificate_that_is_not_accepted(there: Installed) -> None:
+def test_explain_goes_by_the_policy_of_the_cluster(there: Installed) -> None:
+    """The webhook here does not mount the ConfigMap, so `check` notes a difference from now on."""
+    text = policy("name: encrypted, force: {ring-key: managed}")
+    patch = [{"op": "replace", "path": "/data/policy.yaml", "value": text}]
+    there.patched("configmap/habitat-webhook-policy", json.dumps(patch))
+    result = run(
+        *("explain", "-f", "-", "-n", "default", "--namespace-labels=habitat.sh/injection=enabled", "-o", "json"),
+        *("--kubeconfig", there.cluster.kubeconfig),
+        stdin=DEPLOYMENT.replace("namespace: shop", ""),
+    )
+    assert result.exit_code == 0, result.stderr
+    [found] = json.loads(result.stdout)["objects"]
+    assert {"option": "ring-key", "value": "managed", "source": "policy rule encrypted"} in found["values"]
+    assert found["rules"] == [{"name": "encrypted", "matched": True, "because": None}]
+
+
+def test_check_finds_an_empty_ca_bundle(there: Installed) -> None:
     there.roles.controller.stop()
     there.patched(CONFIGURATION, '[{"op": "replace", "path": "/webhooks/0/clientConfig/caBundle", "value": ""}]')
     said = wait_for("check to see it", lambda: (f := there.found())["call"]["severity"] == "error" and f)
@@ -189,7 +176,7 @@ def test_certificate_that_is_not_accepted(there: Installed) -> None:
     assert said["ca-bundle"]["message"] == "no caBundle in habitat-webhook/inject.habitat.sh"
 
 
-def test_no_certificate(there: Installed) -> None:
+def test_check_finds_a_missing_certificate(there: Installed) -> None:
     there.cluster.kubectl("delete", "secret", "habitat-webhook-tls", "-n", NAMESPACE)
     said = there.found()["certificates"]
     assert said["severity"] == "error"

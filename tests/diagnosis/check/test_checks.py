@@ -9,7 +9,8 @@ from typing import Any, cast
 
 import pytest
 
-from tests.cli.api import Api
+from tests.cli import running
+from tests.cli.api import Api, installed
 from tests.controller.certificates.world import TLS, Kept, World
 from tests.support.manifests import install
 from webhook import __version__
@@ -24,32 +25,21 @@ from webhook.runtime.build import commit, named
 
 def answer(check: Check, **read: Any) -> str:
     """Severity and message. read: what differs from an installation that works."""
-    usual = {"admission": deployment(), "controller": deployment(), "entries": shipped(), "namespace": "hab"}
+    usual = {"admission": installed(), "controller": installed(), "entries": shipped(), "namespace": "hab"}
     seen = SimpleNamespace(**{"client": SimpleNamespace(url="it"), **usual, **read})
     result = check.answer(cast("ClusterSnapshot", seen))
     return f"{result.severity.value}: {result.message}"
 
 
-def deployment(*args: str, replicas: int = 2, image: str = "") -> dict[str, Any]:
-    container = {"args": list(args), "image": image, "volumeMounts": [{"name": "v", "mountPath": "/etc"}]}
-    pod = {"containers": [container], "volumes": [{"name": "v", "configMap": {"name": "rules"}}]}
-    return {
-        "metadata": {"name": "hab", "labels": {"app.kubernetes.io/version": "0.2.0-dev"}},
-        "spec": {"replicas": replicas, "template": {"spec": pod}},
-        "status": {"readyReplicas": replicas},
-    }
-
-
 def policy(rule: str) -> dict[str, Any]:
-    text = f"apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules:\n- {{name: a, {rule}}}\n".encode()
-    return {"admission": deployment("--policy=/etc/p.yaml"), "policy": text}
+    return {"admission": installed("--policy=/etc/p.yaml"), "policy": running.policy(f"name: a, {rule}").encode()}
 
 
 def guarded(args: str, more: str = "", unbound: str = "") -> dict[str, Any]:
     """A controller with these arguments, and admission policies that are named like it."""
     names = [f"hab-{what}" for what in f"pods services secrets {more}".split()]
     found = [{"metadata": {"name": name}, "spec": {"policyName": name != unbound and name}} for name in names]
-    return {"controller": deployment(*args.split()), "client": SimpleNamespace(list=lambda *_, **__: [(found, "")])}
+    return {"controller": installed(*args.split()), "client": SimpleNamespace(list=lambda *_, **__: [(found, "")])}
 
 
 RULES, FORCE = "ConfigMap hab/rules, key p.yaml", "force: {ring-key: managed}"
@@ -62,10 +52,10 @@ CASES = [
     (checks.clock, {"skew": -6.0}, "note: this machine's clock is 6 s behind the API server's"),
     (checks.clock, {"skew": 400.0}, "error: "),
     (checks.webhooks, {"entries": [e for e in shipped() if not e.mutating]}, "error: "),
-    (checks.replicas, {"admission": deployment(replicas=1)}, "ok: "),
-    (checks.replicas, {"admission": deployment(replicas=0)}, "error: "),
+    (checks.replicas, {"admission": installed(replicas=1)}, "ok: "),
+    (checks.replicas, {"admission": installed(replicas=0)}, "error: "),
     (checks.replicas, {"controller": None}, "note: "),
-    (checks.failure_policy, {"admission": deployment(replicas=1)}, "note: failurePolicy Fail with one replica"),
+    (checks.failure_policy, {"admission": installed(replicas=1)}, "note: failurePolicy Fail with one replica"),
     (checks.failure_policy, {"entries": [*shipped(), replace(shipped()[0], fails=False)]}, "note: failurePolicy Ig"),
     (checks.failure_policy, {"entries": []}, "note: not checked"),
     (checks.admission_policies, {"controller": None}, "note: "),
@@ -92,7 +82,7 @@ def test_check_judges_what_was_read(check: Check, read: dict[str, Any], expected
 @pytest.mark.parametrize(("end", "image"), [(":mine", ", image mine"), ("@sha256:0123", "")])
 @pytest.mark.parametrize(("agrees", "severity"), [(True, "ok"), (None, "ok"), (False, "note")])
 def test_versions_differ_only_if_the_injections_do(end: str, image: str, agrees: bool | None, severity: str) -> None:
-    admission = deployment(image=f"registry.example.com:5000/habitat-webhook{end}")
+    admission = installed(image=f"registry.example.com:5000/habitat-webhook{end}")
     said = answer(checks.versions, admission=admission, trial=SimpleNamespace(build="1 (abc)"), agrees=agrees)
     own = named(__version__, commit())
     assert said == f"{severity}: command line {own}, manifests 0.2.0.dev0{image}, running webhook 1 (abc)"
@@ -112,7 +102,7 @@ def test_certificate_of_another_program_must_exist_and_be_valid() -> None:
 
 
 def test_check_misses_the_config_map_of_the_policy_and_reads_only_our_webhooks(api: Api) -> None:
-    api["deployments"] = [deployment("--policy=/etc/p.yaml")]
+    api["deployments"] = [installed("--policy=/etc/p.yaml")]
     assert "rules, key p.yaml is missing: new pods of the webhook wait for it" in api.run("check").stdout
     first = next(query for path, query in api.asked if path.endswith("/mutatingwebhookconfigurations"))
     assert first["labelSelector"] == "app.kubernetes.io/name=habitat-webhook"

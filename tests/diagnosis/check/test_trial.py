@@ -2,28 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any, cast
-
 import pytest
 
+from tests.cli.api import Api
+from webhook.cli.installation import connected
 from webhook.diagnosis.check.seen import ClusterSnapshot
-from webhook.diagnosis.check.trial import Ended, carry_out
+from webhook.diagnosis.check.trial import Ended, carry_out, pod
 from webhook.inject import EngineSettings, Situation, apply, inject
-from webhook.kube.client import Client
-from webhook.kube.errors import ApiError
 from webhook.runtime import build
 
 _FAILED = 'Internal error occurred: failed calling webhook "{}": failed to call webhook: Post "https://x": EOF'
 _DENIED = 'admission webhook "{}" denied the request: {}'
-
-
-class Refusing:
-    def __init__(self, message: str) -> None:
-        self.message = message
-
-    def create(self, _path: str, _body: object, *, dry_run: bool) -> None:
-        assert dry_run
-        raise ApiError(500, "InternalError", self.message)
 
 
 @pytest.mark.parametrize(
@@ -36,24 +25,11 @@ class Refusing:
         (_DENIED.format("other.example.com", "no"), Ended.NOT_ALLOWED),
     ],
 )
-def test_only_calls_of_our_webhook_count_as_failed(message: str, ended: Ended) -> None:
-    assert carry_out(cast("Client", Refusing(message)), "shop").ended is ended
-
-
-class Injecting:
-    """Answers as an API server whose webhook was built from another commit."""
-
-    def __init__(self, **settings: str) -> None:
-        self._settings = EngineSettings(shared_rings=None, version="0.1.0", commit=THEIRS, **settings)
-
-    def create(self, _path: str, body: dict[str, Any], *, dry_run: bool) -> dict[str, Any]:
-        assert dry_run
-        situation = Situation(namespace="shop", settings=self._settings)
-        return apply(body, inject(body, situation).operations)
-
-    def get(self, _path: str, *, metadata_only: bool) -> dict[str, Any]:
-        assert metadata_only
-        return {"metadata": {"name": "shop"}}
+def test_trial_is_a_dry_run_that_fails_only_by_our_webhook(api: Api, message: str, ended: Ended) -> None:
+    api["pods"] = 500, message
+    with connected(api.kubeconfig, "") as client:
+        assert carry_out(client, "shop").ended is ended
+    assert api.asked[0][1]["dryRun"] == "All"
 
 
 THEIRS = "ba9876543210"
@@ -68,10 +44,12 @@ THEIRS = "ba9876543210"
     ],
 )
 def test_builds_agree_if_they_are_the_same_or_inject_the_same(
-    settings: dict[str, str], own: str, agrees: bool, monkeypatch: pytest.MonkeyPatch
+    settings: dict[str, str], own: str, agrees: bool, api: Api, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(build, "commit", lambda: own)
-    seen = ClusterSnapshot(cast("Client", Injecting(**settings)), "", "shop")
-    seen.admission = None
-    assert seen.agrees is agrees
+    theirs = EngineSettings(shared_rings=None, version="0.1.0", commit=THEIRS, **settings)
+    api["pods"] = apply(pod(), inject(pod(), Situation(namespace="shop", settings=theirs)).operations)
+    with connected(api.kubeconfig, "") as client:
+        seen = ClusterSnapshot(client, "", "shop")
+        assert seen.agrees is agrees
     assert seen.trial.build == f"0.1.0 ({THEIRS})"

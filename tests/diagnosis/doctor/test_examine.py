@@ -9,10 +9,14 @@ from typing import Any, cast
 
 import pytest
 
-from webhook.annotations.options import INJECTED
+from tests.support.ring_pods import injected_pod
+from webhook.annotations.options import CONFIG_GENERATION, INJECTED, PEERS
+from webhook.controller.rings.pods import DELETION_COST
 from webhook.diagnosis.check.trial import Trial
 from webhook.diagnosis.doctor.examine import Examiner
+from webhook.diagnosis.explain.explanation import current
 from webhook.diagnosis.explain.surroundings import UNKNOWN
+from webhook.inject.membership import LEADER_LABEL
 from webhook.inject.record import checksums
 from webhook.objects.namespaces import Namespace
 from webhook.runtime import build
@@ -39,36 +43,37 @@ def earlier(*, otherwise: bool = False, commit: str = "", **annotations: str) ->
     return pod
 
 
-def found(pod: dict[str, Any], *, agrees: bool | None = True, running: str = "0.2.0 (abc)") -> tuple[list[str], int]:
+CHANGED = {"habitat.sh/group": "green"}
+CASES = {
+    "injected alike": (earlier(), True, "0.2.0", []),
+    "injected otherwise": (earlier(otherwise=True), True, "0.2.0", ["OtherVersion"]),
+    "injected otherwise, by the webhook that runs": (earlier(otherwise=True), True, "0.1.0", []),
+    "other settings": (earlier(**CHANGED), True, "0.2.0", ["Stale"]),
+    "the webhook differs from this program": (earlier(**CHANGED), False, "0.2.0", []),
+    "no test pod": (earlier(**CHANGED), None, "0.2.0", []),
+    "no test pod, injected by this build": (earlier(commit=OURS, **CHANGED), None, "0.2.0", ["Stale"]),
+}
+
+
+@pytest.mark.parametrize(("pod", "agrees", "running", "codes"), CASES.values(), ids=CASES)
+def test_examiner_compares_a_pod_only_with_what_it_knows(
+    pod: Any, agrees: bool | None, running: str, codes: list[str]
+) -> None:
     trial = cast("Trial", SimpleNamespace(build=running, obstacle=""))
     examiner = Examiner([], UNKNOWN, {"shop": SHOP}, trial, agrees=agrees)
     examiner.pod(pod)
-    return [finding.kind.code for finding in examiner.findings], examiner.uncompared
-
-
-CHANGED = {"habitat.sh/group": "green"}
-
-
-def test_pod_of_an_earlier_version_is_stale_only_with_other_settings() -> None:
-    assert found(earlier()) == ([], 0)
-    assert found(earlier(otherwise=True)) == (["OtherVersion"], 0)
-    assert found(earlier(**CHANGED)) == (["Stale"], 0)
-
-
-def test_pod_that_the_running_webhook_would_inject_again_is_not_restarted() -> None:
-    assert found(earlier(otherwise=True), running="0.1.0") == ([], 0)
-
-
-def test_webhook_that_injects_otherwise_is_not_spoken_for() -> None:
-    assert found(earlier(**CHANGED), agrees=False) == ([], 0)
-
-
-def test_without_a_test_pod_only_pods_of_this_build_are_compared() -> None:
-    assert found(earlier(**CHANGED), agrees=None) == ([], 1)
-    assert found(earlier(commit=OURS, **CHANGED), agrees=None) == (["Stale"], 0)
+    assert [finding.kind.code for finding in examiner.findings] == codes
+    assert examiner.uncompared == (agrees is None and not codes)
 
 
 def test_checkout_with_other_changes_is_no_known_build(monkeypatch: pytest.MonkeyPatch) -> None:
     assert build.is_ours(OURS)
     monkeypatch.setattr(build, "commit", lambda: f"{OURS}-dirty")
     assert not build.is_ours(f"{OURS}-dirty")
+
+
+def test_controller_writes_do_not_make_an_injection_stale() -> None:
+    pod = injected_pod("web-1", topology="leader")
+    pod["metadata"]["labels"][LEADER_LABEL] = "true"
+    pod["metadata"]["annotations"] |= {PEERS: "10.0.0.7", CONFIG_GENERATION: "5d8f", DELETION_COST: "10"}
+    assert current(pod, UNKNOWN.known("shop", SHOP, pod)).differs == ()

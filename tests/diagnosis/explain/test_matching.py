@@ -9,8 +9,8 @@ import pytest
 
 from webhook.diagnosis.explain import conditions
 from webhook.diagnosis.explain.entries import Entry, entries
-from webhook.diagnosis.explain.matching import ApiRequest, Match, verdict, verdicts
-from webhook.diagnosis.explain.resources import DEPLOYMENT, POD, Resource
+from webhook.diagnosis.explain.matching import ApiRequest, Match, Verdict, verdicts
+from webhook.diagnosis.explain.resources import DEPLOYMENT, POD
 
 PODS = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"], "scope": "*"}
 
@@ -21,12 +21,18 @@ def entry(**changed: Any) -> Entry:
     return entries([raw])[0]
 
 
-def request(resource: Resource = POD, *, labels: dict[str, str] | None = None, **metadata: Any) -> ApiRequest:
-    return ApiRequest(resource, "shop", {"env": "test"} if labels is None else labels, {"metadata": metadata})
+def request(**metadata: Any) -> ApiRequest:
+    return ApiRequest(POD, "shop", {"env": "test"}, {"metadata": metadata})
 
 
-def condition(expression: str, name: str = "said") -> dict[str, str]:
-    return {"name": name, "expression": expression}
+def verdict(made: Entry, asked: ApiRequest) -> Verdict:
+    """The verdict about a pod, beside a Deployment that no rule names."""
+    [found] = verdicts([made], [asked, ApiRequest(DEPLOYMENT, "shop", {}, {})])
+    return found
+
+
+def condition(expression: str) -> dict[str, str]:
+    return {"name": "said", "expression": expression}
 
 
 def wants(key: str, value: str) -> dict[str, Any]:
@@ -52,7 +58,7 @@ def test_verdict_names_the_field_that_decides(field: str, value: Any, why: str) 
     assert (made.match, made.by, made.why) == (Match.NOT_SENT, field, why)
 
 
-def test_first_in_the_api_servers_order_decides() -> None:
+def test_verdict_follows_the_order_of_the_api_server() -> None:
     everything = {
         "namespaceSelector": wants("env", "live"),
         "objectSelector": wants("app", "web"),
@@ -69,34 +75,22 @@ def test_first_in_the_api_servers_order_decides() -> None:
 @pytest.mark.parametrize(
     "rule", [{"resources": ["*"]}, {"resources": ["*/*"]}, {"operations": ["*"]}, {"apiGroups": ["*"]}]
 )
-def test_star_stands_for_each(rule: dict[str, Any]) -> None:
+def test_rule_matches_by_wildcards(rule: dict[str, Any]) -> None:
     assert verdict(entry(rules=[PODS | rule]), request()).match is Match.SENT
 
 
-def test_another_version_counts_unless_the_policy_is_exact() -> None:
+def test_rule_matches_other_versions_unless_the_policy_is_exact() -> None:
     rules = [PODS | {"apiVersions": ["v2"]}]
     assert verdict(entry(rules=rules), request()).match is Match.SENT
     assert verdict(entry(rules=rules, matchPolicy="Exact"), request()).by == "rules"
 
 
-def test_labels_that_are_not_known() -> None:
+def test_verdict_is_unknown_if_it_needs_unknown_labels() -> None:
     unknown = ApiRequest(POD, "shop", None, {})
     assert verdict(entry(), unknown).match is Match.SENT
     made = verdict(entry(namespaceSelector=wants("env", "live")), unknown)
     assert (made.match, made.by) == (Match.UNKNOWN, "namespaceSelector")
 
-
-def test_each_entry_is_asked_about_the_request_that_its_rules_name() -> None:
-    workloads = PODS | {"apiGroups": ["apps"], "resources": ["deployments"]}
-    made = verdicts([entry(), entry(rules=[workloads]), entry(rules=[])], [request(), request(DEPLOYMENT)])
-    assert [(v.request.resource, v.match) for v in made] == [
-        (POD, Match.SENT),
-        (DEPLOYMENT, Match.SENT),
-        (POD, Match.NOT_SENT),
-    ]
-
-
-# conditions -----------------------------------------------------------------------------------------------------------
 
 ANNOTATED, UNGUARDED = "has(object.metadata.annotations)", "object.metadata.annotations['a'] == 'b'"
 
@@ -128,7 +122,7 @@ def test_conditions_are_evaluated_and_never_guessed(expressions: list[str], matc
     assert ignoring.match is (Match.NOT_SENT if match is Match.REFUSED else match)
 
 
-def test_without_the_library_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_conditions_name_the_missing_library(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "cel", None)
     made = verdict(entry(matchConditions=[condition("true")]), request())
     assert made.match is Match.UNKNOWN

@@ -8,19 +8,19 @@ from datetime import UTC, datetime
 from functools import cached_property
 from typing import Any
 
-from webhook.diagnosis.certificates import CertificateReport, look
+from webhook.diagnosis.certificates import CertificateReport, examine
 from webhook.diagnosis.check import trial
 from webhook.diagnosis.check.trial import Trial
 from webhook.diagnosis.explain import installed
 from webhook.diagnosis.explain.entries import KINDS, LABEL, Entry, entries
 from webhook.diagnosis.explain.explanation import current
-from webhook.diagnosis.explain.installed import ADMISSION, CONTROLLER, DEPLOYMENTS, arguments, keyless_rings
+from webhook.diagnosis.explain.installed import ADMISSION, CONTROLLER, arguments, keyless_rings
+from webhook.diagnosis.explain.resources import DEPLOYMENT
 from webhook.diagnosis.explain.surroundings import UNKNOWN, Surroundings
 from webhook.diagnosis.reading import items, read_namespace
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.kube.client import Client
 from webhook.kube.errors import unless
-from webhook.kube.paths import path_to
 from webhook.objects.namespaces import Namespace
 from webhook.objects.raw import mapping
 from webhook.policy.policy import Policy
@@ -34,7 +34,7 @@ Object = dict[str, Any]
 
 
 class ClusterSnapshot:
-    """One look at a cluster. Everything raises ApiError.
+    """The state of a cluster at one time. Everything raises ApiError.
 
     namespace: of the installation, "" for that of its Deployment. try_in: namespace of the test pod, "" for an enabled
     one.
@@ -47,7 +47,6 @@ class ClusterSnapshot:
 
     @cached_property
     def version(self) -> Object:
-        """Return the version of the API server."""
         return self.client.get("/version")
 
     @cached_property
@@ -83,7 +82,7 @@ class ClusterSnapshot:
     def certificates(self) -> CertificateReport:
         said = arguments(self.controller or {})
         ca, tls = said.get("--ca-secret", "habitat-webhook-ca"), said.get("--tls-secret", "habitat-webhook-tls")
-        return look(self.client, self.namespace, ca, tls)
+        return examine(self.client, self.namespace, ca, tls)
 
     @cached_property
     def policy(self) -> bytes | None:
@@ -136,9 +135,9 @@ class ClusterSnapshot:
         return str(page[0]["metadata"]["name"]) if page else "default"
 
     def may(self, verb: str, group: str, resource: str, namespace: str = "") -> bool:
-        wish = {"verb": verb, "group": group, "resource": resource, "namespace": namespace}
+        attributes = {"verb": verb, "group": group, "resource": resource, "namespace": namespace}
         body = {"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview"}
-        spec = {"spec": {"resourceAttributes": wish}}
+        spec = {"spec": {"resourceAttributes": attributes}}
         answer = self.client.create("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", body | spec)
         return mapping(answer, "status").get("allowed") is True
 
@@ -151,7 +150,4 @@ class ClusterSnapshot:
         ]
 
     def _deployment(self, labels: str) -> Object | None:
-        path = DEPLOYMENTS
-        if self._namespace:
-            path = path_to("/apis/apps/v1/namespaces", self._namespace, "deployments")
-        return next(items(self.client, path, labels), None)
+        return next(items(self.client, DEPLOYMENT.collection(self._namespace), labels), None)

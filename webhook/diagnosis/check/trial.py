@@ -13,7 +13,7 @@ from webhook.inject.record import Record
 from webhook.kube.client import ApiError, Client
 from webhook.kube.errors import NO_ANSWER
 from webhook.kube.paths import path_to
-from webhook.objects.raw import mapping
+from webhook.objects.raw import annotations_of
 from webhook.runtime.build import named
 
 _OWN_WORDS = "cannot run under the Habitat Supervisor"
@@ -98,7 +98,7 @@ def carry_out(client: Client, namespace: str) -> Trial:
         if error.status in (NO_ANSWER, 401):
             raise
         return Trial(_ended(error), namespace, message=error.message)
-    found = record.read(mapping(mapping(made, "metadata"), "annotations"))
+    found = record.read(annotations_of(made))
     return Trial(Ended.INJECTED if found else Ended.NOT_ASKED, namespace, found, pod=made)
 
 

@@ -21,7 +21,7 @@ from webhook.diagnosis.restarts import UNREAD, RestartTarget, Workload, held_bac
 from webhook.inject import Reason, record
 from webhook.inject.decide import decide
 from webhook.objects.namespaces import Namespace
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
 from webhook.runtime.build import is_ours, named
 from webhook.runtime.findings import Finding, Severity, listed
@@ -100,7 +100,7 @@ class Examiner:
     def workload(self, resource: Resource, found: KubeObject) -> None:
         """Examine a workload as the API lists it. Call this after `pod`, whose findings are not repeated."""
         metadata = mapping(found.value, "metadata")
-        if any(r.get("controller") and r.get("kind") in _MAKERS for r in sequence(metadata, "ownerReferences")):
+        if controller_of(found.value).get("kind") in _MAKERS:
             return
         namespace, about = str(metadata.get("namespace") or ""), f"{resource.kind}/{metadata.get('name')}"
         target = self.outdated.get((namespace, about))
@@ -128,7 +128,7 @@ class Examiner:
         return self._found.setdefault(Finding(code, message, about=about, namespace=namespace), [])
 
     def _annotations(self, namespace: str, about: str, pod: Object) -> None:
-        for key in mapping(mapping(pod, "metadata"), "annotations"):
+        for key in annotations_of(pod):
             name = key[len(PREFIX) :]
             if key.startswith(PREFIX) and key not in WRITTEN and name not in BY_NAME:
                 near = nearest(name, BY_NAME)
@@ -139,7 +139,7 @@ class Examiner:
     def _problem(self, raw: Object, namespace: str) -> tuple[DoctorCode, str] | None:
         pod = {"apiVersion": "v1", "kind": "Pod", **raw}
         about = self._namespaces.get(namespace)
-        made = record.read(mapping(mapping(raw, "metadata"), "annotations"))
+        made = record.read(annotations_of(raw))
         if made is None:
             return self._uninjected(pod, namespace)
         if self._agrees is False:
@@ -162,11 +162,10 @@ class Examiner:
     def _refuses(self, resource: Resource, found: KubeObject, namespace: str) -> bool:
         """Return whether the webhook refuses the pods that a workload may still create."""
         pod, about = found.pod, self._namespaces.get(namespace)
-        if not pod or _rests(found.value) or decide(pod, self._around.seen(namespace, about, pod)) is not None:
+        if not pod or _is_idle(found.value) or decide(pod, self._around.seen(namespace, about, pod)) is not None:
             return False
-        return (
-            explain(Subject.of(found, resource, namespace), self._entries, self._around, about).result is Result.REFUSED
-        )
+        made = explain(Subject.of(found, resource, namespace), self._entries, self._around, about)
+        return made.result is Result.REFUSED
 
     def _uninjected(self, pod: dict[str, Any], namespace: str) -> tuple[DoctorCode, str] | None:
         about = self._namespaces.get(namespace)
@@ -183,7 +182,7 @@ class Examiner:
         return None
 
 
-def _rests(workload: Object) -> bool:
+def _is_idle(workload: Object) -> bool:
     """Return whether a workload creates no pods: it is scaled to zero, or is a Job that has ended."""
     conditions = sequence(mapping(workload, "status"), "conditions")
     ended = any(c.get("type") in ("Complete", "Failed") and c.get("status") == "True" for c in conditions)

@@ -1,1 +1,1 @@
-"""How the API server decides whether it asks a webhook: selectors, rules and match conditions, evaluated here."""
+"""Explain whether the API server calls the webhook for a pod, and what the webhook then does."""

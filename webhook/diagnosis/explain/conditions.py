@@ -49,10 +49,10 @@ def _by_library(expression: str, variables: Variables) -> Any:
     except (KeyError, IndexError):
         raise
     except Exception as error:  # noqa: BLE001 - the library has exceptions of its own; none of them gives an answer
-        raise NotEvaluatedError(f"the CEL library does not understand it: {_sayable(error)}") from None
+        raise NotEvaluatedError(f"the CEL library does not understand it: {_message(error)}") from None
 
 
-def _sayable(error: Exception) -> str:
+def _message(error: Exception) -> str:
     """Return the library's own sentence, without the source that it quotes."""
     text = str(error).partition("\n")[0]
     return text.rpartition("ERROR: <input>:")[2].partition(". ")[0]
@@ -66,11 +66,11 @@ def _annotations(part: Mapping[str, Any]) -> Mapping[str, Any]:
     return found
 
 
-def _asks(variables: Variables) -> bool:
+def _has_trigger(variables: Variables) -> bool:
     return any(PREFIX + name in _annotations(variables["object"]) for name in ("service", "package", "inject"))
 
 
-def _wish(variables: Variables) -> Any:
+def _inject_value(variables: Variables) -> Any:
     return _annotations(variables["object"]).get(PREFIX + "inject")
 
 
@@ -104,11 +104,13 @@ _CHECKED = frozenset({("apps/v1", "Deployment"), ("batch/v1", "CronJob")})
 SHIPPED: Mapping[str, Callable[[Variables], bool]] = {
     "has(object.metadata.annotations) && ('habitat.sh/service' in object.metadata.annotations || "
     "'habitat.sh/package' in object.metadata.annotations || "
-    "'habitat.sh/inject' in object.metadata.annotations)": _asks,
+    "'habitat.sh/inject' in object.metadata.annotations)": _has_trigger,
     "!has(object.metadata.annotations) || !('habitat.sh/inject' in object.metadata.annotations) || "
-    "object.metadata.annotations['habitat.sh/inject'] != 'false'": lambda variables: _wish(variables) != "false",
+    "object.metadata.annotations['habitat.sh/inject'] != 'false'": lambda variables: (
+        _inject_value(variables) != "false"
+    ),
     "has(object.metadata.annotations) && 'habitat.sh/inject' in object.metadata.annotations && "
-    "object.metadata.annotations['habitat.sh/inject'] == 'true'": lambda variables: _wish(variables) == "true",
+    "object.metadata.annotations['habitat.sh/inject'] == 'true'": lambda variables: _inject_value(variables) == "true",
     "!has(object.metadata.ownerReferences) || "
     "!object.metadata.ownerReferences.exists(o, has(o.controller) && o.controller && "
     "[o.apiVersion, o.kind] in [['apps/v1', 'Deployment'], ['batch/v1', 'CronJob']])": lambda variables: (

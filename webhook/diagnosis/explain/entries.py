@@ -43,20 +43,6 @@ CONFIGURATION = ObjectOf({"webhooks": ListOf(_WEBHOOK)})
 
 
 @dataclass(frozen=True, slots=True)
-class EntryRule:
-    """One of `rules`: an operation on a resource. "*" stands for all."""
-
-    groups: tuple[str, ...]
-    versions: tuple[str, ...]
-    operations: tuple[str, ...]
-    resources: tuple[str, ...]
-    scope: str
-
-    def __str__(self) -> str:
-        return f"{'/'.join(self.operations)} {', '.join(self.resources)}"
-
-
-@dataclass(frozen=True, slots=True)
 class Entry:
     """One webhook of a configuration.
 
@@ -70,7 +56,7 @@ class Entry:
     name: str
     namespaces: Selector
     objects: Selector
-    rules: tuple[EntryRule, ...]
+    rules: list[Mapping[str, Any]]
     conditions: tuple[tuple[str, str], ...]
     equivalent: bool
     fails: bool
@@ -102,17 +88,10 @@ def _entry(configuration: Mapping[str, Any], raw: Mapping[str, Any]) -> Entry:
         name=str(raw.get("name")),
         namespaces=selector(raw.get("namespaceSelector")),
         objects=selector(raw.get("objectSelector")),
-        rules=tuple(_rule(rule) for rule in sequence(raw, "rules")),
+        rules=sequence(raw, "rules"),
         conditions=tuple((c["name"], c["expression"]) for c in sequence(raw, "matchConditions")),
         equivalent=raw.get("matchPolicy", "Equivalent") == "Equivalent",
         fails=raw.get("failurePolicy", "Fail") == "Fail",
         service=f"{service['namespace']}/{service['name']}" if service else str(client.get("url") or ""),
         trusts=bool(client.get("caBundle")),
     )
-
-
-def _rule(raw: Mapping[str, Any]) -> EntryRule:
-    groups, versions, operations, resources = (
-        tuple(sequence(raw, name)) for name in ("apiGroups", "apiVersions", "operations", "resources")
-    )
-    return EntryRule(groups, versions, operations, resources, str(raw.get("scope") or "*"))

@@ -26,7 +26,7 @@ from webhook.inject.membership import LEADER_LABEL
 from webhook.inject.reasons import Reason
 from webhook.inject.record import Record
 from webhook.objects.namespaces import Namespace
-from webhook.objects.raw import mapping
+from webhook.objects.raw import annotations_of, mapping
 from webhook.objects.workloads import KubeObject
 
 _INJECTING = (Reason.INJECTED, Reason.ALREADY_CURRENT)
@@ -149,12 +149,12 @@ def explain(
     """Explain one workload. namespace: None if nothing is known of it."""
     name, labels = subject.namespace, namespace.labels if namespace else None
     decided = verdicts(entries, subject.requests(labels))
-    sent = any(v.match is Match.SENT for v in _asked(decided))
+    sent = any(v.match is Match.SENT for v in _mutating(decided))
     situation = (around.seen if sent else around.known)(name, namespace, subject.template, subject.claims)
     pod = _fresh(subject.template)
     outcome = _outcome(pod, situation)
     result, code, sentence, advice = _result(decided, outcome)
-    if subject.stored and result is Result.INJECTED and record.read(_annotations(pod)) is None:
+    if subject.stored and result is Result.INJECTED and record.read(annotations_of(pod)) is None:
         result, code, sentence, advice = Result.LEFT_ALONE, *SLIPPED_THROUGH
         advice = Workload.of(mapping(pod, "metadata")).advice(advice)
     return Explanation(
@@ -175,7 +175,7 @@ def explain(
 
 def live(pod: Pod, outcome: Outcome) -> Live:
     """Compare an existing pod with the outcome of a new injection."""
-    made = record.read(_annotations(pod))
+    made = record.read(annotations_of(pod))
     if outcome.record is None:
         return Live(made, "", None, refused=bool(outcome.problems))
     return Live(made, outcome.record.digest, tuple(str(o["path"]) for o in outcome.operations))
@@ -197,16 +197,10 @@ def values(spec: SupervisorSpec) -> list[Value]:
     return found
 
 
-def _text(value: Any) -> str:
-    match value:
-        case bool():
-            return "true" if value else "false"
-        case tuple() | list() | frozenset():
-            return ", ".join(map(_text, value))
-        case Mapping():
-            return ", ".join(f"{k}={_text(v)}" for k, v in value.items())
-        case _:
-            return str(value)
+def _text(value: object) -> str:
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    return ", ".join(value) if isinstance(value, tuple) else str(value)
 
 
 def _outcome(pod: Pod, situation: Situation) -> Outcome:
@@ -217,24 +211,24 @@ def _outcome(pod: Pod, situation: Situation) -> Outcome:
 
 
 def _result(decided: Sequence[Verdict], outcome: Outcome) -> tuple[Result, str, str, str]:
-    asked = _asked(decided)
+    mutating = _mutating(decided)
     reason = outcome.reason
     own = reason.code, reason.sentence, reason.advice
-    failed = next((v for v in asked if v.match is Match.REFUSED), None)
+    failed = next((v for v in mutating if v.match is Match.REFUSED), None)
     if failed:
         sentence = f"Entry {failed.entry.name}: {failed.why}."
         return Result.REFUSED, "ConditionFailed", sentence, "Correct the webhook configuration."
-    if any(v.match is Match.SENT for v in asked):
+    if any(v.match is Match.SENT for v in mutating):
         if outcome.problems:
             return Result.REFUSED, *own
         return (Result.INJECTED if reason in _INJECTING else Result.LEFT_ALONE), *own
     if reason not in _INJECTING and not outcome.problems:
         return Result.LEFT_ALONE, *own
-    unknown = next((v for v in asked if v.match is Match.UNKNOWN), None)
+    unknown = next((v for v in mutating if v.match is Match.UNKNOWN), None)
     if unknown:
         sentence = f"It is not known whether the API server calls the webhook: {unknown.entry.name}: {unknown.why}."
         return Result.UNKNOWN, "NotKnown", sentence, f"If it does, the result is {reason.code}: {reason.sentence}"
-    if not asked:
+    if not mutating:
         return Result.LEFT_ALONE, "NotAsked", "There is no webhook entry for pods.", "Run `habitat-webhook check`."
     sentence = "The API server does not call the webhook, because no entry selects the pod."
     return Result.LEFT_ALONE, "NotAsked", sentence, "Below is what each entry requires."
@@ -247,7 +241,7 @@ def _rules(around: Surroundings, situation: Situation, pod: Pod) -> tuple[tuple[
     return tuple((rule.name, why) for rule, why in found)
 
 
-def _asked(decided: Sequence[Verdict]) -> list[Verdict]:
+def _mutating(decided: Sequence[Verdict]) -> list[Verdict]:
     """Return the verdicts about entries that may change the pod."""
     return [v for v in decided if v.entry.mutating and v.request.resource is POD]
 
@@ -255,13 +249,9 @@ def _asked(decided: Sequence[Verdict]) -> list[Verdict]:
 def _fresh(pod: Pod) -> Pod:
     """Return the pod without what the controller has written to it since its injection."""
     metadata = dict(mapping(pod, "metadata"))
-    labels, annotations = dict(mapping(metadata, "labels")), dict(_annotations(pod))
+    labels, annotations = dict(mapping(metadata, "labels")), dict(annotations_of(pod))
     if annotations.get(PEERS):
         annotations[PEERS] = ""
     annotations.pop(CONFIG_GENERATION, None)
     labels.pop(LEADER_LABEL, None)
     return {**pod, "metadata": {**metadata, "labels": labels, "annotations": annotations}}
-
-
-def _annotations(pod: Pod) -> Mapping[str, Any]:
-    return mapping(mapping(pod, "metadata"), "annotations")

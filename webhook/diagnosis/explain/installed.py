@@ -38,18 +38,18 @@ def _setting(deployment: Mapping[str, Any], name: str, default: str = "") -> str
 
 def settings_of(deployment: Mapping[str, Any]) -> EngineSettings:
     """Return the engine's settings, from the arguments and variables of the webhook's Deployment."""
-    told = partial(_setting, deployment)
+    setting = partial(_setting, deployment)
     usual = EngineSettings()
     try:
-        shared: frozenset[str] | None = shared_rings(told("shared_rings"))
+        shared: frozenset[str] | None = shared_rings(setting("shared_rings"))
     except ValueError:  # serve would not have started with it
         shared = None
     return EngineSettings(
-        own_namespace=told("own_namespace"),
-        cluster_domain=told("cluster_domain", usual.cluster_domain),
-        docs_url=told("docs_url", usual.docs_url),
+        own_namespace=setting("own_namespace"),
+        cluster_domain=setting("cluster_domain", usual.cluster_domain),
+        docs_url=setting("docs_url", usual.docs_url),
         shared_rings=shared,
-        ipv6=told("listen").startswith("["),
+        ipv6=setting("listen").startswith("["),
     )
 
 

@@ -13,10 +13,10 @@ from enum import Enum
 from typing import Any, ClassVar
 
 from webhook.diagnosis.explain.conditions import FailedError, NotEvaluatedError, holds
-from webhook.diagnosis.explain.entries import Entry, EntryRule
+from webhook.diagnosis.explain.entries import Entry
 from webhook.diagnosis.explain.resources import Resource
 from webhook.diagnosis.findings import shortened
-from webhook.objects.raw import mapping
+from webhook.objects.raw import mapping, sequence
 
 _EXPRESSION_SHOWN = 160
 
@@ -72,14 +72,10 @@ class Verdict:
     request: ApiRequest = field(repr=False)
 
 
-def verdict(entry: Entry, request: ApiRequest) -> Verdict:
-    """Return whether the API server would call this entry."""
-    return Verdict(entry, *_decided(entry, request), request)
-
-
 def verdicts(entries: Sequence[Entry], requests: Sequence[ApiRequest]) -> list[Verdict]:
     """Return a verdict for each entry, about the first request that its rules name, or else about the first one."""
-    return [verdict(e, next((r for r in requests if ruled(e, r)), requests[0])) for e in entries]
+    chosen = ((entry, next((r for r in requests if ruled(entry, r)), requests[0])) for entry in entries)
+    return [Verdict(entry, *_decided(entry, request), request) for entry, request in chosen]
 
 
 def ruled(entry: Entry, request: ApiRequest) -> bool:
@@ -93,15 +89,16 @@ def _decided(entry: Entry, request: ApiRequest) -> tuple[Match, str, str]:
         return Match.UNKNOWN, "namespaceSelector", f"the labels of namespace {request.namespace} are not known"
     unmet = entry.namespaces.unmet(labels or {})
     if unmet:
-        told = _told(unmet.key, labels or {})
-        return Match.NOT_SENT, "namespaceSelector", f"it wants {unmet}; namespace {request.namespace} {told}"
+        has = _has(unmet.key, labels or {})
+        return Match.NOT_SENT, "namespaceSelector", f"it wants {unmet}; namespace {request.namespace} {has}"
     own = {k: v for k, v in mapping(mapping(request.object, "metadata"), "labels").items() if isinstance(v, str)}
     unmet = entry.objects.unmet(own)
     if unmet:
-        told = f"the {request.resource.kind} {_told(unmet.key, own)}"
-        return Match.NOT_SENT, "objectSelector", f"it wants {unmet}; {told}"
+        has = f"the {request.resource.kind} {_has(unmet.key, own)}"
+        return Match.NOT_SENT, "objectSelector", f"it wants {unmet}; {has}"
     if not ruled(entry, request):
-        said = "; ".join(map(str, entry.rules)) or "nothing"
+        rules = (f"{'/'.join(sequence(r, 'operations'))} {', '.join(sequence(r, 'resources'))}" for r in entry.rules)
+        said = "; ".join(rules) or "nothing"
         return Match.NOT_SENT, "rules", f"they name {said}; this is {request.operation} {request.resource.plural}"
     return _conditions(entry, request)
 
@@ -130,22 +127,21 @@ def _conditions(entry: Entry, request: ApiRequest) -> tuple[Match, str, str]:
     return Match.SENT, "", "all its selectors, rules and conditions hold"
 
 
-def _names(rule: EntryRule, request: ApiRequest, *, equivalent: bool) -> bool:
+def _names(rule: Mapping[str, Any], request: ApiRequest, *, equivalent: bool) -> bool:
+    def lists(key: str, *names: str) -> bool:
+        return any(name in ("*", *names) for name in sequence(rule, key))
+
     resource = request.resource
     return (
-        _among(resource.group, rule.groups)
-        and (equivalent or _among(resource.version, rule.versions))
-        and _among(request.operation, rule.operations)
-        and any(name in ("*", "*/*", resource.plural) for name in rule.resources)
-        and rule.scope in ("*", "Namespaced")
+        lists("apiGroups", resource.group)
+        and (equivalent or lists("apiVersions", resource.version))
+        and lists("operations", request.operation)
+        and lists("resources", "*/*", resource.plural)
+        and (rule.get("scope") or "*") in ("*", "Namespaced")
     )
 
 
-def _among(name: str, said: Sequence[str]) -> bool:
-    return "*" in said or name in said
-
-
-def _told(key: str, labels: Mapping[str, str]) -> str:
+def _has(key: str, labels: Mapping[str, str]) -> str:
     return f"has {key}={labels[key]}" if key in labels else f"has no label {key}"
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from webhook.diagnosis.findings import shortened
 from webhook.inject import Pod, uninject
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import containers_of, mapping, sequence
 
 Lines = dict[str, list[str]]
 
@@ -18,7 +18,7 @@ _VALUE_SHOWN = 60
 def parts(pod: Pod, container: str) -> Lines:
     """Return lines by part, for everything that `uninject` would remove."""
     bare = uninject(pod)
-    new, old = _target(pod, container), _target(bare, container)
+    new, old = (next(c for c in containers_of(p) if c["name"] == container) for p in (pod, bare))
     volumes = {v["name"]: v for v in sequence(mapping(pod, "spec"), "volumes")}
     labels, before = (mapping(mapping(p, "metadata"), "labels") for p in (pod, bare))
     probes = {name: name + "Probe" for name in ("readiness", "startup", "liveness")}
@@ -32,12 +32,6 @@ def parts(pod: Pod, container: str) -> Lines:
         "pod": _fs_group(pod, bare),
         "labels": [f"{key}={value}" for key, value in labels.items() if key not in before],
     }
-
-
-def _target(pod: Pod, name: str) -> dict[str, Any]:
-    containers = [*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())]
-    found: dict[str, Any] = next(c for c in containers if c["name"] == name)
-    return found
 
 
 def _added(new: Mapping[str, Any], old: Mapping[str, Any], key: str) -> list[Any]:
@@ -81,6 +75,5 @@ def _source(name: str, volumes: Mapping[str, Any]) -> str:
 
 
 def _fs_group(pod: Pod, bare: Pod) -> list[str]:
-    new = (pod["spec"].get("securityContext") or {}).get("fsGroup")
-    old = (bare["spec"].get("securityContext") or {}).get("fsGroup")
+    new, old = (mapping(each["spec"], "securityContext").get("fsGroup") for each in (pod, bare))
     return [f"fsGroup {new}"] if new != old else []

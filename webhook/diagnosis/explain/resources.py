@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from webhook.diagnosis.reading import collection
 from webhook.kube.paths import path_to
 
 
@@ -24,7 +25,7 @@ class Resource:
     def collection(self, namespace: str = "") -> str:
         """Return the path of the collection. namespace: "" for all."""
         root = f"/apis/{self.api_version}" if self.group else f"/api/{self.version}"
-        return path_to(f"{root}/namespaces", namespace, self.plural) if namespace else f"{root}/{self.plural}"
+        return collection(root, self.plural, namespace)
 
     def path(self, namespace: str, name: str) -> str:
         return path_to(self.collection(namespace), name)

@@ -96,7 +96,7 @@ def doubtful(members: Iterable[Member], scope: Scope) -> frozenset[Ring]:
     for m in members:
         if takes_part(m) and m.ring is not None and m.ring.namespace == scope.namespace:
             rings[m.ring].append(m)
-    return frozenset(ring for ring, pods in rings.items() if draw(pods).strangers)
+    return frozenset(ring for ring, pods in rings.items() if draw(pods).unknown)
 
 
 @dataclass(frozen=True, slots=True)
@@ -164,18 +164,18 @@ class _Ring:
         """Return the oldest pod, unless no other pod knows it."""
         nodes = self.graph.nodes
         oldest = min(nodes, key=lambda m: (m.created, m.uid), default=None)
-        known = len(nodes) == 1 or any(other is oldest for others in self.graph.told.values() for other in others)
+        known = len(nodes) == 1 or any(other is oldest for others in self.graph.peers.values() for other in others)
         return oldest if known else None
 
     def _waits(self, m: Member) -> bool:
         return (m.namespace, m.key_secret) in self.missing and m.running_since is None
 
     def _seeded(self, m: Member) -> Seeded:
-        if m.uid not in self.graph.told:
+        if m.uid not in self.graph.peers:
             return Seeded.NONE
-        if self.graph.told[m.uid]:
+        if self.graph.peers[m.uid]:
             return Seeded.YES
-        if self.in_part and (m.uid in self.graph.strangers or len(self.graph.nodes) == 1):
+        if self.in_part and (m.uid in self.graph.unknown or len(self.graph.nodes) == 1):
             return Seeded.UNKNOWN
         return Seeded.FIRST if m is self.first and not self.in_part else Seeded.NO
 
@@ -200,7 +200,7 @@ class _Ring:
     # gossip
 
     def _gossip_findings(self) -> Iterable[Finding]:
-        """Yield what Supervisors report, except about pods that are gone."""
+        """Yield what Supervisors report, except about pods that have terminated."""
         here = {full_name(m) for m in self.present}
         for finding in gossip_findings(self.ring, self.seen) if self.seen else ():
             if self.in_part or not finding.pods or not here.isdisjoint(finding.pods):
@@ -213,25 +213,25 @@ class _Ring:
     # peers
 
     def _peer_findings(self) -> Iterable[Finding]:
-        nodes, told, strangers = self.graph.nodes, self.graph.told, self.graph.strangers
-        alone = [m for m in nodes if not told[m.uid] and not (self.in_part and m.uid in strangers)]
+        nodes, peers, unknown = self.graph.nodes, self.graph.peers, self.graph.unknown
+        alone = [m for m in nodes if not peers[m.uid] and not (self.in_part and m.uid in unknown)]
         if len(nodes) > 1 and not self._whole():
             others = f"{len(nodes) - 1} other {'pods live' if len(nodes) > 2 else 'pod lives'}"
             yield from self._about(Code.NO_PEER, f"no live peer in the list, though {others} in the ring", alone)
         own = [m for m in nodes if m.address in (m.peers or ())]
         yield from self._about(Code.OWN_ADDRESS, "the list names the pod itself", own)
-        yield from self._strangers()
+        yield from self._unknown_peers()
         joined = [group for group in self.graph.groups if len(group) > 1]  # a pod alone may be waiting for its list
         if len(joined) > 1 and not self.in_part and not self._whole():
             groups = " | ".join(self._names(group) for group in joined)
             lone = [m for group in joined[1:] for m in group]
             yield self.finding(Code.ISLANDS, f"{len(joined)} groups that do not name each other: {groups}", lone)
 
-    def _strangers(self) -> Iterable[Finding]:
+    def _unknown_peers(self) -> Iterable[Finding]:
         """Yield findings about addresses in peer lists that no live pod of this ring has."""
         named: dict[str, list[Member]] = defaultdict(list)
         for m in self.graph.nodes:
-            for address in self.graph.strangers.get(m.uid, ()):
+            for address in self.graph.unknown.get(m.uid, ()):
                 named[address].append(m)
         holders = self.known.holders
         foreign = {a: f"which is {full_name(holders[a])} of the ring {holders[a].ring}" for a in named if a in holders}

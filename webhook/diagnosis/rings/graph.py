@@ -12,14 +12,14 @@ from webhook.controller.rings.pods import Member
 class Graph:
     """The live pods of a ring, and the peers in their lists.
 
-    told: by pod uid, the nodes that its list names, without itself. strangers: by pod uid, the addresses in its list
+    peers: by pod uid, the nodes that its list names, without itself. unknown: by pod uid, the addresses in its list
     that no node has. groups: nodes that are connected by lists in either direction, the largest first. One list is
     enough to connect two Supervisors (docs/notes/supervisor.md#peers).
     """
 
     nodes: tuple[Member, ...]
-    told: Mapping[str, tuple[Member, ...]]
-    strangers: Mapping[str, tuple[str, ...]]
+    peers: Mapping[str, tuple[Member, ...]]
+    unknown: Mapping[str, tuple[str, ...]]
     groups: tuple[tuple[Member, ...], ...]
 
 
@@ -27,16 +27,16 @@ def draw(members: Iterable[Member]) -> Graph:
     """Return the graph of the live members among these."""
     nodes = tuple(m for m in members if m.live)
     owner = {m.address: m for m in nodes}
-    told, strangers = {}, {}
+    peers, unknown = {}, {}
     for m in nodes:
         others = [a for a in dict.fromkeys(m.peers or ()) if a != m.address]
-        told[m.uid] = tuple(owner[a] for a in others if a in owner)
-        if unknown := tuple(a for a in others if a not in owner):
-            strangers[m.uid] = unknown
-    return Graph(nodes, told, strangers, _groups(nodes, told))
+        peers[m.uid] = tuple(owner[a] for a in others if a in owner)
+        if addresses := tuple(a for a in others if a not in owner):
+            unknown[m.uid] = addresses
+    return Graph(nodes, peers, unknown, _groups(nodes, peers))
 
 
-def _groups(nodes: Sequence[Member], told: Mapping[str, Sequence[Member]]) -> tuple[tuple[Member, ...], ...]:
+def _groups(nodes: Sequence[Member], peers: Mapping[str, Sequence[Member]]) -> tuple[tuple[Member, ...], ...]:
     root = {m.uid: m.uid for m in nodes}
 
     def find(uid: str) -> str:
@@ -45,7 +45,7 @@ def _groups(nodes: Sequence[Member], told: Mapping[str, Sequence[Member]]) -> tu
         return uid
 
     for m in nodes:
-        for other in told[m.uid]:
+        for other in peers[m.uid]:
             root[find(m.uid)] = find(other.uid)
     groups: dict[str, list[Member]] = {}
     for m in nodes:

@@ -11,7 +11,7 @@ from typing import Any
 from webhook.controller.rings.pods import Member, full_name
 from webhook.diagnosis.rings.causes import EXIT_CODES, Cause, UnreadyReason, blocked, read
 from webhook.inject import record
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, mapping, sequence
 from webhook.runtime.findings import Finding, listed
 
 BLOCKED_SECONDS = 20.0
@@ -76,7 +76,7 @@ class Container:
 
 def unready(pod: Mapping[str, Any], m: Member) -> Container | None:
     """Return the Supervisor's container of a pod as the API server sends it, None when nothing has to be explained."""
-    made = record.read(mapping(mapping(pod, "metadata"), "annotations"))
+    made = record.read(annotations_of(pod))
     if made is None or m.gone or m.ready:
         return None
     status = mapping(pod, "status")
