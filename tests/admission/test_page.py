@@ -15,15 +15,18 @@ from webhook.admission.advice import CODES
 from webhook.admission.cautions import CAUTIONS
 
 PAGE = ROOT / "docs" / "at-apply.md"
+NOT_INJECTABLE = (
+    "The workload had these problems before, so your change is accepted. But its new pods are refused. "
+    "`habitat-webhook inject -f FILE -o report` lists the problems."
+)
 _BLOCK = re.compile(r"(<!-- (text: [\w ]+|cautions) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
 def cautions() -> str:
-    """A section for each warning."""
-    sections = []
-    for caution in CAUTIONS:
-        sections.append(f"### {caution.code}\n\n`{caution.outline}`\n\n{caution.more}\n")
-    return "\n".join(["", *sections, ""])
+    """A row for each warning."""
+    more = {one.code: one.more for one in CAUTIONS} | {"NotInjectable": NOT_INJECTABLE}
+    lines = [f'| <a id="{code.lower()}"></a>{code} | `{text}` | {more[code]} |\n' for code, text in CODES.items()]
+    return "".join(["\n| code | warning | what to do |\n|---|---|---|\n", *lines, "\n"])
 
 
 def example(name: str) -> str:
@@ -48,7 +51,3 @@ def test_page_is_current(request: pytest.FixtureRequest) -> None:
     if request.config.getoption("--update"):
         PAGE.write_text(current(page))
     assert PAGE.read_text() == current(page), "docs/at-apply.md is stale: run pytest tests/admission --update"
-
-
-def test_every_code_has_a_place_to_read_on() -> None:
-    assert {code for code in CODES if f"### {code}\n" not in PAGE.read_text()} == set()

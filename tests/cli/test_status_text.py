@@ -161,10 +161,9 @@ def test_status_without_pods_suggests_other_namespaces() -> None:
 
 def test_empty_ring_has_no_table() -> None:
     text = render(build([], [service.desired(Ring("shop", "default"))], {}, Scope("shop")), STYLE)
-    assert text.splitlines()[:4] == [
+    assert text.splitlines()[:3] == [
         "ring default in namespace shop: 0 pods, 0 seeded, 0 ready",
         "├─ Service habitat-ring-default: present",
-        "├─ ring key: none",
         "└─ note  RingEmpty: no pod of this namespace is in this ring",
     ]
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import html
 import shlex
+from itertools import groupby
 
 import pytest
 
@@ -61,7 +62,8 @@ def test_page_has_the_table_of_fields(request: pytest.FixtureRequest) -> None:
     before, _, rest = PAGE.read_text().partition(begin)
     table, found_end, after = rest.partition(end)
     assert found_end, f"{PAGE.name} has lost the comments around its table"
-    rows = (f"| `{f.path}` | {f.fate.value} | {html.escape(f.becomes, quote=False)} |\n" for f in FIELDS)
+    alike = groupby(FIELDS, lambda field: f"{field.fate.value} | {html.escape(field.becomes, quote=False)}")
+    rows = (f"| {', '.join(f'`{field.path}`' for field in fields)} | {fate} |\n" for fate, fields in alike)
     wanted = "| field | | what becomes of it |\n|---|---|---|\n" + "".join(rows)
     if request.config.getoption("--update"):
         PAGE.write_text(before + begin + wanted + end + after)

@@ -75,7 +75,7 @@ class ReviewedWorkload:
 class Caution:
     """One kind of warning.
 
-    code: a stable code, which is a heading in docs/at-apply.md and the label of a metric.
+    code: a stable code, which is an anchor in docs/at-apply.md and the label of a metric.
     sentence: the text. `find` provides the values for names in braces.
     more: the explanation in the documentation.
     find: yields the values for each warning.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 import click
 
@@ -36,8 +36,8 @@ def reference(output: str) -> None:
 
 def markdown() -> str:
     """Return the generated part of docs/policy.md."""
-    lines = [BEGIN, "", "## Who wins", "", *_precedence(), "## Every key", "", *_objects(DOCUMENT), *_limits()]
-    return "\n".join([*lines, "## Every key of a test", "", *_objects(SUITE), END])
+    lines = [BEGIN, "", "## Who wins", "", *_precedence(), "## Every key", "", *_keys(DOCUMENT), *_limits()]
+    return "\n".join([*lines, "## Every key of a test", "", *_keys(SUITE), END])
 
 
 def _precedence() -> Iterator[str]:
@@ -59,22 +59,19 @@ def _limits() -> Iterator[str]:
     yield ""
 
 
-def _objects(top: Object) -> Iterator[str]:
-    """Yield a table for each object, the outer ones first."""
-    objects = [top]
-    for made in objects:
-        rows = []
-        for name, key in made.keys.items():
-            below = _below(key.shape)
-            if below and all(below.name != known.name for known in objects):
-                objects.append(below)
-            needed = " (needed)" if key.required else ""
-            doc = markdown_cell(key.doc).replace("*", "\\*")
-            rows.append(
-                (f"`{name}`{needed}", markdown_cell(key.shape.said), doc, f"`{key.example}`" if key.example else "")
-            )
-        yield f"### {made.name[0].upper()}{made.name[1:]}\n"
-        yield from markdown_table(("key", "value", "meaning", "example"), rows)
+def _keys(top: Object) -> Iterable[str]:
+    return markdown_table(("key", "value", "meaning", "example"), _rows(top, "", set()))
+
+
+def _rows(made: Object, path: str, described: set[str]) -> Iterator[tuple[str, ...]]:
+    """Yield a row for each key, and after it those of its own keys, unless they are `described` already."""
+    described.add(made.name)
+    for name, key in made.keys.items():
+        needed, example = " (needed)" if key.required else "", f"`{key.example}`" if key.example else ""
+        doc = markdown_cell(key.doc).replace("*", "\\*")
+        yield f"`{path}{name}`{needed}", markdown_cell(key.shape.said), doc, example
+        if (below := _below(key.shape)) and below.name not in described:
+            yield from _rows(below, f"{path}{name}{'[]' if isinstance(key.shape, Many) else ''}.", described)
 
 
 def _below(shape: Shape) -> Object | None:

@@ -140,7 +140,7 @@ def _service(status: RingStatus) -> str:
 
 
 def _keys(status: RingStatus) -> Iterator[str]:
-    if not status.keys:
+    if status.pods and not status.keys:  # only pods show which key a ring has
         yield "ring key: none"
     for key in status.keys:
         where = key.secret if key.namespace == status.ring.namespace else f"{key.namespace}/{key.secret}"
