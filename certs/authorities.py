@@ -26,17 +26,10 @@ OLD, UNTIL = "old.crt", "until.json"
 
 @dataclass(frozen=True, slots=True)
 class Old:
-    """A CA that no longer signs.
-
-    until: when the last leaf that it may have signed expires.
-    """
+    """A CA that no longer signs. until: when the last leaf that it may have signed expires."""
 
     certificate: x509.Certificate
     until: datetime
-
-    @property
-    def fingerprint(self) -> str:
-        return bundle.fingerprint(self.certificate)
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,18 +52,13 @@ class Authorities:
 
     def kept_until(self, certificate: x509.Certificate) -> datetime | None:
         """Return how long a CA stays trusted, or None if it is not one of these."""
-        print_ = bundle.fingerprint(certificate)
-        for old in self.old:
-            if old.fingerprint == print_:
-                return old.until
-        kept = {bundle.fingerprint(c): c.not_valid_after_utc for c in self.certificates}
-        return kept.get(print_)
+        kept = {c: c.not_valid_after_utc for c in self.certificates} | {old.certificate: old.until for old in self.old}
+        return kept.get(certificate)
 
     def keeping(self, certificate: x509.Certificate, until: datetime) -> Authorities:
         """Return the same CAs, but keep this one trusted at least until the given time."""
-        print_ = bundle.fingerprint(certificate)
-        latest = max([until, *(old.until for old in self.old if old.fingerprint == print_)])
-        others = tuple(old for old in self.old if old.fingerprint != print_)
+        latest = max([until, *(old.until for old in self.old if old.certificate == certificate)])
+        others = tuple(old for old in self.old if old.certificate != certificate)
         return replace(self, old=(*others, Old(certificate, latest)))
 
 
@@ -81,7 +69,7 @@ def encode(authorities: Authorities) -> dict[str, bytes]:
         data |= {NEXT[0]: authorities.next.certificate_pem(), NEXT[1]: authorities.next.key_pem()}
     if authorities.old:
         data[OLD] = bundle.join(old.certificate for old in authorities.old)
-        times = {old.fingerprint: old.until.astimezone(UTC).isoformat() for old in authorities.old}
+        times = {bundle.fingerprint(old.certificate): old.until.astimezone(UTC).isoformat() for old in authorities.old}
         data[UNTIL] = json.dumps(times, sort_keys=True).encode()
     return data
 
@@ -98,10 +86,8 @@ def _authority(data: Mapping[str, bytes], keys: tuple[str, str]) -> Authority | 
     present = [key for key in keys if data.get(key, b"").strip()]
     if not present:
         return None
-    if len(present) == 1:
-        raise CertificateError(
-            f"{' and '.join(k for k in keys if k not in present)} is missing, but {present[0]} exists"
-        )
+    if missing := [key for key in keys if key not in present]:
+        raise CertificateError(f"{missing[0]} is missing, but {present[0]} exists")
     certificate, key = (data[k] for k in keys)
     try:
         if len(bundle.parse(certificate)) != 1:

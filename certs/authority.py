@@ -9,7 +9,7 @@ from __future__ import annotations
 import ipaddress
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Self
 
@@ -39,16 +39,7 @@ _DNS_NAME_LIMIT = 253
 
 
 class CertificateError(ValueError):
-    """An invalid name, lifetime or PEM text."""
-
-
-@dataclass(frozen=True, slots=True)
-class IssuedLeaf:
-    """A server certificate and its key in PEM. The key is PKCS #8 without a password."""
-
-    certificate: bytes
-    key: bytes = field(repr=False)
-    not_after: datetime
+    """An invalid name or PEM text."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +52,6 @@ class Authority:
     @classmethod
     def create(cls, *, now: datetime, lifetime: timedelta, name: str = AUTHORITY_NAME) -> Self:
         """Create a self-signed CA that can only sign leaf certificates (path length 0)."""
-        _check_clock(now, lifetime)
         key = ec.generate_private_key(ec.SECP256R1())
         subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
         builder = (
@@ -73,10 +63,7 @@ class Authority:
 
     @classmethod
     def load(cls, certificate: bytes, key: bytes) -> Self:
-        """Load a CA from PEM.
-
-        Raises CertificateError if one of the texts is not PEM, or they are not an EC CA and its key.
-        """
+        """Load a CA from PEM. Raises CertificateError unless the texts are an EC CA and its key."""
         try:
             loaded = x509.load_pem_x509_certificate(certificate)
             public, may_sign = loaded.public_key(), _is_authority(loaded)
@@ -104,14 +91,11 @@ class Authority:
     def key_pem(self) -> bytes:
         return _key_pem(self.key)
 
-    def issue(self, names: Sequence[str], *, now: datetime, lifetime: timedelta) -> IssuedLeaf:
-        """Issue a server certificate with a new key. It never outlives the CA.
-
-        names: DNS names and IP addresses.
+    def issue(self, names: Sequence[str], *, now: datetime, lifetime: timedelta) -> tuple[bytes, bytes]:
+        """Return a server certificate that never outlives the CA, and its new key, in PEM.
 
         Raises CertificateError for invalid or missing names, and if the CA is not valid at `now`.
         """
-        _check_clock(now, lifetime)
         if not self.certificate.not_valid_before_utc <= now < self.not_after:
             raise CertificateError(
                 f"the CA is valid from {self.certificate.not_valid_before_utc:%Y-%m-%d %H:%M} to "
@@ -127,15 +111,9 @@ class Authority:
             .add_extension(_key_usage(sign_certificates=False), critical=True)
             .add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH]), critical=False)
             .add_extension(x509.SubjectAlternativeName(alternatives), critical=False)
-            .add_extension(
-                x509.AuthorityKeyIdentifier.from_issuer_public_key(self.key.public_key()),
-                critical=False,
-            )
+            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self.key.public_key()), critical=False)
         )
-        certificate = builder.sign(self.key, hashes.SHA256())
-        return IssuedLeaf(
-            certificate.public_bytes(serialization.Encoding.PEM), _key_pem(key), certificate.not_valid_after_utc
-        )
+        return builder.sign(self.key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM), _key_pem(key)
 
 
 def subject_alternative_names(names: Sequence[str]) -> list[x509.GeneralName]:
@@ -145,41 +123,22 @@ def subject_alternative_names(names: Sequence[str]) -> list[x509.GeneralName]:
     """
     if not names:
         raise CertificateError("there are no names: a server certificate needs at least one DNS name or IP address")
-    alternatives: dict[x509.GeneralName, None] = {}
-    wrong = []
-    for name in names:
-        alternative = _general_name(name)
-        if alternative is None:
-            wrong.append(repr(name))
-        else:
-            alternatives[alternative] = None
-    if wrong:
+    alternatives = [_general_name(name) for name in names]
+    if wrong := [repr(name) for name, parsed in zip(names, alternatives, strict=True) if parsed is None]:
         raise CertificateError(
             f"neither a DNS name nor an IP address: {', '.join(wrong)}; a DNS name has labels of letters, digits and "
             "hyphens, at most 63 characters each, and * only as its first label"
         )
-    return list(alternatives)
+    return list(dict.fromkeys(filter(None, alternatives)))
 
 
 def _general_name(name: str) -> x509.GeneralName | None:
     try:
         return x509.IPAddress(ipaddress.ip_address(name))
     except ValueError:
-        if len(name) <= _DNS_NAME_LIMIT and _DNS_NAME.fullmatch(name) and not _looks_like_address(name):
-            return x509.DNSName(name.lower())
-        return None
-
-
-def _looks_like_address(name: str) -> bool:
-    """Return whether this is a mistyped address such as 10.0.0.256: no top-level domain is a number (RFC 3696 §2)."""
-    return name.rpartition(".")[2].isdigit()
-
-
-def _check_clock(now: datetime, lifetime: timedelta) -> None:
-    if now.tzinfo is None:
-        raise CertificateError("the time has no time zone: use an aware datetime")
-    if lifetime <= timedelta(0):
-        raise CertificateError(f"the lifetime is {lifetime}, but must be positive")
+        mistyped = name.rpartition(".")[2].isdigit()  # 10.0.0.256: no top-level domain is a number (RFC 3696 §2)
+        valid = len(name) <= _DNS_NAME_LIMIT and _DNS_NAME.fullmatch(name) and not mistyped
+        return x509.DNSName(name.lower()) if valid else None
 
 
 def _builder(

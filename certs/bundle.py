@@ -33,21 +33,14 @@ def parse(pem: bytes) -> tuple[x509.Certificate, ...]:
         raise CertificateError("it has something other than certificates")
     try:
         found = x509.load_pem_x509_certificates(pem)
-        for certificate in found:
-            _read(certificate)
+        for certificate in found:  # so that a damaged field raises an error now and not later
+            _ = certificate.subject, certificate.issuer, certificate.extensions, certificate.public_key()
     except UNREADABLE:
         # Omit the cause, whose text may contain what it could not read.
         raise CertificateError("a certificate is incomplete or damaged") from None
     if len(found) != begun:
         raise CertificateError("a certificate is incomplete")
     return tuple(found)
-
-
-def _read(certificate: x509.Certificate) -> None:
-    """Read the fields of a certificate, so that one of UNREADABLE is raised now and not later."""
-    for part in ("subject", "issuer", "extensions"):
-        getattr(certificate, part)
-    certificate.public_key()
 
 
 def join(certificates: Iterable[x509.Certificate]) -> bytes:
@@ -78,10 +71,7 @@ def fingerprint(certificate: x509.Certificate) -> str:
 def issuer(
     leaf: x509.Certificate, trusted: Iterable[x509.Certificate], now: datetime | None = None
 ) -> x509.Certificate | None:
-    """Return the CA that signed the leaf, or None.
-
-    now: ignore CAs that are not valid at this time.
-    """
+    """Return the CA that signed the leaf, or None. now: ignore CAs that are not valid at this time."""
     return next((ca for ca in trusted if _signed(leaf, ca) and (now is None or valid(ca, now))), None)
 
 

@@ -5,7 +5,6 @@ Do not use them in production, where the controller rotates certificates (docs/c
 
 from __future__ import annotations
 
-import contextlib
 import os
 import tempfile
 from collections.abc import Sequence
@@ -14,6 +13,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 from certs.authority import Authority, CertificateError
+from certs.bundle import parse
 
 LEAF_DAYS = 30
 AUTHORITY_DAYS = 3650
@@ -35,15 +35,11 @@ class Bundle:
 
 
 def issue(names: Sequence[str], *, now: datetime, ca: Authority | None = None, days: int = LEAF_DAYS) -> Bundle:
-    """Issue a leaf certificate with the given CA or a new one.
-
-    names: DNS names and IP addresses.
-
-    Raises CertificateError for invalid names, for days < 1, and if the CA has expired.
-    """
+    """Issue a leaf certificate with the given CA or a new one. Raises CertificateError, see `Authority.issue`."""
     authority = ca or Authority.create(now=now, lifetime=timedelta(days=AUTHORITY_DAYS))
-    leaf = authority.issue(names, now=now, lifetime=timedelta(days=days))
-    return Bundle(authority.certificate_pem(), leaf.certificate, leaf.key, leaf.not_after, authority)
+    certificate, key = authority.issue(names, now=now, lifetime=timedelta(days=days))
+    not_after = parse(certificate)[0].not_valid_after_utc
+    return Bundle(authority.certificate_pem(), certificate, key, not_after, authority)
 
 
 def load_authority(directory: Path) -> Authority | None:
@@ -52,13 +48,12 @@ def load_authority(directory: Path) -> Authority | None:
     Raises CertificateError if one file is missing or the two do not match.
     """
     certificate, key = directory / CA_CERTIFICATE, directory / CA_KEY
-    present = [path for path in (certificate, key) if path.exists()]
-    if not present:
+    if not certificate.exists() and not key.exists():
         return None
-    if len(present) == 1:
-        missing = key if present == [certificate] else certificate
+    if not certificate.exists() or not key.exists():
+        present, missing = (key, certificate) if key.exists() else (certificate, key)
         raise CertificateError(
-            f"{present[0]} exists but {missing} does not; restore the file, or remove both to create a new CA"
+            f"{present} exists but {missing} does not; restore the file, or remove both to create a new CA"
         )
     try:
         return Authority.load(certificate.read_bytes(), key.read_bytes())
@@ -79,23 +74,12 @@ def write(bundle: Bundle, directory: Path) -> None:
         KEY: bundle.key,
         CERTIFICATE: bundle.certificate,
     }
-    with contextlib.ExitStack() as staged:
-        ready = [
-            _stage(staged, directory / name, content, _PRIVATE if name.endswith(".key") else _PUBLIC)
-            for name, content in files.items()
-        ]
-        for temporary, target in ready:
-            temporary.replace(target)
-
-
-def _stage(staged: contextlib.ExitStack, target: Path, content: bytes, mode: int) -> tuple[Path, Path]:
-    """Write the content to a temporary file next to the target. It is removed if a later step fails."""
-    handle, name = tempfile.mkstemp(prefix=f".{target.name}.", dir=target.parent)
-    temporary = Path(name)
-    staged.callback(temporary.unlink, missing_ok=True)
-    with os.fdopen(handle, "wb") as file:
-        os.fchmod(file.fileno(), mode)
-        file.write(content)
-        file.flush()
-        os.fsync(file.fileno())
-    return temporary, target
+    with tempfile.TemporaryDirectory(prefix=".", dir=directory) as staging:
+        for name, content in files.items():
+            with Path(staging, name).open("wb") as file:
+                os.fchmod(file.fileno(), _PRIVATE if name.endswith(".key") else _PUBLIC)
+                file.write(content)
+                file.flush()
+                os.fsync(file.fileno())
+        for name in files:
+            Path(staging, name).replace(directory / name)

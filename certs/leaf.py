@@ -12,7 +12,6 @@ from cryptography.hazmat.primitives import serialization
 
 from certs import bundle
 from certs.authority import CertificateError, subject_alternative_names
-from certs.authority import IssuedLeaf as Issued
 
 CERTIFICATE, KEY, BUNDLE = "tls.crt", "tls.key", "ca.crt"
 
@@ -31,15 +30,8 @@ class Leaf:
         return bundle.readable(self.bundle)
 
     def encode(self, authorities: bytes) -> dict[str, bytes]:
-        """Return the content to store with a new bundle.
-
-        The key comes first. A server that reads the files in between sees that they do not match, and waits.
-        """
+        """Return the content to store with a new bundle."""
         return {BUNDLE: authorities, KEY: self.key, CERTIFICATE: self.pem}
-
-
-def made(issued: Issued) -> Leaf:
-    return Leaf(bundle.parse(issued.certificate)[0], issued.certificate, issued.key, b"")
 
 
 def decode(data: Mapping[str, bytes]) -> Leaf:

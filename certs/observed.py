@@ -16,7 +16,7 @@ class Observed:
 
     def __init__(self) -> None:
         self._since: dict[str, float] = {}
-        self._looked = float("-inf")
+        self._observed_at = float("-inf")
 
     def observe(self, bundles: Sequence[bytes], authorities: Iterable[str], now: float) -> None:
         """Record an observation.
@@ -24,9 +24,9 @@ class Observed:
         bundles: all managed caBundles. If there are none, no caBundle lacks a CA.
         authorities: the fingerprints of the CAs to look for.
         """
-        if now - self._looked > BREAK_SECONDS:
+        if now - self._observed_at > BREAK_SECONDS:
             self._since.clear()
-        self._looked = now
+        self._observed_at = now
         found = [bundle.held(text) for text in bundles]
         everywhere = {ca for ca in authorities if all(ca in one for one in found)}
         self._since = {ca: self._since.get(ca, now) for ca in everywhere}

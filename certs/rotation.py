@@ -43,11 +43,9 @@ from enum import StrEnum
 from cryptography import x509
 
 from certs import bundle, leaf
-from certs.authorities import Authorities, is_ours
+from certs.authorities import Authorities, encode, is_ours
 from certs.authority import Authority
 from certs.leaf import Leaf
-
-SETTLE = timedelta(seconds=60)
 
 
 class RotationAction(StrEnum):
@@ -89,7 +87,7 @@ class RotationPolicy:
     names: Sequence[str]
     authority: timedelta
     leaf: timedelta
-    settle: timedelta = SETTLE
+    settle: timedelta = timedelta(seconds=60)
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,11 +111,13 @@ class Snapshot:
 class Step:
     """What to do, and why. `why` is "" if nothing is in progress.
 
+    data: the new content of the Secret.
     settled: a CA that must be in every caBundle. This is checked again before the step.
     """
 
     action: RotationAction
     why: str
+    data: Mapping[str, bytes] = field(default_factory=dict, repr=False)
     settled: str = ""
 
 
@@ -133,44 +133,45 @@ def state(authorities: Authorities | None, now: datetime) -> CaState:
 
 
 def decide(view: Snapshot, policy: RotationPolicy) -> Step:
-    """Return the first step in the table whose condition holds."""
+    """Return the first step in the table whose condition holds. Creates the key of a new CA or leaf."""
     kept = view.authorities
     if kept is None:
-        return Step(RotationAction.CREATE, "there is no CA")
+        return _create(view, policy, "there is no CA")
     where = state(kept, view.now)
     if where is CaState.EARLY:
         return _early("CA", kept.current.certificate)
     if where is CaState.EXPIRED:
         if kept.next and bundle.valid(kept.next.certificate, view.now):
-            return Step(RotationAction.SIGN, "the current CA has expired")
-        return Step(RotationAction.CREATE, "the CA has expired")
-    return _keep(view, kept) or _retire(view, kept) or _rotate(view, kept, policy) or _leaf(view, kept, policy)
+            return Step(RotationAction.SIGN, "the current CA has expired", encode(Authorities(kept.next, old=kept.old)))
+        return _create(view, policy, "the CA has expired")
+    return _keep(view, kept, policy) or _retire(view, kept) or _rotate(view, kept, policy) or _leaf(view, kept, policy)
 
 
-def _keep(view: Snapshot, kept: Authorities) -> Step | None:
-    found = _trusted(view)
-    if found is None:
-        return None
-    ca, until = found
-    known = kept.kept_until(ca)
-    if known is None:
-        return Step(RotationAction.KEEP, "the certificate in use was signed by a CA that is not stored")
-    if known < until:
-        return Step(RotationAction.KEEP, "the certificate in use is valid longer than its CA would stay trusted")
-    return None
+def _create(view: Snapshot, policy: RotationPolicy, why: str) -> Step:
+    made = Authorities(Authority.create(now=view.now, lifetime=policy.authority))
+    for ca in _inherited(view):
+        made = made.keeping(ca, view.now + policy.leaf)
+    return Step(RotationAction.CREATE, why, encode(made))
 
 
-def _trusted(view: Snapshot) -> tuple[x509.Certificate, datetime] | None:
-    """Return the CA that verifies the current leaf, and how long it is needed, or None.
-
-    It is one of the stored CAs, or one from the bundle that is stored with the leaf.
-    """
+def _keep(view: Snapshot, kept: Authorities, policy: RotationPolicy) -> Step | None:
+    """Keep the CA that verifies the current leaf: a stored one, or one from the bundle that is stored with the leaf."""
     if view.leaf is None or not bundle.valid(view.leaf.certificate, view.now):
         return None
-    known = view.authorities.certificates if view.authorities else ()
-    beside = (ca for ca in view.leaf.trusted() if is_ours(ca))
-    ca = bundle.issuer(view.leaf.certificate, (*known, *beside), view.now)
-    return None if ca is None else (ca, min(view.leaf.certificate.not_valid_after_utc, ca.not_valid_after_utc))
+    ca = bundle.issuer(view.leaf.certificate, (*kept.certificates, *filter(is_ours, view.leaf.trusted())), view.now)
+    if ca is None:
+        return None
+    known, needed = kept.kept_until(ca), min(view.leaf.certificate.not_valid_after_utc, ca.not_valid_after_utc)
+    if known is None:
+        why = "the certificate in use was signed by a CA that is not stored"
+    elif known < needed:
+        why = "the certificate in use is valid longer than its CA would stay trusted"
+    else:
+        return None
+    made = kept.keeping(ca, needed)
+    for other in _missing(view, kept):
+        made = made.keeping(other, view.now + policy.leaf)
+    return Step(RotationAction.KEEP, why, encode(made))
 
 
 def _inherited(view: Snapshot) -> list[x509.Certificate]:
@@ -197,125 +198,76 @@ def trusted(view: Snapshot, kept: Authorities) -> bytes:
 
 
 def _retire(view: Snapshot, kept: Authorities) -> Step | None:
-    over = _over(view, kept)
-    return Step(RotationAction.RETIRE, f"no valid certificate needs {len(over)} old CA(s)") if over else None
-
-
-def _over(view: Snapshot, kept: Authorities) -> frozenset[str]:
-    """Return the old CAs that are no longer needed."""
     renewed = view.leaf is not None and _signed_by_current(view.leaf, kept)
-    return frozenset(
-        old.fingerprint
+    needed = tuple(
+        old
         for old in kept.old
-        if view.now >= old.certificate.not_valid_after_utc or (renewed and view.now >= old.until)
+        if view.now < old.certificate.not_valid_after_utc and (not renewed or view.now < old.until)
     )
+    if needed == kept.old:
+        return None
+    why = f"no valid certificate needs {len(kept.old) - len(needed)} old CA(s)"
+    return Step(RotationAction.RETIRE, why, encode(replace(kept, old=needed)))
 
 
 def _rotate(view: Snapshot, kept: Authorities, policy: RotationPolicy) -> Step | None:
     if kept.next is None:
-        if view.rotate:
-            return Step(RotationAction.PUBLISH, "a new CA was requested")
-        if view.now >= leaf.due(kept.current.certificate):
-            return Step(RotationAction.PUBLISH, "two thirds of the CA's lifetime are over")
-        return None
+        if not view.rotate and view.now < leaf.due(kept.current.certificate):
+            return None
+        why = "a new CA was requested" if view.rotate else "two thirds of the CA's lifetime are over"
+        following = Authority.create(now=view.now, lifetime=policy.authority)
+        return Step(RotationAction.PUBLISH, why, encode(replace(kept, next=following)))
     if view.now >= kept.next.not_after:
-        return Step(RotationAction.WITHDRAW, "the next CA has expired before it was used")
-    if bundle.valid(kept.next.certificate, view.now) and _settled(view, kept.next, policy):
-        return Step(
-            RotationAction.SIGN, "every caBundle has the next CA", settled=bundle.fingerprint(kept.next.certificate)
-        )
+        why = "the next CA has expired before it was used"
+        return Step(RotationAction.WITHDRAW, why, encode(replace(kept, next=None)))
+    if bundle.valid(kept.next.certificate, view.now) and (settled := _settled(view, kept.next, policy)):
+        # Another process that has read the old CAs may still issue a leaf with this lifetime.
+        made = Authorities(kept.next, old=kept.old).keeping(kept.current.certificate, view.now + policy.leaf)
+        return Step(RotationAction.SIGN, "every caBundle has the next CA", encode(made), settled)
     return None
 
 
 def _leaf(view: Snapshot, kept: Authorities, policy: RotationPolicy) -> Step:
+    def issue(why: str, settled: str = "") -> Step:
+        pem, key = kept.current.issue(policy.names, now=view.now, lifetime=policy.leaf)
+        data = {leaf.CERTIFICATE: pem, leaf.KEY: key, leaf.BUNDLE: kept.bundle()}
+        return Step(RotationAction.ISSUE, why, data, settled)
+
     serving = view.leaf
     if serving is None:
-        return Step(RotationAction.ISSUE, "there is no valid certificate")
+        return issue("there is no valid certificate")
     if view.now < serving.certificate.not_valid_before_utc and not view.renew:
         return _early("certificate", serving.certificate)
     if not bundle.verifies(serving.certificate, kept.certificates, view.now):
-        return Step(RotationAction.ISSUE, "no trusted CA verifies the certificate")
-    if _signed_by_current(serving, kept):
+        return issue("no trusted CA verifies the certificate")
+    if current := _signed_by_current(serving, kept):
         if view.renew:
-            return Step(RotationAction.ISSUE, "a new certificate was requested")
+            return issue("a new certificate was requested")
         if leaf.names_differ(serving.certificate, policy.names):
-            return Step(RotationAction.ISSUE, "the names in the settings have changed")
+            return issue("the names in the settings have changed")
         if view.now >= leaf.due(serving.certificate):
-            return Step(RotationAction.ISSUE, "two thirds of the certificate's lifetime are over")
-    elif _settled(view, kept.current, policy):
-        return Step(
-            RotationAction.ISSUE,
-            "the certificate was signed by an old CA, and every caBundle has the current one",
-            settled=bundle.fingerprint(kept.current.certificate),
-        )
+            return issue("two thirds of the certificate's lifetime are over")
+    elif settled := _settled(view, kept.current, policy):
+        return issue("the certificate was signed by an old CA, and every caBundle has the current one", settled)
     if serving.bundle != kept.bundle():
-        return Step(RotationAction.BUNDLE, "the CA bundle stored with the certificate is outdated")
+        why = "the CA bundle stored with the certificate is outdated"
+        return Step(RotationAction.BUNDLE, why, serving.encode(kept.bundle()))
     if kept.next and view.now < kept.next.certificate.not_valid_before_utc:
         return _early("next CA", kept.next.certificate)
-    if kept.next:
-        return Step(
-            RotationAction.WAIT, "the next CA is published and will sign when every caBundle has had it for a while"
-        )
-    if not _signed_by_current(serving, kept):
-        return Step(
-            RotationAction.WAIT, "the current CA will sign a new certificate when every caBundle has had it for a while"
-        )
-    return Step(RotationAction.WAIT, "")
+    if not kept.next and current:
+        return Step(RotationAction.WAIT, "")
+    pending = "the next CA is published and will sign" if kept.next else "the current CA will sign a new certificate"
+    return Step(RotationAction.WAIT, f"{pending} when every caBundle has had it for a while")
 
 
 def _signed_by_current(serving: Leaf, kept: Authorities) -> bool:
     return bundle.issuer(serving.certificate, [kept.current.certificate]) is not None
 
 
-def _settled(view: Snapshot, authority: Authority, policy: RotationPolicy) -> bool:
-    held = view.held.get(bundle.fingerprint(authority.certificate))
-    return held is not None and held >= policy.settle
-
-
-def authorities_after(step: Step, view: Snapshot, policy: RotationPolicy) -> Authorities:
-    """Return the CAs after a step that changes them. Creates the key of a new CA."""
-    kept, now = view.authorities, view.now
-    if step.action is RotationAction.CREATE:
-        made = Authorities(Authority.create(now=now, lifetime=policy.authority))
-        for ca in _inherited(view):
-            made = made.keeping(ca, now + policy.leaf)
-        return made
-    if kept is None:
-        raise ValueError(f"{step.action} needs a CA, and there is none")
-    match step.action:
-        case RotationAction.PUBLISH:
-            return replace(kept, next=Authority.create(now=now, lifetime=policy.authority))
-        case RotationAction.WITHDRAW:
-            return replace(kept, next=None)
-        case RotationAction.RETIRE:
-            over = _over(view, kept)
-            return replace(kept, old=tuple(old for old in kept.old if old.fingerprint not in over))
-        case RotationAction.KEEP if (found := _trusted(view)) is not None:
-            made = kept.keeping(*found)
-            for ca in _missing(view, kept):
-                made = made.keeping(ca, now + policy.leaf)
-            return made
-        case RotationAction.SIGN if kept.next is not None:
-            following = Authorities(kept.next, None, kept.old)
-            if now >= kept.current.not_after:
-                return following
-            # Another process that has read the old CAs may still issue a leaf with this lifetime.
-            return following.keeping(kept.current.certificate, now + policy.leaf)
-    raise ValueError(f"{step.action} does not change the CAs as they are")
-
-
-def leaf_after(step: Step, view: Snapshot, policy: RotationPolicy) -> dict[str, bytes]:
-    """Return the content of the leaf's Secret after a step that changes it. Creates the key of a new leaf."""
-    kept = view.authorities
-    if kept is None:
-        raise ValueError(f"{step.action} needs a CA, and there is none")
-    match step.action:
-        case RotationAction.ISSUE:
-            issued = kept.current.issue(policy.names, now=view.now, lifetime=policy.leaf)
-            return leaf.made(issued).encode(kept.bundle())
-        case RotationAction.BUNDLE if view.leaf is not None:
-            return view.leaf.encode(kept.bundle())
-    raise ValueError(f"{step.action} does not change the leaf as it is")
+def _settled(view: Snapshot, authority: Authority, policy: RotationPolicy) -> str:
+    """Return the fingerprint of a CA if every caBundle has had it for the settling time, or else ""."""
+    fingerprint = bundle.fingerprint(authority.certificate)
+    return fingerprint if fingerprint in view.held and view.held[fingerprint] >= policy.settle else ""
 
 
 def _early(what: str, certificate: x509.Certificate) -> Step:

@@ -27,7 +27,7 @@ class Changed(Exception):  # noqa: N818 -- it is no error: read again
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """The content of a store.
+    """The content of a Secret.
 
     ours: whether it was created by this program. Nothing else is ever overwritten.
     requested: whether a user has requested a new certificate.
@@ -38,27 +38,6 @@ class Stored:
     requested: bool
     version: str
     origin: Mapping[str, Any] = field(default_factory=dict, repr=False)
-
-
-class CertificateStore(Protocol):
-    """A place for a set of files.
-
-    name: the name for messages, such as "Secret habitat-webhook/habitat-webhook-ca".
-    """
-
-    name: str
-
-    def read(self) -> Stored | None:
-        """Return the content, or None if there is none."""
-
-    def create(self, data: Mapping[str, bytes]) -> None:
-        """Create the content. Raises Changed if it already exists."""
-
-    def replace(self, read: Stored, data: Mapping[str, bytes], *, answers: bool) -> None:
-        """Replace the content that was read. Raises Changed.
-
-        answers: whether this fulfills the user's request.
-        """
 
 
 class Api(Protocol):
@@ -82,6 +61,7 @@ class Secret:
 
     def __init__(self, api: Api, namespace: str, name: str, kind: str) -> None:
         self.name = f"Secret {namespace}/{name}"
+        self.reference = {"apiVersion": "v1", "kind": "Secret", "namespace": namespace, "name": name}
         self._api = api
         self._collection = f"/api/v1/namespaces/{namespace}/secrets"
         self.path = f"{self._collection}/{name}"
@@ -95,20 +75,27 @@ class Secret:
             if getattr(error, "status", None) == _NOT_FOUND:
                 return None
             raise
-        return stored(found)
+        metadata, (key, value) = found["metadata"], MANAGED_BY
+        return Stored(
+            {name: from_base64(text) for name, text in (found.get("data") or {}).items()},
+            ours=(metadata.get("labels") or {}).get(key) == value,
+            requested=REQUESTED in (metadata.get("annotations") or {}),
+            version=metadata["resourceVersion"],
+            origin=found,
+        )
 
     def create(self, data: Mapping[str, bytes]) -> None:
         with _unless_changed(_CONFLICT):
             body = self._body(self._metadata, data, self._kind)
             self._api.create(self._collection, body, manager=_MANAGER, seconds=_CALL_SECONDS)
 
-    def replace(self, read: Stored, data: Mapping[str, bytes], *, answers: bool) -> None:
+    def replace(self, read: Stored, data: Mapping[str, bytes], *, fulfills: bool) -> None:
+        """Replace the content that was read. fulfills: whether this is what a user has requested."""
         metadata = {key: value for key, value in read.origin["metadata"].items() if key != "managedFields"}
-        if answers:
+        if fulfills:
             annotations = metadata.get("annotations") or {}
             metadata["annotations"] = {key: value for key, value in annotations.items() if key != REQUESTED}
-        # 404: it was deleted meanwhile.
-        with _unless_changed(_CONFLICT, _NOT_FOUND):
+        with _unless_changed(_CONFLICT, _NOT_FOUND):  # 404: it was deleted meanwhile
             body = self._body(metadata, data, read.origin.get("type") or self._kind)
             self._api.replace(self.path, body, manager=_MANAGER, seconds=_CALL_SECONDS)
 
@@ -120,19 +107,6 @@ class Secret:
             "metadata": dict(metadata),
             "data": {key: base64.b64encode(value).decode() for key, value in data.items()},
         }
-
-
-def stored(secret: Mapping[str, Any]) -> Stored:
-    """Read a Secret from the API."""
-    metadata = secret["metadata"]
-    key, value = MANAGED_BY
-    return Stored(
-        {name: from_base64(text) for name, text in (secret.get("data") or {}).items()},
-        ours=(metadata.get("labels") or {}).get(key) == value,
-        requested=REQUESTED in (metadata.get("annotations") or {}),
-        version=metadata["resourceVersion"],
-        origin=secret,
-    )
 
 
 def from_base64(text: str) -> bytes:

@@ -10,6 +10,9 @@ import pytest
 from tests.builder.standin import StandIn, standin
 from webhook.builder import client
 
+OLD, NEW = "1.3.2-20261020083000", "1.4.0-20261201101500"
+BEFORE, LATEST = "acme/web/1.3.2/20261020083000", "acme/web/1.4.0/20261201101500"
+
 
 @pytest.fixture(autouse=True)
 def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -23,3 +26,9 @@ def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
 def builder() -> Iterator[StandIn]:
     with standin() as made:
         yield made
+
+
+@pytest.fixture
+def promoted(builder: StandIn) -> None:
+    builder.promote(BEFORE)
+    builder.promote(LATEST)

@@ -39,12 +39,8 @@ class RegistryStandIn:
     @property
     def asked(self) -> list[str]:
         """The images that were asked for with a token."""
-        found = []
-        for request in self.server.requests:
-            parts = urlsplit(request.path).path.split("/manifests/")
-            if len(parts) > 1 and "Authorization" in request.headers:
-                found.append(parts[0].removeprefix("/v2/") + ":" + parts[1])
-        return found
+        paths = (request.path for request in self.server.requests if "Authorization" in request.headers)
+        return [path.removeprefix("/v2/").replace("/manifests/", ":") for path in paths if "/manifests/" in path]
 
     def answer(self, request: Request) -> None:
         url = urlsplit(request.path)

@@ -14,7 +14,7 @@ from urllib.parse import parse_qs, urlsplit
 
 from tests.kube.server import Request, Scripted, scripted
 
-TARGETS = ("x86_64-linux", "aarch64-linux", "x86_64-windows")
+TARGET = "x86_64-linux"
 TOKEN = "_Qk9YLTEKYmxkci0yMDE3"
 
 
@@ -56,15 +56,12 @@ class StandIn:
         config: str = "",
         exposes: tuple[int, ...] = (),
         *,
-        target: str = TARGETS[0],
+        target: str = TARGET,
         channel: str = "stable",
     ) -> None:
         """Upload a package, which puts it into `unstable`, and promote it."""
         origin, name, version, release = ident.split("/")
         self.described[ident] = {
-            "id": "1",
-            "name": name,
-            "origin": origin,
             "ident": {"origin": origin, "name": name, "version": version, "release": release},
             "target": target,
             "config": config,
@@ -90,29 +87,24 @@ class StandIn:
             self.faults.pop(0)(request)
             return
         url = urlsplit(request.path)
+        [target] = parse_qs(url.query).get("target", [""])
         match url.path.split("/"):
-            case [*_, "channels", origin, _, "pkgs", _, "latest"] | [*_, "channels", origin, _, "pkgs", "_latest"] if (
-                origin in self.broken
-            ):
+            case ["", "v1", "depot", "channels", origin, *_] if origin in self.broken:
                 request.send(500, b"")
             case ["", "v1", "depot", "channels", _, _, "pkgs", "_latest"] if not self.lists:
                 request.send(200, {"range_start": 0, "range_end": 0, "total_count": 0, "data": []})
             case ["", "v1", "depot", "channels", origin, channel, "pkgs", "_latest"]:
-                target = parse_qs(url.query)["target"][0]
                 listed = self._newest(request, origin, channel, "", target)
-                if listed is None:
-                    request.send(500, b"")
-                    return
-                request.send(200, {"channel": channel, "target": target, "data": list(listed.values())})
+                content = {"channel": channel, "target": target, "data": list((listed or {}).values())}
+                request.send(500 if listed is None else 200, content)
             case ["", "v1", "depot", "pkgs", *ident, "latest"]:
-                wanted = parse_qs(url.query)["target"][0]
                 prefix = "/".join(ident) + "/"
                 known = [one for one in self.described if one.startswith(prefix)]
-                self._describe(request, [one for one in known if self.described[one]["target"] == wanted])
+                self._describe(request, [one for one in known if self.described[one]["target"] == target])
             case ["", "v1", "depot", "pkgs", *ident]:
                 self._describe(request, ["/".join(ident)])  # of any target
             case ["", "v1", "depot", "channels", origin, channel, "pkgs", name, *version, "latest"]:
-                self._latest(request, origin, channel, "/".join([name, *version]), parse_qs(url.query)["target"][0])
+                self._latest(request, origin, channel, "/".join([name, *version]), target)
             case ["", "v1", "depot", "channels", origin, channel, "pkgs", name, version, release]:
                 found = f"{name}/{version}/{release}"
                 listed = found in self.channels.get((origin, channel), ())
@@ -124,7 +116,7 @@ class StandIn:
         """Describe the newest package of a list. complete: also its configuration and plan."""
         found = max((one for one in idents if one in self.described), default="")
         origin, _, release = found.partition("/")
-        if not found or (origin in self.private and request.headers.get("Authorization") != f"Bearer {TOKEN}"):
+        if not found or self._hidden(request, origin):
             request.send(404, b"")
             return
         channels = [channel for (owner, channel), all_ in self.channels.items() if owner == origin and release in all_]
@@ -132,9 +124,6 @@ class StandIn:
         request.send(200, self.described[found] | hidden | {"channels": channels})
 
     def _latest(self, request: Request, origin: str, channel: str, package: str, target: str) -> None:
-        if target not in TARGETS:
-            request.send(422, b"")
-            return
         key = request.path, request.headers.get("Authorization")
         if key not in self.cache:
             found = self._newest(request, origin, channel, package + "/", target)
@@ -152,8 +141,7 @@ class StandIn:
 
         None: the database cannot sort the version of one of them.
         """
-        # An unknown or expired token counts as none.
-        if origin in self.private and request.headers.get("Authorization") != f"Bearer {TOKEN}":
+        if self._hidden(request, origin):
             return {}
         known = self.channels.get((origin, channel), set())
         releases = [release.split("/") for release in known if release.startswith(prefix)]
@@ -166,8 +154,12 @@ class StandIn:
             if target == self._target(f"{origin}/{name}/{version}/{release}")
         }
 
+    def _hidden(self, request: Request, origin: str) -> bool:
+        """An unknown or expired token counts as none."""
+        return origin in self.private and request.headers.get("Authorization") != f"Bearer {TOKEN}"
+
     def _target(self, ident: str) -> str:
-        return str(self.described[ident]["target"]) if ident in self.described else TARGETS[0]
+        return str(self.described[ident]["target"]) if ident in self.described else TARGET
 
 
 @contextlib.contextmanager
@@ -180,6 +172,4 @@ def standin() -> Iterator[StandIn]:
 
 def busy(request: Request) -> None:
     """Answer like nginx when a client asks too often."""
-    request.send(
-        429, b"<html><head><title>429 Too Many Requests</title></head></html>", **{"Content-Type": "text/html"}
-    )
+    request.send(429, b"<html><title>429 Too Many Requests</title></html>", **{"Content-Type": "text/html"})

@@ -20,6 +20,11 @@ from webhook.builder.release import Package, Release
 WEB = Package("acme", "web")
 FIRST, SECOND = "acme/web/1.2.0/20260101000000", "acme/web/1.10.0/20260201000000"
 IDENT = {"origin": "acme", "name": "web", "version": "1.2.0", "release": "20260101000000"}
+WRONG = "the answer of URL about acme/web {}; check the address"
+NO_TAG = (
+    'the latest release of acme/web is "1.0.0+build7-20260101000000", which cannot be an image tag; '
+    'use a version of at most 113 letters, digits, ".", "_" and "-"'
+)
 
 
 def problem(builder: Builder, package: Package = WEB) -> str:
@@ -84,25 +89,15 @@ def test_answer_that_is_no_list_is_an_error_of_each_package(builder: StandIn) ->
     assert [str(answers[question]) for question in questions] == [said, said]
 
 
-def test_version_that_no_image_can_have_is_named(builder: StandIn) -> None:
-    builder.faults.append(lambda request: request.send(200, {"ident": IDENT | {"version": "1.0.0+build7"}}))
-    assert problem(Builder(builder.url)) == (
-        'the latest release of acme/web is "1.0.0+build7-20260101000000", which cannot be an image tag; '
-        'use a version of at most 113 letters, digits, ".", "_" and "-"'
-    )
-
-
 @pytest.mark.parametrize("fault", [busy, lambda r: r.send(422, b""), lambda r: r.send(503, b""), Request.hang_up])
-def test_passing_trouble_is_tried_again(fault: Callable[[Request], None], builder: StandIn) -> None:
+def test_transient_failure_is_retried(fault: Callable[[Request], None], builder: StandIn) -> None:
     builder.promote(FIRST)
     builder.faults += [fault, fault]
     assert Builder(builder.url).latest(WEB, "stable").version == "1.2.0"
     assert len(builder.asked) == 3
 
 
-def test_pause_is_as_long_as_builder_asks_but_not_longer_than_allowed(
-    builder: StandIn, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_pause_follows_retry_after_up_to_a_limit(builder: StandIn, monkeypatch: pytest.MonkeyPatch) -> None:
     slept: list[float] = []
     monkeypatch.setattr(time, "sleep", slept.append)
     builder.promote(FIRST)
@@ -113,7 +108,7 @@ def test_pause_is_as_long_as_builder_asks_but_not_longer_than_allowed(
     assert client.LONGEST_PAUSE <= slept[1] <= 1.5 * client.LONGEST_PAUSE
 
 
-def test_lasting_trouble_is_reported_and_other_packages_do_not_wait_for_it(
+def test_lasting_failure_is_reported_and_delays_no_other_package(
     builder: StandIn, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     builder.faults += [busy] * 100
@@ -128,19 +123,23 @@ def test_lasting_trouble_is_reported_and_other_packages_do_not_wait_for_it(
 @pytest.mark.parametrize(
     ("content", "said"),
     [
-        (b"<html>Sign in</html>", "is not JSON"),
-        (b"", "is not JSON"),
-        (b"[" * 100_000, "is not JSON"),
-        ([], "names no release"),
-        ({"ident": None}, "names no release"),
-        ({"ident": IDENT | {"release": 20260101000000.5}}, "names no release"),
-        ({"ident": IDENT | {"version": "1.0/../.."}}, "names no release"),
-        ({"ident": IDENT | {"name": "other"}}, 'is about "acme/other/1.2.0/20260101000000"'),
+        (b"<html>Sign in</html>", WRONG.format("is not JSON")),
+        (b"", WRONG.format("is not JSON")),
+        (b"[" * 100_000, WRONG.format("is not JSON")),
+        (b"[" + b"{}," * web.MOST_VALUES + b"{}]", WRONG.format("has too many values")),
+        (b" " * (web.MOST_BYTES + 1), "URL sends an answer that is too long; check the address"),
+        ([], WRONG.format("names no release")),
+        ({"ident": None}, WRONG.format("names no release")),
+        ({"ident": IDENT | {"release": 20260101000000.5}}, WRONG.format("names no release")),
+        ({"ident": IDENT | {"version": "1.0/../.."}}, WRONG.format("names no release")),
+        ({"ident": IDENT | {"name": "other"}}, WRONG.format('is about "acme/other/1.2.0/20260101000000"')),
+        ({"ident": IDENT | {"version": "1.0.0+build7"}}, NO_TAG),
     ],
+    ids=lambda value: repr(value)[:40],
 )
-def test_answer_that_names_no_release_is_refused(content: Any, said: str, builder: StandIn) -> None:
+def test_answer_without_a_usable_release_is_refused(content: Any, said: str, builder: StandIn) -> None:
     builder.faults.append(lambda request: request.send(200, content))
-    assert problem(Builder(builder.url)) == f"the answer of {builder.url} about acme/web {said}; check the address"
+    assert problem(Builder(builder.url)).replace(builder.url, "URL") == said
 
 
 def test_token_never_reaches_another_host(builder: StandIn) -> None:
@@ -155,13 +154,6 @@ def test_token_never_reaches_another_host(builder: StandIn) -> None:
 def test_token_that_cannot_be_sent_is_not_quoted(token: str) -> None:
     with pytest.raises(ValueError, match=r"^the token contains spaces, line breaks or characters that are not ASCII$"):
         Builder("http://127.0.0.1", token)
-
-
-def test_answers_are_bounded_in_size(builder: StandIn) -> None:
-    builder.faults.append(lambda request: request.send(200, b" " * (web.MOST_BYTES + 1)))
-    assert "is too long" in problem(Builder(builder.url))
-    builder.faults.append(lambda request: request.send(200, b"[" + b"{}," * web.MOST_VALUES + b"{}]"))
-    assert "has too many values" in problem(Builder(builder.url))
 
 
 @pytest.mark.parametrize("head", ["", "HTTP/1.1 200 OK\r\nX: ", "HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n"])

@@ -178,14 +178,6 @@ def test_binds_are_asked_for_and_never_invented(builder: StandIn) -> None:
     assert pod(deployment)[0]["habitat.sh/bind"] == "database:postgresql.default, queue:rabbitmq.default"
 
 
-def test_binds_with_which_the_supervisor_exits_are_refused(builder: StandIn) -> None:
-    said = refusal(builder, "acme/web", "--bind", "db:postgresql.default")
-    assert "acme/web has no bind db; it has database, queue, cache." in said
-    assert "acme/web also needs --bind queue:SERVICE.GROUP." in refusal(
-        builder, "acme/web", "--bind", "database:postgresql.default"
-    )
-
-
 def test_values_from_another_plan_are_left_open(builder: StandIn) -> None:
     builder.publish("core/redis7/7.0.0/20261102120000", "source ../redis/plan.sh", "port = 6379", (6379,))
     result = new(builder, "core/redis7")
@@ -227,9 +219,8 @@ def test_package_that_is_elsewhere(builder: StandIn) -> None:
     builder.publish("acme/next/2.0.0/20261102120000", WEB_PLAN, channel="dev")
     builder.publish("acme/arm/2.0.0/20261102120000", WEB_PLAN, target="aarch64-linux")
     builder.publish("acme/iis/2.0.0/20261102120000", WEB_PLAN, target="x86_64-windows")
-    assert "the latest one is 2.0.0/20261102120000, in unstable, dev: name it, or its --channel" in refusal(
-        builder, "acme/next"
-    )
+    said = refusal(builder, "acme/next")
+    assert "the latest one is 2.0.0/20261102120000, in unstable, dev: name it, or its --channel" in said
     assert "there is one for aarch64-linux: add --target aarch64-linux" in refusal(builder, "acme/arm")
     assert "it is only for Windows" in refusal(builder, "acme/iis")
     assert "it is only for Windows" in refusal(builder, "acme/iis/2.0.0/20261102120000")
@@ -263,6 +254,8 @@ def test_private_package_needs_a_token(builder: StandIn) -> None:
         (("core/redis", "--config", '{"port": 1}'), "Invalid value for '--config'"),
         (("core/redis", "--name", "a" * 60, "--topology", "leader"), "Choose another --name."),
         (("core/redis", "--bind", "database"), "allowed: name:service.group"),
+        (("acme/web", "--bind", "db:postgresql.default"), "acme/web has no bind db; it has database, queue, cache."),
+        (("acme/web", "--bind", "database:postgresql.default"), "acme/web also needs --bind queue:SERVICE.GROUP."),
     ],
 )
 def test_wrong_usage_says_what_is_allowed(arguments: tuple[str, ...], said: str, builder: StandIn) -> None:

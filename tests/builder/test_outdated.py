@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 from click.testing import Result
 
+from tests.builder.conftest import BEFORE, NEW, OLD
 from tests.builder.standin import TOKEN, StandIn
 from tests.cli.running import inject, run
 from tests.docs.page import DOCS
 
-OLD, NEW = "1.3.2-20261020083000", "1.4.0-20261201101500"
-BEFORE, LATEST = "acme/web/1.3.2/20261020083000", "acme/web/1.4.0/20261201101500"
+pytestmark = pytest.mark.usefixtures("promoted")
 
 
 def manifest(
@@ -43,19 +43,20 @@ def outdated(builder: StandIn, *arguments: str | Path, stdin: str | None = None,
     return run("outdated", *arguments, stdin=stdin, HAB_BLDR_URL=builder.url, **environment)
 
 
+def rewritten(builder: StandIn, file: Path, text: str, status: int = 0) -> tuple[str, str]:
+    """Return a file after --write, and the report."""
+    file.write_text(text)
+    result = outdated(builder, file, "--write")
+    assert result.exit_code == status, result.output
+    return file.read_text(), result.stdout
+
+
 def verdict(builder: StandIn, text: str) -> dict[str, Any]:
     """What the command says about the only workload of a manifest."""
     result = outdated(builder, "-", "-o", "json", stdin=text)
     [said] = json.loads(result.stdout)["workloads"]
     assert result.exit_code == {"current": 0, "pinned": 0, "outdated": 1, "error": 2}[said["status"]]
     return said
-
-
-@pytest.fixture
-def builder(builder: StandIn) -> StandIn:
-    builder.promote(BEFORE)
-    builder.promote(LATEST)
-    return builder
 
 
 def test_text_names_the_file_the_workload_and_both_releases(builder: StandIn, tmp_path: Path) -> None:
@@ -85,7 +86,7 @@ def test_json_has_every_fact(builder: StandIn) -> None:
     }
 
 
-def test_workloads_without_the_annotation_are_not_looked_at(builder: StandIn) -> None:
+def test_workloads_without_the_annotation_are_ignored(builder: StandIn) -> None:
     result = outdated(builder, "-", stdin=manifest().replace("habitat.sh/follow", "other"))
     assert result.exit_code == 0
     assert result.stdout.startswith("No workload follows a channel. Set habitat.sh/follow: stable on the metadata")
@@ -102,9 +103,7 @@ def test_workloads_without_the_annotation_are_not_looked_at(builder: StandIn) ->
         (f"other/shop:{OLD}", "habitat.sh/package: acme/web/1.3.2", "acme/web/1.3.2"),
     ],
 )
-def test_package_is_that_of_the_annotation_or_of_the_image_s_name(
-    reference: str, pod: str, package: str, builder: StandIn
-) -> None:
+def test_package_is_that_of_the_annotation_or_image(reference: str, pod: str, package: str, builder: StandIn) -> None:
     builder.promote("acme/Web/1.4.0/20261201101500")
     said = verdict(builder, manifest(reference, pod=pod))
     assert said["package"] == package
@@ -127,17 +126,12 @@ def test_package_in_the_args_counts(builder: StandIn) -> None:
         (f"acme/web:{OLD}@sha256:{'0' * 64}", "the image has a digest"),
     ],
 )
-def test_image_that_was_pinned_stays_and_the_report_says_what_to_write(
-    reference: str, why: str, builder: StandIn, tmp_path: Path
-) -> None:
+def test_pinned_image_stays_and_is_reported(reference: str, why: str, builder: StandIn, tmp_path: Path) -> None:
     said = verdict(builder, manifest(reference))
     new = f"{'localhost:5000/' if 'localhost' in reference else ''}acme/web:{NEW}"
     assert (said["status"], said["latest"]) == ("pinned", new)
     assert said["message"] == f"{reference} stays, because {why}; to follow stable, change it to {new}"
-    file = tmp_path / "web.yaml"
-    file.write_text(manifest(reference))
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == manifest(reference)
+    assert rewritten(builder, tmp_path / "web.yaml", manifest(reference))[0] == manifest(reference)
 
 
 @pytest.mark.parametrize(
@@ -221,22 +215,16 @@ def test_version_says_whether_a_channel_went_back(builder: StandIn, tag: str, we
 
 def test_all_workloads_of_a_package_are_updated_in_any_namespace(builder: StandIn, tmp_path: Path) -> None:
     """habitat-updater kept one workload for each release, and looked for it in the namespace default."""
-    file = tmp_path / "all.yaml"
     text = "---\n".join(manifest(name=f"web-{n}").replace("shop", f"shop-{n}") for n in range(5))
-    file.write_text(text)
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == text.replace(OLD, NEW)
+    assert rewritten(builder, tmp_path / "all.yaml", text)[0] == text.replace(OLD, NEW)
     assert builder.asked == ["/v1/depot/channels/acme/stable/pkgs/_latest"]
 
 
 def test_failure_of_one_package_does_not_stop_the_others(builder: StandIn, tmp_path: Path) -> None:
     """habitat-updater ended with a panic when any request failed, and took any answer for a release."""
-    file = tmp_path / "all.yaml"
     text = manifest("corp/api:1.0.0-20260101000000", name="api", pod="habitat.sh/service: api")
-    file.write_text(f"{text}---\n{manifest()}")
     builder.broken.add("corp")
-    result = outdated(builder, file, "--write")
-    assert result.exit_code == 2
-    assert "Deployment/api: error: " in result.stdout
-    assert "2 workloads: 1 updated, 1 with errors" in result.stdout
-    assert file.read_text() == f"{text}---\n{manifest(f'acme/web:{NEW}')}"
+    after, report = rewritten(builder, tmp_path / "all.yaml", f"{text}---\n{manifest()}", status=2)
+    assert "Deployment/api: error: " in report
+    assert "2 workloads: 1 updated, 1 with errors" in report
+    assert after == f"{text}---\n{manifest(f'acme/web:{NEW}')}"

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import json
-from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.builder.registry import BASIC, PASSWORD, USER, RegistryStandIn, registry_standin
-from tests.kube.server import Request, scripted
-from webhook.builder.authorization import belongs
+from tests.kube.server import Answer, Request, scripted
+from webhook.builder.authorization import basic, belongs
 from webhook.builder.image import Image
 from webhook.builder.registry import Registries, Registry, registries
 from webhook.builder.web import Web
@@ -26,6 +25,14 @@ def registry() -> Iterator[RegistryStandIn]:
 
 def asking(registry: RegistryStandIn, config: str = "", *trusted: str) -> Registries:
     return Registries(registries([registry.server.url, *trusted], config), Web())
+
+
+def problems(answer: Answer, tags: int = 1) -> tuple[str, int]:
+    """Return the one problem of some images in a registry, with HOST for its name, and the number of requests."""
+    with scripted(answer) as server:
+        images, host = Registries(registries([server.url]), Web()), server.url.removeprefix("http://")
+        [said] = {images.problem(f"{host}/acme/web:{tag}") for tag in range(tags)}
+    return said.replace(host, "HOST"), len(server.requests)
 
 
 def logins(folder: Path, auths: dict[str, dict[str, str]]) -> str:
@@ -69,10 +76,8 @@ def test_name_that_no_image_can_have_is_not_asked_for(path: str, registry: Regis
 
 
 def test_redirects_are_not_followed(registry: RegistryStandIn) -> None:
-    with scripted(lambda request: request.send(307, b"", Location=f"{registry.server.url}/v2/")) as other:
-        images = Registries(registries([other.url]), Web())
-        host = other.url.removeprefix("http://")
-        assert images.problem(f"{host}/acme/web:1") == f"{host} answered 307 Temporary Redirect about acme/web"
+    said, _ = problems(lambda request: request.send(307, b"", Location=f"{registry.server.url}/v2/"))
+    assert said == "HOST answered 307 Temporary Redirect about acme/web"
     assert registry.server.requests == []
 
 
@@ -114,26 +119,19 @@ def test_long_address_of_a_token_service_is_cut() -> None:
         realm = f"http://{request.headers['Host']}/token?a={'x' * 50_000}"
         request.send(401, b"{}", **{"WWW-Authenticate": f'Bearer realm="{realm}",service="s"'})
 
-    with scripted(answer) as server:
-        said = Registries(registries([server.url]), Web()).problem(f"{server.url.removeprefix('http://')}/acme/web:1")
+    said, _ = problems(answer)
     assert "without a token" in said
     assert len(said) < 200
 
 
 @pytest.mark.parametrize("challenge", ["Bearer", "Bearer realm=", "Bearer x", 'Bearer realm="https://[/"', "Negotiate"])
 def test_challenge_that_makes_no_sense_is_reported(challenge: str) -> None:
-    with scripted(lambda request: request.send(401, b"", **{"WWW-Authenticate": challenge})) as server:
-        images = Registries(registries([server.url]), Web())
-        assert images.problem(f"{server.url.removeprefix('http://')}/acme/web:1")
+    assert problems(lambda request: request.send(401, b"", **{"WWW-Authenticate": challenge}))[0]
 
 
 def test_registry_that_does_not_answer_is_asked_once() -> None:
-    with scripted(Request.hang_up) as server:
-        images, host = Registries(registries([server.url]), Web()), server.url.removeprefix("http://")
-        said = {images.problem(f"{host}/acme/web:{tag}") for tag in range(5)}
-        assert len(server.requests) == 1
-    [only] = said
-    assert only.startswith(f"the registry {host} does not answer")
+    said, requests = problems(Request.hang_up, tags=5)
+    assert (said.partition(" (")[0], requests) == ("the registry HOST does not answer", 1)
 
 
 def test_docker_hub_has_several_names(tmp_path: Path) -> None:
@@ -176,7 +174,4 @@ def test_credential_is_the_one_that_the_kubelet_takes(reference: str, credential
     config = logins(tmp_path, auths)
     read = Image.read(reference)
     found = registries([], config).find(read.registry, read.path)
-    if credential is None:
-        assert found is None
-    else:
-        assert found == Registry(f"https://{read.registry}", b64encode(f"u:{credential}".encode()).decode())
+    assert found == (credential and Registry(f"https://{read.registry}", basic("u", credential)))

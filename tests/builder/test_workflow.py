@@ -12,8 +12,9 @@ import pytest
 import yaml
 
 from tests import ROOT
+from tests.builder.conftest import LATEST, NEW, OLD
 from tests.builder.standin import StandIn
-from tests.builder.test_outdated import BEFORE, LATEST, NEW, OLD, manifest
+from tests.builder.test_outdated import manifest
 
 WORKFLOW: dict[str, Any] = yaml.safe_load((ROOT / "deploy/workflows/follow-a-channel.yaml").read_text())
 STEPS = {step["name"]: step for step in WORKFLOW["jobs"]["update"]["steps"] if "name" in step}
@@ -53,11 +54,8 @@ class Repository:
         self.commit(manifest())
 
     def git(self, *arguments: str) -> str:
-        who = ("-c", "user.name=a", "-c", "user.email=a@example.com")
-        done = subprocess.run(
-            ["git", *who, *arguments], cwd=self.origin, env=self.environment, check=True, capture_output=True, text=True
-        )
-        return done.stdout
+        command = ["git", "-c", "user.name=a", "-c", "user.email=a@example.com", *arguments]
+        return subprocess.check_output(command, cwd=self.origin, env=self.environment, text=True)
 
     def commit(self, text: str) -> None:
         (self.origin / "manifests" / "shop" / "web.yaml").write_text(text)
@@ -85,9 +83,7 @@ class Repository:
 
 
 @pytest.fixture
-def repository(builder: StandIn, tmp_path: Path) -> Repository:
-    builder.promote(BEFORE)
-    builder.promote(LATEST)
+def repository(builder: StandIn, promoted: None, tmp_path: Path) -> Repository:
     return Repository(tmp_path, builder)
 
 

@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
 
+from tests.builder.conftest import NEW, OLD
 from tests.builder.standin import StandIn
-from tests.builder.test_outdated import BEFORE, LATEST, NEW, OLD, manifest, outdated
+from tests.builder.test_outdated import manifest, outdated, rewritten
 from tests.cli.running import inject, run, values
 
-
-@pytest.fixture
-def builder(builder: StandIn) -> StandIn:
-    builder.promote(BEFORE)
-    builder.promote(LATEST)
-    return builder
+pytestmark = pytest.mark.usefixtures("promoted")
 
 
 TRICKY = f"""\
@@ -55,9 +52,7 @@ def test_writing_changes_nothing_but_the_tags(encoding: str, newline: str, build
     result = outdated(builder, f"{tmp_path}/../{tmp_path.name}/a.yaml", tmp_path, "--write")
     assert result.exit_code == 0
     assert f"a.yaml: Deployment/web: updated: acme/web:{OLD}; stable has {NEW}" in result.stdout
-    expected = TRICKY.replace(f"'acme/web:{OLD}'", f"'acme/web:{NEW}'").replace(
-        f'"acme/web:{OLD}"', f'"acme/web:{NEW}"'
-    )
+    expected = re.sub(f"(?<=['\"]acme/web:){OLD}", NEW, TRICKY)  # both quoted images
     assert file.read_bytes() == expected.replace("\n", newline).encode(encoding)
     assert other.stat().st_mtime_ns == stamp
     assert outdated(builder, tmp_path).exit_code == 0
@@ -89,10 +84,7 @@ POD = "habitat.sh/package: acme/web, habitat.sh/container: web"
 def test_only_the_tag_changes_however_the_image_is_written(lines: str, builder: StandIn, tmp_path: Path) -> None:
     """An @ marks the tag that changes."""
     text = f"# ünïcödé 😀 {IMAGE}\n" + manifest(pod=POD).replace(f"image: {IMAGE}", lines)
-    file = tmp_path / "web.yaml"
-    file.write_text(text.replace("@", ""))
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == text.replace(f"{OLD}@", NEW)
+    assert rewritten(builder, tmp_path / "web.yaml", text.replace("@", ""))[0] == text.replace(f"{OLD}@", NEW)
 
 
 def list_of(*manifests: str) -> str:
@@ -113,10 +105,7 @@ LAYOUTS = {
 
 @pytest.mark.parametrize("name", LAYOUTS)
 def test_write_keeps_the_layout(name: str, builder: StandIn, tmp_path: Path) -> None:
-    file = tmp_path / name
-    file.write_text(LAYOUTS[name])
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text() == LAYOUTS[name].replace(OLD, NEW)
+    assert rewritten(builder, tmp_path / name, LAYOUTS[name])[0] == LAYOUTS[name].replace(OLD, NEW)
 
 
 @pytest.mark.parametrize(
@@ -129,22 +118,17 @@ def test_write_keeps_the_layout(name: str, builder: StandIn, tmp_path: Path) -> 
     ids=["shared with a workload that does not follow", "shared with a variable", "escapes in the tag"],
 )
 def test_tag_that_cannot_change_alone_stays_and_is_an_error(text: str, builder: StandIn, tmp_path: Path) -> None:
-    file = tmp_path / "web.yaml"
-    file.write_text(f"{text}---\n{manifest()}")
-    result = outdated(builder, file, "--write")
-    assert result.exit_code == 2
-    assert f"Deployment/web: error: {IMAGE}; stable has {NEW}; change it by hand" in result.stdout
-    assert "1 updated, 1 with errors" in result.stdout
-    assert file.read_text() == f"{text}---\n{manifest(f'acme/web:{NEW}')}"
+    after, report = rewritten(builder, tmp_path / "web.yaml", f"{text}---\n{manifest()}", status=2)
+    assert f"Deployment/web: error: {IMAGE}; stable has {NEW}; change it by hand" in report
+    assert "1 updated, 1 with errors" in report
+    assert after == f"{text}---\n{manifest(f'acme/web:{NEW}')}"
 
 
 def test_injected_manifest_stays_current(builder: StandIn, tmp_path: Path) -> None:
     pod = "habitat.sh/service: web, habitat.sh/license: accept-no-persist, habitat.sh/files-secret: files"
     file = tmp_path / "web.yaml"
-    file.write_text(inject(manifest(pod=pod)).stdout)
-    assert file.read_text().count(f"image: acme/web:{OLD}") == 2  # the second one copies the files
-    assert outdated(builder, file, "--write").exit_code == 0
-    assert file.read_text().count(f"image: acme/web:{NEW}") == 2
+    after, _ = rewritten(builder, file, inject(manifest(pod=pod)).stdout)
+    assert after.count(f"image: acme/web:{NEW}") == 2  # the second one copies the files
     assert "Deployment/web: skipped: AlreadyCurrent" in run("inject", file, "-o", "report").stdout
 
 

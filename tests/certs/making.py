@@ -2,40 +2,45 @@
 
 from __future__ import annotations
 
-import base64
-from collections.abc import Iterator
+import ssl
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
+from typing import TypeVar
 
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from certs import leaf
-from certs.authority import Authority
+from certs.authority import AUTHORITY_NAME, Authority, CertificateError
 from certs.leaf import Leaf
 from certs.rotation import RotationPolicy
 
+T = TypeVar("T")
 NOW = datetime(2026, 3, 1, 12, 0, tzinfo=UTC)
 DAY = timedelta(days=1)
 NAMES = ("webhook.habitat.svc", "webhook.habitat.svc.cluster.local")
 POLICY = RotationPolicy(NAMES, authority=360 * DAY, leaf=30 * DAY)
 
 
-def authority(*, now: datetime = NOW, days: float = 360, name: str | None = None) -> Authority:
-    named = {"name": name} if name else {}
-    return Authority.create(now=now, lifetime=days * DAY, **named)
+def authority(*, now: datetime = NOW, days: float = 360, name: str = AUTHORITY_NAME) -> Authority:
+    return Authority.create(now=now, lifetime=days * DAY, name=name)
 
 
 def serving(
     by: Authority, *, now: datetime = NOW, days: float = 30, names: tuple[str, ...] = NAMES, beside: bytes | None = None
 ) -> Leaf:
     """A leaf with the bundle beside it, by default that of its CA alone."""
-    made = leaf.made(by.issue(names, now=now, lifetime=days * DAY))
-    return leaf.decode(made.encode(by.certificate_pem() if beside is None else beside))
+    pem, key = by.issue(names, now=now, lifetime=days * DAY)
+    return leaf.decode({"tls.crt": pem, "tls.key": key, "ca.crt": by.certificate_pem() if beside is None else beside})
 
 
-def damaged(certificate: x509.Certificate) -> Iterator[bytes]:
-    """The certificate in PEM with one byte changed, each of its bytes in turn."""
-    whole = certificate.public_bytes(serialization.Encoding.DER)
+def damaged(certificate: x509.Certificate, read: Callable[[bytes], T]) -> Iterator[T]:
+    """Change each byte of a certificate in turn, and yield what `read` makes of those that it does not refuse."""
+    whole, refused = certificate.public_bytes(serialization.Encoding.DER), 0
     for place, byte in enumerate(whole):
         der = whole[:place] + bytes([byte ^ 0x15]) + whole[place + 1 :]
-        yield b"-----BEGIN CERTIFICATE-----\n" + base64.encodebytes(der) + b"-----END CERTIFICATE-----\n"
+        try:
+            yield read(ssl.DER_cert_to_PEM_cert(der).encode())
+        except CertificateError:
+            refused += 1
+    assert refused > 100

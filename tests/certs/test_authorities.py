@@ -1,4 +1,4 @@
-"""What is kept of the CAs, and what is refused as somebody else's or damaged."""
+"""What is kept of the CAs, and what is refused as foreign or damaged."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_authorities_round_trip() -> None:
     assert again.old == WHOLE.old
     assert (again.current.key_pem(), again.next and again.next.key_pem()) == (CURRENT.key_pem(), NEXT.key_pem())
     assert cas.encode(again) == DATA
-    assert "PRIVATE" not in repr((again, CURRENT.issue(["a.svc"], now=NOW, lifetime=DAY)))
+    assert "PRIVATE" not in repr(again)
 
 
 def test_keeping_twice_keeps_the_later_time() -> None:

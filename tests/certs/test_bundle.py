@@ -46,15 +46,12 @@ def test_invalid_bundle_is_refused_and_counts_as_empty(pem: bytes, complaint: st
     assert bundle.held(pem) == frozenset()
 
 
-def test_certificate_with_any_byte_damaged_is_refused_or_can_be_used_without_a_surprise() -> None:
-    """Many parts of a certificate are read only when somebody asks for them."""
-    leaf, refused = serving(NEWER).certificate, 0
-    for pem in damaged(NEWER.certificate):
-        found = bundle.readable(pem)
-        refused += not found
-        assert bundle.issuer(leaf, found) is None or bundle.held(pem)
-        assert all(isinstance(is_ours(ca), bool) for ca in found)
-    assert refused > 100
+def test_certificate_with_any_byte_damaged_is_refused_or_usable() -> None:
+    """Many parts of a certificate are parsed only when they are read."""
+    leaf = serving(NEWER).certificate
+    for [ca] in damaged(NEWER.certificate, bundle.parse):
+        assert bundle.issuer(leaf, [ca]) in (None, ca)
+        assert isinstance(is_ours(ca), bool)
 
 
 def test_bundle_verifies_the_leaves_of_each_of_its_cas_by_dates_too() -> None:

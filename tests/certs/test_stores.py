@@ -36,12 +36,12 @@ def test_secret_is_ours_only_if_we_created_it(store: Secret, api: Mock) -> None:
     assert (store.read().ours, store.read().data) == (True, found.data)
 
 
-@pytest.mark.parametrize(("answers", "left"), [(False, {REQUESTED: "now", "theirs": "x"}), (True, {"theirs": "x"})])
-def test_secret_is_replaced_in_the_version_that_was_read(store: Secret, api: Mock, answers: bool, left: Any) -> None:
+@pytest.mark.parametrize(("fulfills", "left"), [(False, {REQUESTED: "now", "theirs": "x"}), (True, {"theirs": "x"})])
+def test_secret_is_replaced_in_the_version_that_was_read(store: Secret, api: Mock, fulfills: bool, left: Any) -> None:
     more = {"annotations": {REQUESTED: "now", "theirs": "x"}, "managedFields": [{}]}
     api.get.return_value = KEPT | {"metadata": KEPT["metadata"] | more}
     assert store.read().requested
-    store.replace(store.read(), {"a": b"2"}, answers=answers)
+    store.replace(store.read(), {"a": b"2"}, fulfills=fulfills)
     _, body = api.replace.call_args.args
     assert body["metadata"] == KEPT["metadata"] | {"annotations": left}
     assert (body["type"], body["data"]) == ("Opaque", {"a": "Mg=="})
@@ -51,14 +51,14 @@ def test_secret_is_replaced_in_the_version_that_was_read(store: Secret, api: Moc
 @pytest.mark.parametrize(
     ("status", "creating", "replacing"), [(409, Changed, Changed), (404, ApiError, Changed), (403, ApiError, ApiError)]
 )
-def test_secret_tells_conflicts_from_errors(
+def test_secret_separates_conflicts_from_errors(
     store: Secret, api: Mock, status: int, creating: Any, replacing: Any
 ) -> None:
     api.create.side_effect = api.replace.side_effect = ApiError(status, "", "")
     with pytest.raises(creating):
         store.create({})
     with pytest.raises(replacing):
-        store.replace(store.read(), {}, answers=False)
+        store.replace(store.read(), {}, fulfills=False)
 
 
 def test_secret_is_missing_only_after_404(store: Secret, api: Mock) -> None:

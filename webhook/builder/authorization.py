@@ -102,11 +102,11 @@ class Authorized:
             self._challenge = challenge or self._challenge
             value, until = self._values.get(scopes, ("", 0.0))
             if value in ("", refused) or time.monotonic() >= until:
-                value, seconds = self._meet(self._challenge, scopes)
+                value, seconds = self._respond(self._challenge, scopes)
                 self._values[scopes] = value, time.monotonic() + seconds
             return value
 
-    def _meet(self, challenge: str, scopes: Scopes) -> tuple[str, float]:
+    def _respond(self, challenge: str, scopes: Scopes) -> tuple[str, float]:
         """Return the value that a registry asks for, and for how many seconds to use it."""
         scheme, _, rest = challenge.partition(" ")
         if scheme.lower() == "basic" and (credential := self._credential()):
@@ -129,7 +129,7 @@ class Authorized:
                 f"{self._url} names the token service {shown(realm)}, which is not on its domain; if you trust it, "
                 f"{self._elsewhere}"
             )
-        answer = self._ask(realm, challenge.get("service", ""), scopes)
+        answer = self._request_token(realm, challenge.get("service", ""), scopes)
         try:
             content = answer.json()
         except ValueError:
@@ -142,7 +142,7 @@ class Authorized:
         # A request that begins with a valid token may take its time. So a token is renewed early, not late.
         return token, (seconds if isinstance(seconds, int) and seconds > 0 else _TOKEN_SECONDS) * 0.8
 
-    def _ask(self, realm: str, service: str, scopes: Scopes) -> Answer:
+    def _request_token(self, realm: str, service: str, scopes: Scopes) -> Answer:
         credential = self._credential()
         if identity := _identity(credential):
             form = {

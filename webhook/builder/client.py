@@ -1,13 +1,12 @@
-"""Ask Habitat Builder for the latest release in a channel."""
+"""Query Habitat Builder for the latest release in a channel."""
 
 from __future__ import annotations
 
 import random
 import time
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from functools import partial
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from http import HTTPStatus
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote
 
 from webhook.annotations.problems import shown
@@ -36,8 +35,6 @@ _WITH_RELEASE = 3
 Question = tuple[Package, str]
 """A package and a channel."""
 
-T = TypeVar("T")
-
 
 def together(question: Question) -> Question:
     """Return what questions have in common that need only one request: the origin and the channel."""
@@ -48,13 +45,13 @@ def together(question: Question) -> Question:
 class BuilderError(Exception):
     """Builder did not say which release a channel has. The text says why, and what to do.
 
-    passing: whether Builder may answer later. throttled: whether it has had too many requests of any kind.
+    transient: whether Builder may answer later. throttled: whether it has had too many requests of any kind.
     retry_after: the seconds that it asks to wait, or 0.
     """
 
-    def __init__(self, text: str, *, passing: bool = False, throttled: bool = False, retry_after: float = 0.0) -> None:
+    def __init__(self, text: str, *, transient: bool = False, throttled: bool = False, retry_after: float = 0) -> None:
         super().__init__(text)
-        self.passing = passing
+        self.transient = transient
         self.throttled = throttled
         self.retry_after = retry_after
 
@@ -138,7 +135,7 @@ class Builder:
         if about.version:
             return None
         try:
-            listed = self._patiently(about, partial(self._list, about.origin, channel))
+            listed = self._list(about.origin, channel)
         except BuilderError as error:
             return dict.fromkeys(members, error)
         return None if listed is None else {question: self._listed(*question, listed) for question in members}
@@ -154,7 +151,10 @@ class Builder:
         """Return the latest release of a package in a channel. Raises BuilderError."""
         version = (package.version,) if package.version else ()
         path = _path("channels", package.origin, channel, "pkgs", package.name, *version, "latest")
-        return self._patiently(package, partial(self._latest, path, package, channel))
+        answer = self._get(package, path)
+        if answer.status == HTTPStatus.NOT_FOUND:
+            raise self._none(package, channel)
+        return self._release(self._json(answer, package), package)
 
     def describe(self, ident: str, channel: str = "", target: str = "") -> Mapping[str, Any] | None:
         """Return all that Builder says about a package, None if there is none. Raises BuilderError.
@@ -165,38 +165,34 @@ class Builder:
         origin, *rest = ident.split("/")
         place = ("channels", origin, channel, "pkgs") if channel else ("pkgs", origin)
         path = _path(*place, *rest, *(() if len(rest) == _WITH_RELEASE else ("latest",)))
-
-        def attempt() -> Mapping[str, Any] | None:
-            answer = self._send(path, target=target)
-            if answer.status == HTTPStatus.NOT_FOUND:
-                return None
-            content = self._json(answer, ident)
-            if not isinstance(content, dict):
-                raise self._wrong(ident, "describes no package")
-            return content
-
-        return self._patiently(ident, attempt)
+        answer = self._get(ident, path, target=target)
+        if answer.status == HTTPStatus.NOT_FOUND:
+            return None
+        content = self._json(answer, ident)
+        if not isinstance(content, dict):
+            raise self.invalid(ident, "describes no package")
+        return content
 
     def _listed(self, package: Package, channel: str, listed: Mapping[str, Any]) -> Release | BuilderError:
         """Return the release of a package from the list of its origin."""
+        if package.name not in listed:
+            return self._none(package, channel)
         try:
-            if package.name not in listed:
-                raise self._none(package, channel)
             return self._release({"ident": listed[package.name]}, package)
         except BuilderError as error:
             return error
 
-    def _patiently(self, about: object, attempt: Callable[[], T]) -> T:
-        """Repeat an attempt while it raises an error that may pass. Raises BuilderError."""
+    def _get(self, about: object, path: str, statuses: Collection[int] = _ANSWERS, target: str = "") -> Answer:
+        """Return an answer with one of these statuses, and retry after transient errors. Raises BuilderError."""
         if self._lost >= MOST_LOST:
             text = f"{self.url} was not asked about {about}, because it has failed too often; try again"
-            raise BuilderError(text, passing=True)
+            raise BuilderError(text, transient=True)
         started = time.monotonic()
         for pause in (*self._pauses, 0.0):
             try:
-                return attempt()
+                return self._send(path, statuses, target or self.target)
             except BuilderError as error:
-                if not error.passing:
+                if not error.transient:
                     raise
                 if not pause or time.monotonic() - started >= MOST_LOST:
                     self._lost += max(_LEAST_LOST, time.monotonic() - started) if self._pauses else 0.0
@@ -204,25 +200,19 @@ class Builder:
                 time.sleep(error.delay(pause))
         raise AssertionError("the last attempt returns or raises")
 
-    def _latest(self, path: str, package: Package, channel: str) -> Release:
-        answer = self._send(path)
-        if answer.status == HTTPStatus.NOT_FOUND:
-            raise self._none(package, channel)
-        return self._release(self._json(answer, package), package)
-
     def _list(self, origin: str, channel: str) -> Mapping[str, Any] | None:
         """Return the latest release of each package in a channel, by the name of the package.
 
         None: Builder cannot make such a list, or is older than 2020.
         """
         path = _path("channels", origin, channel, "pkgs", "_latest")
-        answer = self._send(path, _ANSWERS | {HTTPStatus.INTERNAL_SERVER_ERROR})
+        answer = self._get(origin, path, _ANSWERS | {HTTPStatus.INTERNAL_SERVER_ERROR})
         if answer.status != HTTPStatus.OK:
             return None
         content = self._json(answer, origin)
         listed = content.get("data") if isinstance(content, dict) else None
         if not isinstance(listed, list):
-            raise self._wrong(origin, "lists no packages")
+            raise self.invalid(origin, "lists no packages")
         if "channel" not in content:
             return None  # an old Builder looks for a package called "_latest"
         return {str(ident.get("name")): ident for ident in listed if isinstance(ident, dict)}
@@ -234,7 +224,7 @@ class Builder:
         try:
             return answer.json()
         except ValueError as error:
-            raise self._wrong(about, error) from None
+            raise self.invalid(about, error) from None
 
     def _release(self, content: Any, package: Package) -> Release:
         try:
@@ -242,19 +232,18 @@ class Builder:
         except TagError as error:
             raise BuilderError(f"the latest release of {package} {error}") from None
         except ValueError as error:
-            raise self._wrong(package, error) from None
+            raise self.invalid(package, error) from None
 
-    def _wrong(self, about: object, what: object) -> BuilderError:
+    def invalid(self, about: object, what: object) -> BuilderError:
         return BuilderError(f"the answer of {self.url} about {about} {what}; check the address")
 
-    def _send(self, path: str, statuses: Collection[int] = _ANSWERS, target: str = "") -> Answer:
-        """Return an answer with one of these statuses. path: below /depot. Raises BuilderError."""
+    def _send(self, path: str, statuses: Collection[int], target: str) -> Answer:
         if (wait := self._next - time.monotonic()) > 0:
             time.sleep(wait)
         self._next = time.monotonic() + self._spacing
         self.requests += 1
         try:
-            answer = self.web.send(f"{self._api}/depot/{path}?target={target or self.target}", self._headers)
+            answer = self.web.send(f"{self._api}/depot/{path}?target={target}", self._headers)
         except NoAnswerError as error:
             raise self.unreachable(error) from None
         if answer.status in statuses:
@@ -262,19 +251,19 @@ class Builder:
         raise self.refusal(answer)
 
     def unreachable(self, error: NoAnswerError) -> BuilderError:
-        return BuilderError(f"{self.url} {error}; {error.advice or 'try again later'}", passing=not error.advice)
+        return BuilderError(f"{self.url} {error}; {error.advice or 'try again later'}", transient=not error.advice)
 
     def refusal(self, answer: Answer) -> BuilderError:
         """Return what an unexpected answer means."""
-        said = f"{self.url} answered {answer.meaning}"
+        status = f"{self.url} answered {answer.meaning}"
         if answer.status in _TEMPORARY:
             throttled = answer.status == HTTPStatus.TOO_MANY_REQUESTS
-            text = f"{said}; try again later"
-            return BuilderError(text, passing=True, throttled=throttled, retry_after=answer.retry_after)
+            text = f"{status}; try again later"
+            return BuilderError(text, transient=True, throttled=throttled, retry_after=answer.retry_after)
         place = answer.headers.get("Location", "")
         if answer.status in range(300, 400) and place:
             return BuilderError(f"{self.url} redirects to {shown(place)}; use the address of Builder itself")
-        return BuilderError(f"{said}; check the address of Builder and {self._setting}")
+        return BuilderError(f"{status}; check the address of Builder and {self._setting}")
 
     def location(self, *path: str) -> tuple[str, dict[str, str]]:
         """Return the address of a file below /depot, and the headers with which to ask for it."""

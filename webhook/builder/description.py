@@ -10,6 +10,7 @@ import rtoml
 
 from webhook.builder.plan import Plan
 from webhook.builder.release import Package, Release
+from webhook.objects.raw import sequence, string
 
 _LAST_PORT = 65535
 
@@ -47,14 +48,14 @@ class Description:
     @classmethod
     def read(cls, answer: Mapping[str, Any], package: Package) -> Description:
         """Read Builder's answer about a release. Raises ValueError, whose text is what the answer does."""
-        plan = Plan.of(_text(answer, "manifest"))
-        default_toml = _text(answer, "config")
-        ports = _ports(answer.get("exposes"), plan)
+        plan = Plan.of(string(answer, "manifest"))
+        default_toml = string(answer, "config")
+        ports = _ports(sequence(answer, "exposes"), plan)
         hints = (answer.get("is_a_service") is True, ports, default_toml.strip(), plan.has("pkg_svc_run"))
         return cls(
             package,
             Release.read(answer, package),
-            _text(answer, "target"),
+            string(answer, "target"),
             ports,
             plan.entries("pkg_binds"),
             plan.entries("pkg_binds_optional"),
@@ -73,11 +74,6 @@ def setting(config: Mapping[str, Any] | None, path: str) -> Any:
     return found
 
 
-def _text(answer: Mapping[str, Any], key: str) -> str:
-    found = answer.get(key)
-    return found if isinstance(found, str) else ""
-
-
 def _config(text: str) -> Mapping[str, Any] | None:
     try:
         return rtoml.loads(text)
@@ -85,9 +81,8 @@ def _config(text: str) -> Mapping[str, Any] | None:
         return None
 
 
-def _ports(exposed: Any, plan: Plan) -> tuple[Port, ...]:
+def _ports(given: Sequence[Any], plan: Plan) -> tuple[Port, ...]:
     """Return each port once. Builder has the numbers, in the order in which the plan names them."""
-    given: Sequence[Any] = exposed if isinstance(exposed, list) else ()
     names = plan.words("pkg_exposes") or ()
     settings = plan.entries("pkg_exports") or {}
     if len(names) != len(given):

@@ -53,7 +53,7 @@ class Downloads:
                 try:
                     return self._attempt(file, part, path, advance)
                 except BuilderError as error:
-                    if not error.passing:
+                    if not error.transient:
                         raise
                     self.stop.wait(error.delay(pause))
             return self._attempt(file, part, path, advance)

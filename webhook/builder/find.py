@@ -10,6 +10,7 @@ from webhook.builder.client import Builder, BuilderError, NoReleaseError
 from webhook.builder.defaults import TARGETS
 from webhook.builder.description import Description
 from webhook.builder.release import Package
+from webhook.objects.raw import sequence
 
 _WINDOWS = "x86_64-windows"
 
@@ -27,11 +28,11 @@ def find(client: Builder, ident: str, channel: str) -> Description:
         ident = _latest(client, package, channel)
     answer = client.describe(ident, channel)
     if answer is None:
-        raise BuilderError(f"the channel {channel} no longer has {ident}; try again", passing=True)
+        raise BuilderError(f"the channel {channel} no longer has {ident}; try again", transient=True)
     try:
         return Description.read(answer, package)
     except ValueError as error:
-        raise BuilderError(f"the answer of {client.url} about {ident} {error}; check the address") from None
+        raise client.invalid(ident, error) from None
 
 
 def _latest(client: Builder, package: Package, channel: str) -> str:
@@ -74,5 +75,4 @@ def _elsewhere(client: Builder, package: Package) -> str:
 
 def _channels(found: Mapping[str, Any]) -> Sequence[str]:
     """Return the channels that have a release."""
-    channels = found.get("channels")
-    return [one for one in channels if isinstance(one, str)] if isinstance(channels, list) else []
+    return [channel for channel in sequence(found, "channels") if isinstance(channel, str)]

@@ -16,7 +16,7 @@ from webhook.annotations.workload import workload_settings
 from webhook.builder.image import Image
 from webhook.builder.release import Package, Release, order, release_number
 from webhook.inject import Outcome, Reason, inject
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.objects.workloads import KubeObject, Path
 
 
@@ -60,10 +60,8 @@ class Follower:
 
 def owner(metadata: Mapping[str, Any]) -> str:
     """Return the object whose controller writes this one, such as "Canary/web", or "" if there is none."""
-    for reference in sequence(metadata, "ownerReferences"):
-        if isinstance(reference, dict) and reference.get("controller") is True:
-            return f"{reference.get('kind')}/{reference.get('name')}"
-    return ""
+    reference = controller_of({"metadata": metadata})
+    return f"{reference.get('kind')}/{reference.get('name')}" if reference else ""
 
 
 def follower(found: KubeObject) -> Follower | None:
@@ -71,9 +69,8 @@ def follower(found: KubeObject) -> Follower | None:
 
     A workload with an owner follows nothing: its annotation may be a copy, and its owner decides which image it has.
     """
-    metadata = mapping(found.value, "metadata")
-    annotations = mapping(metadata, "annotations")
-    if not annotations.get(FOLLOW.key) or owner(metadata):
+    annotations = annotations_of(found.value)
+    if not annotations.get(FOLLOW.key) or controller_of(found.value):
         return None
     if not found.template_path:
         raise CannotFollowError(f"a {found.kind} has no rollouts; set {FOLLOW.key} on a workload such as a Deployment")
@@ -115,8 +112,7 @@ def _injection(found: KubeObject, template: Any) -> Outcome:
 
 def _package(outcome: Outcome, template: Mapping[str, Any], image: Image) -> Package:
     """Return the package that the container runs: the one that the pod names, or that of the image's name."""
-    annotations = mapping(mapping(template, "metadata"), "annotations")
-    ident = outcome.spec.options.package if outcome.spec else annotations.get(PREFIX + "package")
+    ident = outcome.spec.options.package if outcome.spec else annotations_of(template).get(PREFIX + "package")
     if ident:
         try:
             parts = IDENT.parse(ident).split("/")

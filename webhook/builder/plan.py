@@ -14,10 +14,6 @@ _LONGEST = 20_000
 """The maximum length of a declaration. The lexer is slow."""
 
 
-class _UnclearError(ValueError):
-    """Only a shell knows the value, because it has variables or commands."""
-
-
 @dataclass(frozen=True, slots=True)
 class Plan:
     """The source of a `plan.sh`. Nothing in it is run."""
@@ -76,10 +72,11 @@ def _words(text: str) -> Iterator[str]:
         if word.startswith(")"):
             return
         yield _clear(word)
-    raise _UnclearError("there is no closing parenthesis")
+    raise ValueError("there is no closing parenthesis")
 
 
 def _clear(word: str) -> str:
+    """Return a word. Raises ValueError if only a shell knows its value, because it has variables or commands."""
     if set("$`(") & set(word):
-        raise _UnclearError(word)
+        raise ValueError(word)
     return word

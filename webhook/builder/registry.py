@@ -1,4 +1,4 @@
-"""Ask container registries whether images exist.
+"""Find out whether container registries have images.
 
 Anyone who can create a workload chooses the name of its image. So only registries that the user lists are asked, and
 redirects are not followed.
@@ -21,7 +21,7 @@ import orjson
 from webhook.annotations.problems import shown
 from webhook.builder.authorization import IDENTITY, Authorized, RegistryError, basic
 from webhook.builder.image import DOCKER_HUB, Image, is_registry, registry_name
-from webhook.builder.web import Answer, NoAnswerError, Web
+from webhook.builder.web import NoAnswerError, Web
 
 _HUB_URL = "https://registry-1.docker.io"
 MANIFESTS = ", ".join(
@@ -93,14 +93,14 @@ def _covers(place: str, host: str, path: str) -> bool:
 
 
 class Registries:
-    """Asks for each image once, and stops to ask a registry that does not answer. Use another one later."""
+    """Queries each image once, and skips a registry that has failed. Use another instance later."""
 
     def __init__(self, allowed: Allowed, web: Web) -> None:
         self._allowed = allowed
         self._web = web
         self._known: dict[str, str] = {}
         self._lacking: set[str] = set()
-        self._silent: dict[str, str] = {}
+        self._failed: dict[str, str] = {}
 
     def problem(self, text: str) -> str:
         """Return why an image cannot be used, or "" if it exists."""
@@ -126,16 +126,18 @@ class Registries:
             raise RegistryError(f"the registry {shown(name)} may not be asked (follow.registries has {self._allowed})")
         if not image.has_valid_name:
             raise RegistryError(f"{shown(image.name)} is not the name of an image")
-        if name in self._silent:
-            raise RegistryError(self._silent[name])
+        if name in self._failed:
+            raise RegistryError(self._failed[name])
+        authorized = self._allowed.authorized(registry, self._web, "follow.registrySecret")
+        url = f"{registry.url}/v2/{path}/manifests/{image.tag}"
         try:
-            answer = self._ask(registry, path, image.tag)
+            answer = authorized.send(url, {"Accept": MANIFESTS}, "HEAD", (f"repository:{path}:pull",))
         except NoAnswerError as error:
-            self._silent[name] = f"the registry {name} {error}" + (f"; {error.advice}" if error.advice else "")
-            raise RegistryError(self._silent[name]) from None
+            self._failed[name] = f"the registry {name} {error}" + (f"; {error.advice}" if error.advice else "")
+            raise RegistryError(self._failed[name]) from None
         if answer.status == HTTPStatus.TOO_MANY_REQUESTS or answer.status >= 500:
-            self._silent[name] = f"the registry {name} answered {answer.meaning}"
-            raise RegistryError(self._silent[name])
+            self._failed[name] = f"the registry {name} answered {answer.meaning}"
+            raise RegistryError(self._failed[name])
         if answer.status in _LACKING:
             self._lacking.add(f"{image.name}:{image.tag}")
         if answer.status == HTTPStatus.NOT_FOUND:
@@ -143,11 +145,6 @@ class Registries:
         if answer.status != HTTPStatus.OK:
             advice = "; check follow.registrySecret" if answer.status in (401, 403) else ""
             raise RegistryError(f"{name} answered {answer.meaning} about {path}{advice}")
-
-    def _ask(self, registry: Registry, path: str, tag: str) -> Answer:
-        authorized = self._allowed.authorized(registry, self._web, "follow.registrySecret")
-        url = f"{registry.url}/v2/{path}/manifests/{tag}"
-        return authorized.send(url, {"Accept": MANIFESTS}, "HEAD", (f"repository:{path}:pull",))
 
 
 def registries(names: Iterable[str], config: str = "") -> Allowed:
@@ -160,7 +157,10 @@ def registries(names: Iterable[str], config: str = "") -> Allowed:
     for name in names:
         host = registry_name(name.removeprefix("http://"))
         urls[host] = api_address(host, "http" if name.startswith("http://") else "https")
-    return Allowed(urls, credentials(_auths(Path(config))) if config else {})
+    match orjson.loads(Path(config).read_bytes()) if config else {"auths": {}}:
+        case {"auths": dict(auths)}:
+            return Allowed(urls, credentials(auths))
+    raise ValueError("the file has no `auths`")
 
 
 def api_address(host: str, scheme: str = "https") -> str:
@@ -179,19 +179,11 @@ def credentials(auths: Mapping[str, Any]) -> Mapping[str, str]:
     return found
 
 
-def _auths(path: Path) -> Mapping[str, Any]:
-    content = orjson.loads(path.read_bytes())
-    auths = content.get("auths") if isinstance(content, dict) else None
-    if not isinstance(auths, dict):
-        raise ValueError("the file has no `auths`")  # noqa: TRY004 - its content is wrong, not the type of an argument
-    return auths
-
-
 def _credential(entry: Any) -> str:
-    said = entry if isinstance(entry, dict) else {}
-    if identity := said.get("identitytoken"):
+    fields = entry if isinstance(entry, dict) else {}
+    if identity := fields.get("identitytoken"):
         return basic(IDENTITY, str(identity))
-    if re.fullmatch(r"[A-Za-z0-9+/_=-]+", str(said.get("auth", "")), re.ASCII):
-        return str(said["auth"])
-    user, password = said.get("username"), said.get("password")
+    if re.fullmatch(r"[A-Za-z0-9+/_=-]+", str(fields.get("auth", "")), re.ASCII):
+        return str(fields["auth"])
+    user, password = fields.get("username"), fields.get("password")
     return basic(str(user), str(password)) if user and password else ""

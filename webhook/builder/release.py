@@ -44,8 +44,8 @@ class Release:
     def read(cls, answer: Any, package: Package) -> Release:
         """Read Builder's description of a package. Raises ValueError, whose text is what the description does."""
         ident = answer.get("ident") if isinstance(answer, dict) else None
-        said = ident if isinstance(ident, dict) else {}
-        text = "/".join(str(said.get(key, "")) for key in ("origin", "name", "version", "release"))
+        fields = ident if isinstance(ident, dict) else {}
+        text = "/".join(str(fields.get(key, "")) for key in ("origin", "name", "version", "release"))
         try:
             origin, name, version, number = IDENT.parse(text).split("/")
         except ValueError:

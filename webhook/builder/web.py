@@ -68,8 +68,8 @@ class Answer:
     @property
     def retry_after(self) -> float:
         """The seconds that the server asks to wait, or 0."""
-        asked = self.headers.get("Retry-After", "")
-        return float(asked) if asked.isascii() and asked.isdigit() else 0.0
+        seconds = self.headers.get("Retry-After", "")
+        return float(seconds) if seconds.isascii() and seconds.isdigit() else 0.0
 
     @property
     def meaning(self) -> str:
@@ -185,7 +185,10 @@ class Web:
             request = Request(url, body, headers, method=method)  # noqa: S310 - see url
             with self._opener.open(request, timeout=seconds or SECONDS) as response:
                 if to is None:
-                    return Answer(response.status, response.headers, _read(response))
+                    content = response.read(MOST_BYTES + 1)
+                    if len(content) > MOST_BYTES:
+                        raise NoAnswerError("sends an answer that is too long", "check the address")
+                    return Answer(response.status, response.headers, content)
                 shutil.copyfileobj(response, to, _PART)
                 return Answer(response.status, response.headers, b"")
         except HTTPError as error:
@@ -206,14 +209,6 @@ class Web:
             return NoAnswerError("has a host name that does not exist", "check the address")
         text = reason.strerror if isinstance(reason, OSError) and reason.strerror else str(reason)
         return NoAnswerError(f"does not answer ({one_line(text[:SHOWN]) or type(reason).__name__})")
-
-
-def _read(response: HTTPResponse) -> bytes:
-    """Return the body of an answer that is not too long."""
-    body = response.read(MOST_BYTES + 1)
-    if len(body) > MOST_BYTES:
-        raise NoAnswerError("sends an answer that is too long", "check the address")
-    return body
 
 
 def _beginning(error: HTTPError) -> bytes:

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from tests.controller.certificates.world import Kept, World
+from tests.controller.certificates.world import Kept, World, registered
 
 
 @pytest.fixture
 def world() -> World:
-    made = World()
-    made.register("mutating", "inject", "optin")
-    made.register("validating", "check", kind="ValidatingWebhookConfiguration")
-    return made
+    return registered()
 
 
 @pytest.fixture

@@ -26,7 +26,7 @@ from certs import bundle, leaf
 from certs.rotation import CaState, RotationPolicy, state
 from certs.stores import Changed
 from tests.certs.making import DAY, NAMES
-from tests.controller.certificates.world import CA, Kept, Served, Version, World
+from tests.controller.certificates.world import CA, Kept, Served, Version, registered
 from webhook.controller.certificates.configurations import WebhookEntry
 from webhook.kube.errors import ApiError
 
@@ -36,7 +36,7 @@ LAG = 40.0
 
 MENDED = LAG + 60.0
 """So long after a leaf has followed an expired one, some API servers do not trust it yet; they trusted none before. Nor
-does one whose caBundle nobody has looked at since.
+does one whose caBundle no keeper has checked since.
 """
 
 POLICY = RotationPolicy(NAMES, authority=60 * DAY, leaf=15 * DAY, settle=timedelta(seconds=SETTLE))
@@ -60,9 +60,7 @@ class Story:
     def __init__(self, chance: random.Random, policy: RotationPolicy = POLICY) -> None:
         self.chance = chance
         self.policy = policy
-        self.world = World()
-        self.world.register("mutating", "inject", "optin")
-        self.world.register("validating", "check", kind="ValidatingWebhookConfiguration")
+        self.world = registered()
         self.keepers = [self._keeper(), self._keeper()]
         self.served: list[Served | None] = [None, None, None]
         self.shown: list[dict[str, int]] = [dict.fromkeys(self.world.history, 0) for _ in range(2)]
@@ -80,14 +78,14 @@ class Story:
             raise KilledError
         if draw < 0.06 and self._inside == 1:
             for _ in range(12):  # a call that takes minutes, in which the other goes all the way
-                self.look(self.chance.randrange(2))
+                self.reconcile(self.chance.randrange(2))
                 self.advance(10)
         elif draw < 0.15 and self._inside < 2:
-            self.look(self.chance.randrange(2))
+            self.reconcile(self.chance.randrange(2))
         elif draw < 0.25:
             self.happen()
 
-    def look(self, which: int) -> None:
+    def reconcile(self, which: int) -> None:
         """One keeper does all that it has to do, or dies on the way."""
         self._inside += 1
         try:
@@ -120,7 +118,7 @@ class Story:
         elif draw < 0.90:
             self.restore()
         elif draw < 0.97:
-            # So long nobody looks, and then everybody has caught up.
+            # So long no keeper runs, and then all have caught up.
             self.advance(3600 * self.chance.uniform(1, 60))
         else:
             self.world.advance(0, jump=40 * DAY)
@@ -182,7 +180,7 @@ def live(story: Story) -> None:
     chance = story.chance
     for _ in range(120):
         if chance.random() < 0.5:
-            story.look(chance.randrange(2))
+            story.reconcile(chance.randrange(2))
         story.advance(chance.uniform(1, 15))
         story.replica()
         if chance.random() < 0.3:
@@ -209,7 +207,7 @@ def test_through_years_without_a_hand_every_leaf_is_trusted() -> None:
     born = set()
     for _ in range(125):
         for _ in range(8):
-            story.look(0)
+            story.reconcile(0)
             story.advance(10)
         story.served = [story.world.served[-1]] * 3
         story.judge()

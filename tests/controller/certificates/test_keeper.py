@@ -9,13 +9,14 @@ import pytest
 
 from certs import authorities as cas
 from certs import bundle, leaf
-from tests.certs.making import DAY, NAMES, POLICY, authority
+from certs.stores import Stored
+from tests.certs.making import DAY, NAMES, POLICY, authority, serving
 from tests.controller.certificates.world import CA, TLS, Kept, World, settled
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import ApiError
 
 
-def test_first_look_makes_the_ca_writes_every_bundle_and_issues_the_leaf_in_this_order(world: World) -> None:
+def test_keeper_creates_the_ca_writes_every_bundle_and_then_issues_the_leaf(world: World) -> None:
     calls: list[str] = []
     world.call = calls.append
     kept = Kept(world)
@@ -33,9 +34,7 @@ def test_first_look_makes_the_ca_writes_every_bundle_and_issues_the_leaf_in_this
 
 @pytest.mark.parametrize("how", ["blank", "cut off", "replaced", "lengthened"])
 @pytest.mark.parametrize(("name", "place"), [("mutating", 1), ("validating", 0)])
-def test_spoiled_bundle_is_repaired_and_no_other_entry_written(
-    world: World, kept: Kept, name: str, place: int, how: str
-) -> None:
+def test_keeper_repairs_only_the_wrong_bundle(world: World, kept: Kept, name: str, place: int, how: str) -> None:
     before = {c.name: c.version for c in world.configurations()}
     right, other = world.bundles()[0], authority(name="Acme CA").certificate_pem()
     world.spoil(name, place, {"blank": b"", "cut off": right[:99], "replaced": other, "lengthened": right + other}[how])
@@ -63,7 +62,7 @@ def test_repair_that_comes_too_late_is_made_again(world: World, kept: Kept) -> N
     assert kept.metric("ca_bundle_repairs_total", result="conflict") == 1
 
 
-def test_repair_that_is_forbidden_is_said_and_keeps_the_next_ca_from_signing(world: World, kept: Kept) -> None:
+def test_repair_that_is_forbidden_is_reported_and_keeps_the_next_ca_from_signing(world: World, kept: Kept) -> None:
     kept.targets.refuse = ApiError(403, "Forbidden", "may not patch")
     world.ask(CA)
     settled(world, kept, seconds=600)
@@ -98,7 +97,7 @@ def test_rotation_publishes_waits_signs_renews_and_retires(world: World, kept: K
     assert sum(len(history) for history in world.history.values()) == writes
     kept.reconcile()
     assert bundle.issuer(world.leaf().certificate, [following.certificate])
-    assert bundle.verifies(old_leaf.certificate, bundle.parse(world.bundles()[0]), world.now)
+    assert world.trusts(old_leaf.certificate)
     for _ in range(31):
         world.advance(0, jump=DAY)
         kept.reconcile()
@@ -108,10 +107,7 @@ def test_rotation_publishes_waits_signs_renews_and_retires(world: World, kept: K
     assert reasons == ["CaCreated", "CaPublished", "CaSigns", "CaRetired"]
 
 
-def test_next_ca_does_not_sign_while_one_entry_lacks_it_though_the_watch_says_otherwise(
-    world: World, kept: Kept
-) -> None:
-    """A watch that hangs shows what was; before the next CA signs, the API server itself is asked."""
+def test_next_ca_does_not_sign_while_a_stale_watch_hides_an_entry_without_it(world: World, kept: Kept) -> None:
     without = world.bundles()[0]
     world.ask(CA)
     settled(world, kept, seconds=60)
@@ -134,7 +130,7 @@ def test_leaf_is_renewed_on_request(world: World, kept: Kept) -> None:
     assert kept.metric("leaf_expires_in_seconds") == POLICY.leaf.total_seconds()
 
 
-def test_clock_that_is_behind_changes_nothing_and_is_said(world: World, kept: Kept) -> None:
+def test_clock_that_is_behind_changes_nothing_and_is_reported(world: World, kept: Kept) -> None:
     before = dict(world.secrets)
     world.advance(0, jump=-10 * DAY)
     kept.reconcile()
@@ -143,8 +139,8 @@ def test_clock_that_is_behind_changes_nothing_and_is_said(world: World, kept: Ke
     assert "the CA is not valid before 2026-03-01 11:55 UTC" in kept.text
 
 
-def test_remaining_life_of_the_leaf_is_told_while_the_ca_is_refused(world: World, kept: Kept) -> None:
-    world.put(CA, replace(world.secrets[CA], data={"ca.crt": b"x"}))
+def test_remaining_life_of_the_leaf_is_exported_while_the_ca_is_refused(world: World, kept: Kept) -> None:
+    world.damage(CA, {"ca.crt": b"x"})
     world.advance(0, jump=DAY)
     kept.reconcile()
     assert kept.metric("leaf_expires_in_seconds") == 29 * DAY.total_seconds()
@@ -183,10 +179,83 @@ def test_no_key_is_in_any_log_line_or_event_or_metric(world: World, kept: Kept) 
         world.put(CA, replace(right, data={**right.data, **change}))
         kept.reconcile()
     world.put(CA, right)
-    world.put(TLS, replace(world.secrets[TLS], data={**world.secrets[TLS].data, "ca.crt": right.data["ca.key"]}))
+    world.damage(TLS, {"ca.crt": right.data["ca.key"]})
     kept.reconcile()
     shown = (kept.events, list(kept.exposition.registry.collect()), world.secrets, cas.decode(right.data))
     said = kept.text + "".join(map(repr, shown))
     assert "PRIVATE" not in said
     for key in keys:
         assert not any(line in said for line in key.decode().splitlines()[1:-1])
+
+
+# Secrets that are foreign, damaged or restored
+
+ACME = authority(name="Acme CA")
+
+
+@pytest.mark.parametrize("name", [CA, TLS])
+def test_foreign_secret_is_refused_and_neither_it_nor_a_bundle_is_written(world: World, name: str) -> None:
+    data = {"ca.crt": ACME.certificate_pem(), "ca.key": ACME.key_pem()}
+    if name == TLS:
+        data = serving(ACME).encode(ACME.certificate_pem())
+    world.secrets[name] = Stored(data, ours=False, requested=False, version="1")
+    writes: list[str] = []
+    world.call = lambda what: None if what.startswith(("read", "list")) else writes.append(what)
+    kept = Kept(world)
+    kept.reconcile()
+    kept.reconcile()
+    assert writes == []
+    assert kept.metric("ca_state", state="refused") == 1
+    assert set(kept.reasons()) == {"CertificatesRefused"}
+    [said] = [line for line in kept.log.lines if line["level"] == "error"]
+    assert f"{name} was not created by this program" in said["message"]
+    assert "Delete it, or set other names" in said["message"]
+
+
+def test_ca_that_is_damaged_stays_and_the_leaf_decides_the_bundles(world: World, kept: Kept) -> None:
+    right = world.secrets[CA]
+    world.damage(CA, {"ca.key": b""})
+    before = dict(world.secrets)
+    world.spoil("mutating", 0)
+    assert kept.reconcile() is False
+    assert world.secrets == before
+    assert any(about == CA and "ca.key is missing" in note for about, _, note in kept.events)
+    assert world.trusts(world.leaf().certificate)
+    # Another process knows nothing but what is kept, and does the same.
+    world.spoil("validating", 0)
+    Kept(world).reconcile()
+    assert world.trusts(world.leaf().certificate, 2)
+    world.put(CA, right)
+    kept.reconcile()
+    assert world.well()
+    assert kept.metric("ca_state", state="stable") == 1
+
+
+def test_leaf_that_is_damaged_is_issued_anew(world: World, kept: Kept) -> None:
+    world.damage(TLS, {"tls.key": b"x"})
+    assert kept.reconcile() is False
+    assert world.well()
+    assert "has no valid certificate and is replaced" in kept.text
+
+
+def test_ca_restored_from_before_a_rotation_keeps_the_leaf_trusted(world: World, kept: Kept) -> None:
+    backup = world.secrets[CA]
+    world.ask(CA)
+    settled(world, kept, seconds=200)
+    served = world.leaf().certificate
+    world.put(CA, backup)
+    assert not bundle.issuer(served, world.authorities().certificates)
+
+    def fail(what: str) -> None:
+        assert world.trusts(served)
+        if what == f"replace {CA}":
+            raise ApiError(500, "InternalError", "etcdserver: request timed out")
+
+    world.call = fail
+    with pytest.raises(ApiError):
+        kept.reconcile()
+    assert world.trusts(served)
+    world.call = lambda _what: None
+    settled(world, kept, seconds=200)
+    assert world.well()
+    assert bundle.issuer(world.leaf().certificate, [cas.decode(backup.data).current.certificate])

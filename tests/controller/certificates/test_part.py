@@ -27,6 +27,7 @@ def running(world: World, monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNam
     monkeypatch.setattr(component, "Configurations", watched)
     monkeypatch.setattr(component, "Secret", lambda _api, place, name, _: MemoryStore(world, f"Secret {place}/{name}"))
     monkeypatch.setattr(component, "_FIRST_DELAY", 0.05)
+    monkeypatch.setattr(component, "_DEBOUNCE_SECONDS", 0.01)
     monkeypatch.setattr(component, "INTERVAL_SECONDS", 3600.0)
     settings, client = ControllerSettings(ca_secret="ca", tls_secret="tls"), Mock(clock=lambda: world.now)
     context = Context(client, settings, "habitat", Mock(return_value=True), "test", Exposition(), KeptLog())
@@ -41,7 +42,7 @@ def test_certificates_are_written_only_by_the_leader(world: World, running: Simp
         world.spoil("mutating", 0)
         writes = world.count
         running.notify()
-        time.sleep(0.4)
+        time.sleep(0.1)
         return world.count == writes
 
     for _ in range(2):

@@ -9,10 +9,11 @@ from datetime import timedelta
 
 import pytest
 
+from certs.authority import Authority
 from certs.stores import Stored
 from tests import ROOT
 from tests.certs.making import DAY, NAMES, authority, serving
-from tests.controller.certificates.world import CA, TLS, Kept, World
+from tests.controller.certificates.world import CA, TLS, Kept, World, settled
 from webhook.diagnosis.certificates import CertificateCode, CertificateReport, Found, as_json, as_text, report
 from webhook.runtime.findings import Severity
 
@@ -31,25 +32,23 @@ def reported(world: World, later: timedelta = timedelta(0)) -> CertificateReport
     return report(Found(world.now + later, *secrets, world.configurations(), "habitat/ca", "habitat/tls"))
 
 
-def codes(made: CertificateReport) -> list[tuple[str, str]]:
-    return [(f.kind.severity.value, f.kind.code) for f in made.findings]
+def codes(made: CertificateReport) -> str:
+    return ", ".join(f"{f.kind.severity.value} {f.kind.code}" for f in made.findings)
 
 
-def test_nothing_is_wrong_after_the_first_look(world: World) -> None:
+def test_nothing_is_wrong_after_the_first_reconciliation(world: World) -> None:
     made = reported(world)
-    assert (made.well, codes(made)) == (True, [])
+    assert (made.well, codes(made)) == (True, "")
     text = as_text(made)
     assert text.splitlines()[0].startswith("CA           360 days left     until 2027-02-24 12:00 UTC, signs  [")
-    assert (
-        f"certificate  30 days left      until 2026-03-31 12:00 UTC, for {', '.join(NAMES)}, signed by the current CA"
-        in text
-    )
+    leaf = f"30 days left      until 2026-03-31 12:00 UTC, for {', '.join(NAMES)}, signed by the current CA"
+    assert f"certificate  {leaf}" in text
     assert "caBundle     trusted           MutatingWebhookConfiguration/habitat-webhook inject" in text
     assert text.endswith("\n\nnothing is wrong")
     content = as_json(made)
     assert (content["version"], content["ok"], content["state"], content["findings"]) == (1, True, "stable", [])
     assert content["leaf"]["secondsLeft"] == 30 * 86400
-    assert content["leaf"]["renewedFrom"] == "2026-03-21 11:58:20".replace(" ", "T") + "Z"
+    assert content["leaf"]["renewedFrom"] == "2026-03-21T11:58:20Z"
     assert [e["verifies"] for e in content["entries"]] == [True, True]
     assert "PRIVATE" not in f"{text} {json.dumps(content)} {made!r}"
 
@@ -59,67 +58,44 @@ def rotating(world: World) -> None:
     Kept(world).reconcile()
 
 
-def asked(world: World) -> None:
-    world.ask(CA)
-    world.ask(TLS)
-
-
-def damaged(name: str, key: str, world: World) -> None:
-    kept = world.secrets[name]
-    world.secrets[name] = replace(kept, data={**kept.data, key: b"x"})
-
-
-def unknown(world: World) -> None:
-    other = authority()
-    data = serving(other).encode(b"")
-    world.secrets[TLS] = replace(world.secrets[TLS], data=data)
-
-
-def nameless(world: World) -> None:
-    """A pair that somebody has written there: a certificate without any name."""
-    kept = world.authorities().current
-    world.secrets[TLS] = replace(
-        world.secrets[TLS], data={"tls.crt": kept.certificate_pem(), "tls.key": kept.key_pem(), "ca.crt": b""}
-    )
-
-
-def by_somebody_else(world: World) -> None:
-    """As with cert-manager."""
-    world.history.clear()
+def by_cert_manager(world: World) -> None:
+    by_cert_manager_since(world)
     del world.secrets[CA]
-    world.secrets[TLS] = replace(world.secrets[TLS], ours=False)
 
 
-def by_another_program_since(world: World) -> None:
+def by_cert_manager_since(world: World) -> None:
     """As after a change to cert-manager: the Secret of the controller's CA is still there."""
     world.history.clear()
     world.secrets[TLS] = replace(world.secrets[TLS], ours=False)
 
 
-def damaged_by_somebody_else(world: World) -> None:
-    by_somebody_else(world)
-    damaged(TLS, "tls.key", world)
+def nameless(ca: Authority) -> dict[str, bytes]:
+    return {"tls.crt": ca.certificate_pem(), "tls.key": ca.key_pem(), "ca.crt": b""}
 
 
+UNKNOWN = serving(authority()).encode(b"")
 OTHER_CA = authority().certificate_pem()
 FOREIGN = Stored({}, ours=False, requested=False, version="1")
 CASES = {
-    "spoiled": (lambda w: w.spoil("habitat-webhook", 1), [("error", "NotTrusted")]),
-    "differing": (lambda w: w.spoil("habitat-webhook", 0, w.bundles()[0] + OTHER_CA), [("note", "BundleDiffers")]),
-    "rotating": (rotating, [("note", "Rotating")]),
-    "asked": (asked, [("note", "RotationRequested"), ("note", "RenewalRequested")]),
-    "no CA": (lambda w: w.secrets.pop(CA), [("error", "NoCa")]),
-    "no leaf": (lambda w: w.secrets.pop(TLS), [("error", "NoLeaf")]),
-    "foreign CA": (lambda w: w.secrets.update({CA: FOREIGN}), [("error", "Foreign")]),
-    "foreign leaf": (lambda w: w.secrets.update({TLS: FOREIGN}), [("error", "Foreign")]),
-    "damaged CA": (lambda w: damaged(CA, "ca.key", w), [("error", "CaDamaged")]),
-    "damaged leaf": (lambda w: damaged(TLS, "tls.key", w), [("error", "LeafDamaged")]),
-    "unknown signer": (unknown, [("error", "LeafUnknown"), ("error", "NotTrusted"), ("error", "NotTrusted")]),
-    "no name": (nameless, [("error", "NotTrusted")] * 2),
-    "kept by somebody else": (by_somebody_else, [("note", "NothingManaged")]),
-    "kept by another program since": (by_another_program_since, [("note", "NothingManaged")]),
-    "damaged by somebody else": (damaged_by_somebody_else, [("note", "NothingManaged"), ("error", "LeafDamaged")]),
-    "no configuration": (lambda w: w.history.clear(), [("note", "NothingManaged")]),
+    "spoiled": (lambda w: w.spoil("habitat-webhook", 1), "error NotTrusted"),
+    "differing": (lambda w: w.spoil("habitat-webhook", 0, w.bundles()[0] + OTHER_CA), "note BundleDiffers"),
+    "rotating": (rotating, "note Rotating"),
+    "requested": (lambda w: (w.ask(CA), w.ask(TLS)), "note RotationRequested, note RenewalRequested"),
+    "no CA": (lambda w: w.secrets.pop(CA), "error NoCa"),
+    "no leaf": (lambda w: w.secrets.pop(TLS), "error NoLeaf"),
+    "foreign CA": (lambda w: w.secrets.update({CA: FOREIGN}), "error Foreign"),
+    "foreign leaf": (lambda w: w.secrets.update({TLS: FOREIGN}), "error Foreign"),
+    "damaged CA": (lambda w: w.damage(CA, {"ca.key": b"x"}), "error CaDamaged"),
+    "damaged leaf": (lambda w: w.damage(TLS, {"tls.key": b"x"}), "error LeafDamaged"),
+    "unknown signer": (lambda w: w.damage(TLS, UNKNOWN), "error LeafUnknown, error NotTrusted, error NotTrusted"),
+    "no name": (lambda w: w.damage(TLS, nameless(w.authorities().current)), "error NotTrusted, error NotTrusted"),
+    "cert-manager": (by_cert_manager, "note NothingManaged"),
+    "kept by another program since": (by_cert_manager_since, "note NothingManaged"),
+    "foreign and damaged": (
+        lambda w: (by_cert_manager(w), w.damage(TLS, {"tls.key": b"x"})),
+        "note NothingManaged, error LeafDamaged",
+    ),
+    "no configuration": (lambda w: w.history.clear(), "note NothingManaged"),
 }
 
 
@@ -129,12 +105,12 @@ def test_each_trouble_is_named_and_errors_say_what_to_do(world: World, case: str
     change(world)
     made = reported(world)
     assert codes(made) == expected
-    assert made.well is all(severity == "note" for severity, _ in expected)
+    assert made.well is ("error" not in expected)
     assert all(f.advice for f in made.findings if f.kind.severity is Severity.ERROR)
     text = as_text(made)
     for finding in made.findings:
         assert f"{finding.kind.code}:\x1b[0m {finding.sentence}" in text
-    assert [f["code"] for f in as_json(made)["findings"]] == [code for _, code in expected]
+    assert [f["code"] for f in as_json(made)["findings"]] == [f.kind.code for f in made.findings]
 
 
 @pytest.mark.parametrize(
@@ -148,7 +124,7 @@ def test_each_trouble_is_named_and_errors_say_what_to_do(world: World, case: str
     ],
 )
 def test_report_changes_as_certificates_age(world: World, later: timedelta, expected: list[str]) -> None:
-    assert [code for _, code in codes(reported(world, later))] == expected
+    assert [f.kind.code for f in reported(world, later).findings] == expected
 
 
 def test_every_finding_is_explained_on_the_page_about_certificates() -> None:
@@ -157,19 +133,16 @@ def test_every_finding_is_explained_on_the_page_about_certificates() -> None:
     assert set(explained) == {kind.code for kind in CertificateCode}
 
 
-def test_certificate_that_somebody_else_makes_is_shown_and_has_an_end(world: World) -> None:
-    by_somebody_else(world)
+def test_certificate_of_cert_manager_is_shown_and_has_an_end(world: World) -> None:
+    by_cert_manager(world)
     assert f"for {', '.join(NAMES)}  [" in as_text(reported(world))
-    assert codes(reported(world, 31 * DAY)) == [("note", "NothingManaged"), ("error", "LeafExpired")]
+    assert codes(reported(world, 31 * DAY)) == "note NothingManaged, error LeafExpired"
 
 
 def test_old_and_next_cas_are_shown_with_what_they_are_there_for(world: World) -> None:
     rotating(world)
-    kept = Kept(world)
     assert "next CA " in as_text(reported(world))
-    for _ in range(9):
-        kept.reconcile()
-        world.advance(10)
+    settled(world, Kept(world))
     text = as_text(reported(world))
     assert "old CA " in text
     assert "trusted until 2026-03-31" in text

@@ -1,7 +1,7 @@
 """A cluster in memory for keepers: two Secrets, webhook configurations, a clock, and API servers that lag behind.
 
 Every call of a keeper passes `World.call`, where a test lets something happen: the keeper dies, another one does all
-it has to do, time passes, somebody spoils a caBundle.
+it has to do, time passes, a user spoils a caBundle.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from certs.stores import Changed, Stored
 from tests.certs.making import NOW, POLICY
 from tests.kube.conftest import KeptLog
 from webhook.controller.certificates.configurations import Configuration, WebhookEntry
-from webhook.controller.certificates.keeper import Clock, Keeper
+from webhook.controller.certificates.keeper import Keeper
 from webhook.controller.certificates.metrics import CertificateMetrics
 from webhook.kube.errors import ApiError
 from webhook.runtime.metrics import Exposition
@@ -69,8 +69,6 @@ class World:
         self.count += 1
         return str(self.count)
 
-    # configurations
-
     def register(self, name: str, *entries: str, kind: str = "MutatingWebhookConfiguration") -> None:
         empty = tuple(WebhookEntry(entry, b"") for entry in entries)
         self.set(Configuration(kind, name, f"uid-{name}", "", empty), ours=False)
@@ -81,7 +79,7 @@ class World:
         return kept
 
     def spoil(self, name: str, place: int, text: bytes = b"") -> None:
-        """Somebody writes another caBundle."""
+        """Write another caBundle."""
         last = self.configuration(name)
         entries = list(last.entries)
         entries[place] = replace(entries[place], bundle=text)
@@ -96,8 +94,6 @@ class World:
     def bundles(self) -> list[bytes]:
         return [entry.bundle for c in self.configurations() for entry in c.entries]
 
-    # what is kept
-
     def authorities(self) -> Authorities:
         return cas.decode(self.secrets[CA].data)
 
@@ -105,8 +101,12 @@ class World:
         return leaf.decode(self.secrets[TLS].data)
 
     def ask(self, name: str) -> None:
-        """A person asks for a new CA, or a new leaf."""
+        """Request a new CA, or a new leaf."""
         self.put(name, replace(self.secrets[name], requested=True))
+
+    def damage(self, name: str, data: Mapping[str, bytes]) -> None:
+        """Replace some values of a Secret."""
+        self.secrets[name] = replace(self.secrets[name], data={**self.secrets[name].data, **data})
 
     def put(self, name: str, kept: Stored) -> None:
         self.secrets[name] = replace(kept, version=self.version())
@@ -121,16 +121,22 @@ class World:
 
     def well(self) -> bool:
         """Whether a client of every entry accepts the leaf, and all have the same bundle."""
-        wanted = self.authorities().bundle()
-        trusted = self.authorities().certificates
-        current = leaf.decode(self.secrets[TLS].data).certificate
-        return set(self.bundles()) <= {wanted} and bundle.verifies(current, trusted, self.now)
+        kept = self.authorities()
+        trusted = bundle.verifies(self.leaf().certificate, kept.certificates, self.now)
+        return trusted and set(self.bundles()) <= {kept.bundle()}
+
+    def trusts(self, certificate: x509.Certificate, entry: int = 0) -> bool:
+        return bundle.verifies(certificate, bundle.parse(self.bundles()[entry]), self.now)
 
 
 @dataclass
 class MemoryStore:
     world: World
     name: str
+
+    @property
+    def reference(self) -> dict[str, str]:
+        return {"name": self.name}
 
     def read(self) -> Stored | None:
         self.world.call(f"read {self.name}")
@@ -142,16 +148,16 @@ class MemoryStore:
             raise Changed
         self.world.put(self.name, Stored(dict(data), ours=True, requested=False, version=""))
 
-    def replace(self, read: Stored, data: Mapping[str, bytes], *, answers: bool) -> None:
+    def replace(self, read: Stored, data: Mapping[str, bytes], *, fulfills: bool) -> None:
         self.world.call(f"replace {self.name}")
         there = self.world.secrets.get(self.name)
         if there is None or there.version != read.version:
             raise Changed
-        self.world.put(self.name, replace(there, data=dict(data), requested=there.requested and not answers))
+        self.world.put(self.name, replace(there, data=dict(data), requested=there.requested and not fulfills))
 
 
 class Targets:
-    """late: how many states of each configuration its watch is behind, asked at each look."""
+    """late: how many states of each configuration its watch is behind, at each reconciliation."""
 
     def __init__(self, world: World, late: Callable[[], int] = lambda: 0) -> None:
         self.world = world
@@ -196,16 +202,14 @@ class Kept:
             MemoryStore(world, TLS),
             self.targets,
             policy,
-            clock=Clock(lambda: world.now, lambda: world.elapsed),
-            allowed=lambda: self.leading,
-            tell=lambda name, _kind, reason, note: self.events.append((name, reason, note)),
-            tell_configuration=lambda about, _kind, reason, note: self.events.append((about["name"], reason, note)),
+            now=lambda: world.now,
+            elapsed=lambda: world.elapsed,
+            leading=lambda: self.leading,
+            event=lambda about, _kind, reason, note: self.events.append((about["name"], reason, note)),
             metrics=CertificateMetrics(self.exposition),
             log=self.log,
         )
-
-    def reconcile(self) -> bool:
-        return self.keeper.reconcile()
+        self.reconcile = self.keeper.reconcile
 
     @property
     def text(self) -> str:
@@ -219,8 +223,16 @@ class Kept:
         return self.exposition.registry.get_sample_value(f"habitat_webhook_{name}", labels)
 
 
+def registered() -> World:
+    """Return a world with three webhooks in two configurations."""
+    world = World()
+    world.register("mutating", "inject", "optin")
+    world.register("validating", "check", kind="ValidatingWebhookConfiguration")
+    return world
+
+
 def settled(world: World, kept: Kept, *, seconds: float = 90) -> None:
-    """Look every ten seconds, until this time is over."""
+    """Reconcile every ten seconds, until this time is over."""
     for _ in range(int(seconds / 10)):
         kept.reconcile()
         world.advance(10)

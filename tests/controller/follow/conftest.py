@@ -1,4 +1,4 @@
-"""One control plane for all tests of this folder, and a controller for most of them."""
+"""A clock for tests without a cluster. For the others one control plane, and for most of them a controller."""
 
 from __future__ import annotations
 
@@ -7,8 +7,19 @@ from pathlib import Path
 
 import pytest
 
+from tests.controller.follow.clock import Clock
 from tests.controller.follow.lab import Lab, lab
 from tests.support.controller import ControllerProcess
+from webhook.builder import client
+from webhook.controller.follow import channels, component, connections, images, schedule, stalls
+
+
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
+    made = Clock()
+    for module in (client, channels, component, connections, images, schedule, stalls):
+        monkeypatch.setattr(module, "time", made)
+    return made
 
 
 @pytest.fixture(scope="package")

@@ -11,18 +11,11 @@ from typing import Any
 
 from tests.builder.registry import PASSWORD, USER, RegistryStandIn, registry_standin
 from tests.builder.standin import TOKEN, StandIn, standin
+from tests.cli.running import run
 from tests.controlplane.cluster import ControlPlane, RunningControlPlane
 from tests.support import audit
 from tests.support.controller import QUICK, ControllerProcess, controller
-from tests.support.controller_rights import (
-    FENCE,
-    FOLLOW,
-    NAMESPACE,
-    RIGHTS,
-    Installed,
-    installed_as_shipped,
-    user_name,
-)
+from tests.support.controller_rights import FENCE, FOLLOW, NAMESPACE, RIGHTS, Installed, installed_as_shipped, user_name
 from tests.support.manifests import as_text
 from webhook.controller.follow.workload import Record
 
@@ -55,11 +48,9 @@ class Lab:
     @contextlib.contextmanager
     def controller(self, name: str, *flags: str) -> Iterator[ControllerProcess]:
         """A controller that leads or stands by, with a token for private packages and a credential for the registry."""
-        files = {name: self.directory / name for name in ("token", "config.json")}
-        files["token"].write_text(TOKEN + "\n")
-        files["config.json"].write_text(
-            json.dumps({"auths": {self.registry.host: {"username": USER, "password": PASSWORD}}})
-        )
+        token, config = self.directory / "token", self.directory / "config.json"
+        token.write_text(TOKEN + "\n")
+        config.write_text(json.dumps({"auths": {self.registry.host: {"username": USER, "password": PASSWORD}}}))
         count = sum(1 for _ in self.directory.glob(f"{name}-*"))
         with controller(
             self.directory / f"{name}-{count}",
@@ -67,9 +58,9 @@ class Lab:
             *QUICK,
             *FLAGS,
             f"--follow-builder={self.builder.url}",
-            f"--follow-token-file={files['token']}",
+            f"--follow-token-file={token}",
             f"--follow-registries=http://{self.registry.host}",
-            f"--follow-registry-config={files['config.json']}",
+            f"--follow-registry-config={config}",
             *flags,
             NO_PROXY="*",
         ) as process:
@@ -92,8 +83,7 @@ class Lab:
         name = f"{package.partition('/')[2]}-{kind.lower()}"
         made = manifest(name, f"{host or self.registry.host}/{package}:{OLD}", kind, **spec)
         path = f"/apis/apps/v1/namespaces/{namespace}/{KINDS[kind]}"
-        status, answer = self.cluster.request("POST", path, made)
-        assert status == 201, answer
+        self.cluster.administer("POST", path, made)
         return Workload(self, f"{path}/{name}", f"{kind.lower()}/{name}", namespace)
 
 
@@ -107,9 +97,7 @@ class Workload:
     namespace: str
 
     def read(self) -> dict[str, Any]:
-        status, answer = self.lab.cluster.request("GET", self.path)
-        assert status == 200, answer
-        return answer
+        return self.lab.cluster.administer("GET", self.path)
 
     @property
     def images(self) -> list[str]:
@@ -123,21 +111,24 @@ class Workload:
     @property
     def status(self) -> dict[str, str]:
         """What the controller has written down."""
-        said: dict[str, str] = json.loads(self.read()["metadata"]["annotations"].get("habitat.sh/follow-status", "{}"))
-        return said
+        return json.loads(self.read()["metadata"]["annotations"].get("habitat.sh/follow-status", "{}"))
 
     def wait(self, tag: str, state: str = "current") -> None:
         """Until it has a tag and is in a state."""
-        self.lab.cluster.wait(
-            f"{self.name} to be {state} with {tag}",
-            lambda: (self.tag, self.status.get("state")) == (tag, state) or None,
+        wanted = f"{self.name} to be {state} with {tag}"
+        self.lab.cluster.wait(wanted, lambda: (self.tag, self.status.get("state")) == (tag, state))
+
+    def wait_for_event(self, reason: str, text: str) -> None:
+        fields = f"reason={reason},involvedObject.name={self.name.partition('/')[2]}"
+        path = f"/api/v1/namespaces/{self.namespace}/events?fieldSelector={fields}"
+        cluster = self.lab.cluster
+        cluster.wait(
+            reason, lambda: any(text in event["message"] for event in cluster.administer("GET", path)["items"])
         )
 
-    def events(self) -> dict[str, str]:
-        """The notes by reason."""
-        found = self.lab.cluster.get("events", "-n", self.namespace)["items"]
-        name = self.name.partition("/")[2]
-        return {e["reason"]: e["message"] for e in found if e["involvedObject"]["name"] == name}
+    def shown(self) -> str:
+        """What `habitat-webhook status` says."""
+        return run("status", "--kubeconfig", self.lab.cluster.kubeconfig, "-n", self.namespace).stdout
 
     def kubectl(self, *arguments: str) -> str:
         return self.lab.cluster.kubectl("-n", self.namespace, *arguments)

@@ -32,7 +32,7 @@ def test_promotion_makes_the_image_or_says_why_not(
             for ident in (NEW, MISSING, FOREIGN):
                 depot.promote(ident)
             web.wait("1.4.0-20261201101500")
-            following.cluster.wait("the Event", lambda: "was asked for it at" in web.events().get("ImageRequested", ""))
+            web.wait_for_event("ImageRequested", "was asked for it at")
             assert maker.line("image made")["image"] == f"{registry}/acme/web:1.4.0-20261201101500"
             api.wait(OLD, "no-image")
             assert f"{depot.url} has no {MISSING}" in api.status["message"]

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -15,13 +14,12 @@ from tests.builder.standin import StandIn, standin
 from tests.controller.follow.clock import Clock
 from tests.kube.server import Request, scripted
 from tests.support.tls import Files
-from webhook.builder import client
 from webhook.builder.client import BuilderError, NoReleaseError, Question
 from webhook.builder.release import Package, Release
-from webhook.controller.follow import channels, connections, schedule
+from webhook.controller.follow import schedule
 from webhook.controller.follow.channels import Channels
 from webhook.controller.follow.connections import Connections
-from webhook.controller.follow.decide import Answer, Unanswered
+from webhook.controller.follow.decide import Unanswered
 from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.settings import ControllerSettings
 from webhook.runtime.log import Log
@@ -33,47 +31,32 @@ RELEASE = "1.0/20260101000000"
 
 
 @pytest.fixture
-def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
-    made = Clock()
-    for module in (client, channels, connections, schedule):
-        monkeypatch.setattr(module, "time", made)
+def builder(monkeypatch: pytest.MonkeyPatch) -> Iterator[StandIn]:
     monkeypatch.setenv("NO_PROXY", "*")
     monkeypatch.setenv("SSL_CERT_FILE", os.devnull)  # each client would read all CAs of the system
-    return made
-
-
-@pytest.fixture
-def builder() -> Iterator[StandIn]:
     with standin() as made:
         yield made
 
 
-@dataclass
-class Asking:
-    """The thread of the controller that asks Builder, with time that passes at once."""
+class Asking(Channels):
+    """The thread of the controller that queries Builder, with time that passes at once."""
 
-    connections: Connections
-    channels: Channels
-    clock: Clock
+    def __init__(self, builder: StandIn, clock: Clock, **changed: Any) -> None:
+        settings = ControllerSettings(follow_builder=builder.url, **changed)
+        super().__init__(settings.follow_interval, FollowMetrics(Exposition()), Log("error"))
+        self.connections, self.clock = Connections(settings, Log("error")), clock
 
-    def ask(self, questions: Iterable[Question | tuple[str, Question]], seconds: float = 0.0) -> None:
+    def once(self, questions: Iterable[Any]) -> None:
+        """questions: of the namespace shop, unless they come with another."""
+        self.refresh(self.connections.builder, [q if isinstance(q[0], str) else ("shop", q) for q in questions])
+
+    def ask(self, questions: Iterable[Any], seconds: float = 0.0) -> None:
         """Ask all that is due now, and what becomes due within so many seconds."""
-        wanted = [q if isinstance(q[0], str) else ("shop", q) for q in questions]
         end = self.clock.now + seconds
-        while True:
-            self.channels.refresh(self.connections.builder, wanted)  # type: ignore[arg-type]
-            if self.channels.seconds_left and self.clock.now + self.channels.seconds_left > end:
-                return
-            self.clock.sleep(self.channels.seconds_left)
-
-    def latest(self, question: Question) -> Answer | None:
-        return self.channels.latest(question)
-
-
-def asking(builder: StandIn, clock: Clock, **settings: Any) -> Asking:
-    changed = replace(ControllerSettings(), follow_builder=builder.url, **settings)
-    made = Channels(changed.follow_interval, FollowMetrics(Exposition()), Log("error"))
-    return Asking(Connections(changed, Log("error")), made, clock)
+        self.once(questions)
+        while not self.seconds_left or self.clock.now + self.seconds_left <= end:
+            self.clock.sleep(self.seconds_left)
+            self.once(questions)
 
 
 def followers(origins: int) -> list[Question]:
@@ -82,13 +65,11 @@ def followers(origins: int) -> list[Question]:
 
 
 @pytest.mark.parametrize("origins", [1, 10])
-def test_thousand_workloads_need_a_request_a_minute_for_each_origin(
-    origins: int, builder: StandIn, clock: Clock
-) -> None:
+def test_thousand_workloads_need_a_request_a_minute_per_origin(origins: int, builder: StandIn, clock: Clock) -> None:
     questions = followers(origins)
     for package, channel in set(questions):
         builder.promote(f"{package}/{package.name[1:]}/20260101000000", channel)
-    asked = asking(builder, clock)
+    asked = Asking(builder, clock)
     asked.ask(questions)
     assert all(asked.latest(question).version == question[0].name[1:] for question in questions)
     assert len(builder.asked) == origins
@@ -101,28 +82,28 @@ def test_builder_that_is_down_for_an_hour(builder: StandIn, clock: Clock) -> Non
     questions = followers(100)[:100]
     for package, channel in set(questions):
         builder.promote(f"{package}/{RELEASE}", channel)
-    asked = asking(builder, clock)
+    asked = Asking(builder, clock)
     asked.ask(questions)
     before = len(builder.server.requests)
     builder.faults += [Request.hang_up] * 1000
     asked.ask(questions, HOUR)
     assert len(builder.server.requests) - before < 50
     assert all(isinstance(asked.latest(question), Release) for question in questions)
-    asked.channels.forget()  # as a controller that leads again
+    asked.forget()  # as a controller that leads again
     assert not any(asked.latest(question) for question in questions)
     asked.ask(questions, HOUR)
     assert all(isinstance(asked.latest(question), Unanswered) for question in questions)
     builder.faults.clear()
     asked.ask(questions, schedule.MOST_DELAY + 60)
     assert all(isinstance(asked.latest(question), Release) for question in questions)
-    assert asked.channels.seconds_left <= 60
+    assert asked.seconds_left <= 60
 
 
 def test_retry_after_is_respected(builder: StandIn, clock: Clock) -> None:
     builder.faults.append(lambda request: request.send(429, b"", **{"Retry-After": "1800"}))
-    asked = asking(builder, clock)
+    asked = Asking(builder, clock)
     asked.ask([WEB, (Package("corp", "web"), "stable")])
-    assert asked.channels.seconds_left == 1800
+    assert asked.seconds_left == 1800
     assert len(builder.asked) == 1
 
 
@@ -130,11 +111,11 @@ def test_origin_that_always_fails_does_not_delay_the_others(builder: StandIn, cl
     builder.broken |= {f"bad{number}" for number in range(20)}
     builder.promote(f"acme/web/{RELEASE}")
     questions = [("bad", (Package(origin, "x"), "stable")) for origin in builder.broken]
-    asked = asking(builder, clock)
-    asked.ask([*questions, ("shop", WEB)], HOUR)
+    asked = Asking(builder, clock)
+    asked.ask([*questions, WEB], HOUR)
     for version in range(2, 5):
         builder.promote(f"acme/web/{version}.0/20260101000000")
-        asked.ask([*questions, ("shop", WEB)], 90)
+        asked.ask([*questions, WEB], 90)
         assert asked.latest(WEB) == Release(f"{version}.0", "20260101000000")
     assert isinstance(asked.latest(questions[0][1]), Unanswered)
     before = len(builder.asked)
@@ -149,12 +130,12 @@ def test_origin_without_a_list_is_asked_for_each_package(builder: StandIn, clock
         builder.promote(f"{package}/{RELEASE}")
     builder.promote("acme/minio/RELEASE.2026-01-01/20260101000000")
     builder.promote(f"corp/web/{RELEASE}")
-    asked, other = asking(builder, clock), (Package("corp", "web"), "stable")
+    asked, other = Asking(builder, clock), (Package("corp", "web"), "stable")
     crowd = [("crowd", (package, "stable")) for package in packages]
-    asked.channels.refresh(asked.connections.builder, [*crowd, ("shop", other)])
-    asked.channels.refresh(asked.connections.builder, [*crowd, ("shop", other)])
+    asked.once([*crowd, other])
+    asked.once([*crowd, other])
     assert isinstance(asked.latest(other), Release)
-    asked.ask([*crowd, ("shop", other)])
+    asked.ask([*crowd, other])
     assert all(isinstance(asked.latest((package, "stable")), Release) for package in packages)
     assert builder.asked.count("/v1/depot/channels/acme/stable/pkgs/_latest") == 1
 
@@ -164,20 +145,20 @@ def test_namespace_with_thousands_of_channels_does_not_delay_the_others(builder:
     crowd += [("crowd", (Package("acme", "web", f"1.{number}"), "stable")) for number in range(2000)]
     builder.promote(f"acme/api/{RELEASE}")
     question = Package("acme", "api"), "stable"
-    asked = asking(builder, clock)
-    asked.channels.refresh(asked.connections.builder, crowd)
+    asked = Asking(builder, clock)
+    asked.once(crowd)
     assert 1000 < clock.now <= 1010, "new answers are used while others are missing"
-    asked.channels.refresh(asked.connections.builder, [*crowd, ("shop", question)])
+    asked.once([*crowd, question])
     assert asked.latest(question) == Release("1.0", "20260101000000")
     clock.sleep(60)
     builder.promote("acme/api/2.0/20260101000000")
-    asked.channels.refresh(asked.connections.builder, [*crowd, ("shop", question)])
+    asked.once([*crowd, question])
     assert asked.latest(question) == Release("2.0", "20260101000000")
 
 
 def test_refused_token_is_reported_for_each_package(builder: StandIn, clock: Clock) -> None:
     builder.faults += [lambda request: request.send(401, b"")] * 2
-    asked = asking(builder, clock)
+    asked = Asking(builder, clock)
     asked.ask([WEB])
     why = f"{builder.url} answered 401 Unauthorized; check the address of Builder and follow.builderTokenSecret"
     assert asked.latest(WEB) == Unanswered(why)
@@ -191,17 +172,18 @@ def test_files_that_cannot_be_used_stop_nothing(builder: StandIn, clock: Clock, 
     broken.write_text("two words")
     names = ("follow_token_file", "follow_registry_config", "follow_ca")
     for path in (broken, tmp_path / "none"):
-        asked = asking(builder, clock, **dict.fromkeys(names, str(path)))
+        asked = Asking(builder, clock, **dict.fromkeys(names, str(path)))
         asked.ask([WEB])
         assert isinstance(asked.latest(WEB), Release)
 
 
+@pytest.mark.usefixtures("builder")
 def test_certificate_authorities_may_come_later(clock: Clock, tmp_path: Path) -> None:
     files, bundle = Files(tmp_path), tmp_path / "bundle"
     files.issue()
     with scripted(lambda request: request.send(404, []), files) as server:
         url = f"https://localhost:{server.server_port}"
-        settings = replace(ControllerSettings(), follow_builder=url, follow_ca=str(bundle))
+        settings = ControllerSettings(follow_builder=url, follow_ca=str(bundle))
         connections = Connections(settings, Log("error"))
         with pytest.raises(BuilderError, match="a certificate that is not trusted"):
             connections.builder.latest(*WEB)

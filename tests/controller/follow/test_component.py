@@ -10,7 +10,6 @@ import pytest
 
 from tests.controller.follow.clock import Clock
 from tests.controller.follow.lab import NEW, OLD, stored
-from webhook.controller.follow import component, images, stalls
 from webhook.controller.follow.component import Following
 from webhook.controller.follow.workload import Record, workload
 from webhook.controller.process import Context
@@ -21,11 +20,9 @@ from webhook.runtime.metrics import Exposition
 ROLLING = {"replicas": 2, "updatedReplicas": 1, "readyReplicas": 1, "availableReplicas": 1}
 
 
-def test_failed_rollout_is_undone_once_by_the_leader_without_builder(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Builder and registries may take minutes to answer, so they are asked on another thread."""
-    clock, patches = Clock(), []
-    for module in (component, images, stalls):
-        monkeypatch.setattr(module, "time", clock)
+def test_failed_rollout_is_undone_once_by_the_leader(clock: Clock, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Builder and registries may take minutes to answer, so this needs neither."""
+    patches = []
     client = SimpleNamespace(patch=lambda path, patch, **_: patches.append((path, patch)))
     settings, leading, exposition = ControllerSettings(), Mock(), Exposition()
     following = Following(Context(client, settings, "x", leading, "me", exposition, Log("error")))

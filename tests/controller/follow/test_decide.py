@@ -23,22 +23,14 @@ CLOSED = "Mon 13:00-14:00"
 MONDAY_NOON = datetime(2026, 12, 14, 12, tzinfo=UTC)
 
 
-def following(
-    tag: str = A,
-    record: Record | None = None,
-    stage: Stage = Stage.COMPLETE,
-    window: str = "",
-    channel: str = "",
-    **spec,
-) -> Workload:
+def following(tag: str = A, record: Record | None = None, stage: Stage = Stage.COMPLETE, **spec: Any) -> Workload:
     """A Deployment that runs a release, with what the controller has written on it."""
+    said = {"habitat.sh/follow": spec.pop("channel", ""), "habitat.sh/follow-window": spec.pop("window", "")}
     raw = stored(tag if "/" in tag else f"{IMAGE}:{tag}", record, **spec)
-    said = {"habitat.sh/follow": channel, "habitat.sh/follow-window": window}
     raw["metadata"]["annotations"] |= {name: value for name, value in said.items() if value}
     updated = {"replicas": 1, "updatedReplicas": 1}
     raw["status"] = updated | {"availableReplicas": int(stage is Stage.COMPLETE)}
     found = workload(raw, "Deployment")
-    assert found
     return replace(found, rollout=Rollout(stage)) if stage is Stage.STALLED else found
 
 
@@ -142,14 +134,12 @@ def test_rollout_that_is_tried_again_is_not_complete_before_its_pods_are_availab
     """With `Recreate`, Kubernetes still reports the rollout before, because it knows the ReplicaSet."""
     raw = stored(f"{IMAGE}:{B}", Record(B, before=A, state="updating"))
     found = workload(raw | {"status": {"replicas": 1, "updatedReplicas": 1} | AVAILABLE}, "Deployment")
-    assert found
     assert found.rollout.stage is Stage.RUNNING
 
 
 def test_status_has_the_release_that_another_client_has_set() -> None:
     changed = following(A, decided(following(A, Record(B, state="current")), B).record)
     shown = FollowerStatus.read("Deployment", stored(f"{IMAGE}:{A}", changed.record))
-    assert shown
     assert shown.as_json()["release"] == A
     assert f"Deployment/web in shop: {A}; stable has {B}, " in shown.as_line()
     assert decided(following(B, changed.record), B).record == Record(B, latest=B, state="current")
@@ -164,7 +154,6 @@ def test_workload_of_another_controller_is_left_alone_and_status_says_so() -> No
     raw["metadata"]["ownerReferences"] = [{**owner, "controller": False}, owner]
     assert workload(raw, "Deployment") is None
     shown = FollowerStatus.read("Deployment", raw)
-    assert shown
     assert (shown.as_json()["state"], shown.as_json()["release"]) == ("owned", None)
     assert "Deployment/web-primary in shop: left alone, " in shown.as_line()
     assert shown.as_line().endswith(": Canary/web decides which image it has")
@@ -174,9 +163,8 @@ def test_record_survives_being_written() -> None:
     record = Record(A, before=B, failed=C, latest=B, state="held", message="why")
     assert following(A, record).record == record
     assert Record.read({"annotations": {"habitat.sh/follow-status": record.text}}) == Record()
-    assert Record.read(
-        {"labels": {"habitat.sh/followed": A}, "annotations": {"habitat.sh/follow-status": "["}}
-    ) == Record(A)
+    damaged = {"labels": {"habitat.sh/followed": A}, "annotations": {"habitat.sh/follow-status": "["}}
+    assert Record.read(damaged) == Record(A)
 
 
 def test_every_state_is_in_the_documentation() -> None:
@@ -193,6 +181,7 @@ def test_long_tag_fits_into_a_label() -> None:
 SPEC: dict[str, Any] = {"replicas": 3}
 DONE = {"replicas": 3, "updatedReplicas": 3, "availableReplicas": 3, "readyReplicas": 3}
 REVISIONS = {"currentRevision": "a", "updateRevision": "b"}
+PARTITION = {"updateStrategy": {"rollingUpdate": {"partition": 2}}}
 DAEMONS = {"desiredNumberScheduled": 3, "updatedNumberScheduled": 3, "numberAvailable": 3}
 AVAILABLE = {"conditions": [{"type": "Progressing", "reason": "NewReplicaSetAvailable"}]}
 
@@ -210,12 +199,7 @@ AVAILABLE = {"conditions": [{"type": "Progressing", "reason": "NewReplicaSetAvai
         ("StatefulSet", SPEC, DONE | REVISIONS | {"updatedReplicas": 2}, False),
         ("StatefulSet", SPEC, DONE | REVISIONS | {"readyReplicas": 2}, False),
         ("StatefulSet", SPEC, DONE | {"readyReplicas": 2}, True),
-        (
-            "StatefulSet",
-            SPEC | {"updateStrategy": {"rollingUpdate": {"partition": 2}}},
-            DONE | REVISIONS | {"updatedReplicas": 1},
-            True,
-        ),
+        ("StatefulSet", SPEC | PARTITION, DONE | REVISIONS | {"updatedReplicas": 1}, True),
         ("StatefulSet", SPEC | {"updateStrategy": {"type": "OnDelete"}}, REVISIONS, True),
         ("DaemonSet", {}, DAEMONS, True),
         ("DaemonSet", {}, DAEMONS | {"numberAvailable": 2}, False),

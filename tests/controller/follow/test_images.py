@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 from tests.controller.follow.clock import Clock
-from webhook.controller.follow import images
 from webhook.controller.follow.decide import Building
 from webhook.controller.follow.images import Images
 from webhook.images.request import ImageRequest
@@ -36,13 +35,11 @@ class SlowRegistries:
 
 
 @pytest.fixture
-def registries(monkeypatch: pytest.MonkeyPatch) -> Any:
-    clock = Clock()
-    monkeypatch.setattr(images, "time", clock)
+def registries(clock: Clock) -> Any:
     return SlowRegistries(clock)
 
 
-def test_image_is_looked_for_again_after_the_interval(registries: Any) -> None:
+def test_image_is_checked_again_after_the_interval(registries: Any) -> None:
     calls: list[None] = []
     known = Images(INTERVAL, lambda: calls.append(None))
     registries.missing.add("web:2")
@@ -73,7 +70,7 @@ def test_namespace_with_many_images_does_not_delay_the_others(registries: Any) -
     assert len(registries.asked) == len(set(registries.asked)) > 5
 
 
-def test_missing_image_is_made_and_looked_for_within_seconds(registries: Any) -> None:
+def test_missing_image_is_made_and_checked_within_seconds(registries: Any) -> None:
     replies: list[Building | str] = [Building("it is being made"), "it has no run hook", ""]
     known = Images(INTERVAL, lambda: None, lambda _image: replies.pop(0))
     registries.missing.add("web:2")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cli.running import run
 from tests.controller.follow.lab import KINDS, NEW, OLD, Lab
 from tests.support import audit
 from tests.support.controller import ControllerProcess
@@ -42,7 +41,7 @@ def test_private_release_waits_for_its_image(following: Lab, place: str) -> None
     web.wait(OLD, "no-image")
     said = f"{following.registry.host} has no image secret/late:{NEW}"
     assert web.status["message"] == said
-    following.cluster.wait("the Event", lambda: said in web.events().get("ChannelNotFollowed", ""))
+    web.wait_for_event("ChannelNotFollowed", said)
     following.push("secret/late", NEW)
     web.wait(NEW)
 
@@ -54,8 +53,9 @@ def test_workload_that_was_changed_by_hand_stays_so(following: Lab, place: str) 
     web.wait(NEW)
     web.kubectl("rollout", "undo", web.name)  # also restores annotations, and so what the controller wrote there
     web.wait(OLD, "changed")
-    shown = run("status", "--kubeconfig", following.cluster.kubeconfig, "-n", place).stdout
-    assert f"Deployment/hand-deployment in {place}: {OLD}; stable has {NEW}, changed: To follow the channel" in shown
+    assert (
+        f"Deployment/hand-deployment in {place}: {OLD}; stable has {NEW}, changed: To follow the channel" in web.shown()
+    )
     web.kubectl("label", web.name, "habitat.sh/followed-")
     web.wait(NEW)
 
@@ -65,7 +65,7 @@ def test_refusal_of_the_api_server_is_reported(following: Lab, place: str) -> No
     following.push("acme/locked", NEW)
     following.promote("acme/locked", NEW)
     web = following.deploy(place, "acme/locked")
-    following.cluster.wait("the Event", lambda: "'locked'" in web.events().get("ChannelNotFollowed", ""))
+    web.wait_for_event("ChannelNotFollowed", "'locked'")
     assert web.tag == OLD
 
 
@@ -76,8 +76,7 @@ def test_workload_says_so_if_builder_only_answers_with_errors(following: Lab, pl
     web = following.deploy(place, "broken/web")
     web.wait(OLD, "unknown")
     said = "answered 500 Internal Server Error"
-    following.cluster.wait("the Event", lambda: said in web.events().get("ChannelNotFollowed", ""))
-    shown = run("status", "--kubeconfig", following.cluster.kubeconfig, "-n", place).stdout
-    assert f"{OLD}, unknown: {following.builder.url} {said}" in shown
+    web.wait_for_event("ChannelNotFollowed", said)
+    assert f"{OLD}, unknown: {following.builder.url} {said}" in web.shown()
     following.builder.broken.remove("broken")
     web.wait(NEW)

@@ -1,4 +1,4 @@
-"""When does a rollout count as failed?"""
+"""When a rollout counts as failed."""
 
 from __future__ import annotations
 
@@ -8,92 +8,53 @@ import pytest
 
 from tests.controller.follow.clock import Clock
 from tests.controller.follow.lab import NEW, stored
-from webhook.controller.follow import stalls
 from webhook.controller.follow.stalls import Stalls
 from webhook.controller.follow.workload import Workload, workload
 
-PATIENCE = 600.0
+DEADLINE = 600
 DEPLOYMENT = {"replicas": 4, "updatedReplicas": 1, "readyReplicas": 3, "availableReplicas": 3}
 STATEFUL_SET = {"currentReplicas": 2, "updatedReplicas": 0, "readyReplicas": 2, "availableReplicas": 2}
 REVISIONS = {"currentRevision": "a", "updateRevision": "b"}
 DAEMON_SET = {"desiredNumberScheduled": 3, "updatedNumberScheduled": 1, "numberReady": 2, "numberAvailable": 2}
 
 
-@pytest.fixture
-def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
-    made = Clock()
-    monkeypatch.setattr(stalls, "time", made)
-    return made
-
-
 def rolling(status: dict[str, int], kind: str = "Deployment", image: str = f"acme/web:{NEW}", **spec: Any) -> Workload:
     return workload(stored(image, None, kind, replicas=3, **spec) | {"status": REVISIONS | status}, kind)
 
 
-def stalled(watched: Stalls, found: Workload) -> bool:
-    return watched.look([("web", found)]) == {"web"}
+def progressing(kind: str, status: dict[str, int], **progress: int) -> tuple[dict[int, Workload], int]:
+    return {0: rolling(status, kind), 599: rolling(status | progress, kind)}, 599 + DEADLINE
 
 
-def test_rollout_without_progress_stalls_after_its_deadline(clock: Clock) -> None:
-    watched, impatient = Stalls(PATIENCE), Stalls(PATIENCE)
-    for _ in range(2):
-        assert not stalled(watched, rolling(DEPLOYMENT))
-        assert not stalled(impatient, rolling(DEPLOYMENT, progressDeadlineSeconds=60))
-        clock.sleep(59)
-    clock.sleep(1)
-    assert stalled(impatient, rolling(DEPLOYMENT, progressDeadlineSeconds=60))
-    assert not stalled(watched, rolling(DEPLOYMENT))
-    clock.sleep(PATIENCE)
-    assert stalled(watched, rolling(DEPLOYMENT))
+STUCK = rolling(DEPLOYMENT)
 
 
 @pytest.mark.parametrize(
-    ("kind", "status", "progress"),
+    ("changes", "stalls_at"),
     [
-        ("Deployment", DEPLOYMENT, {"readyReplicas": 4}),  # with minReadySeconds, long before it is available
-        ("Deployment", DEPLOYMENT, {"availableReplicas": 4}),
-        ("Deployment", DEPLOYMENT, {"updatedReplicas": 2, "replicas": 5}),
-        ("Deployment", DEPLOYMENT, {"replicas": 3}),
-        ("StatefulSet", STATEFUL_SET, {"currentReplicas": 1}),
-        ("StatefulSet", STATEFUL_SET, {"updatedReplicas": 1}),
-        ("StatefulSet", STATEFUL_SET, {"readyReplicas": 3}),
-        ("StatefulSet", STATEFUL_SET, {"availableReplicas": 3}),
-        ("DaemonSet", DAEMON_SET, {"updatedNumberScheduled": 2}),
-        ("DaemonSet", DAEMON_SET, {"numberReady": 3}),
+        ({0: STUCK}, DEADLINE),
+        ({0: rolling(DEPLOYMENT, progressDeadlineSeconds=60)}, 60),
+        ({0: STUCK, 599: rolling(DEPLOYMENT | {"readyReplicas": 2})}, DEADLINE),  # pods that fail are no progress
+        ({0: rolling(DEPLOYMENT, image=f"acme/other:{NEW}"), 600: STUCK}, 600 + DEADLINE),  # another rollout
+        ({0: STUCK, 600: rolling(DEPLOYMENT, paused=True), 1800: STUCK}, 1800 + DEADLINE),
+        progressing("Deployment", DEPLOYMENT, readyReplicas=4),  # with minReadySeconds, long before it is available
+        progressing("Deployment", DEPLOYMENT, availableReplicas=4),
+        progressing("Deployment", DEPLOYMENT, updatedReplicas=2, replicas=5),
+        progressing("Deployment", DEPLOYMENT, replicas=3),
+        progressing("StatefulSet", STATEFUL_SET, currentReplicas=1),
+        progressing("StatefulSet", STATEFUL_SET, updatedReplicas=1),
+        progressing("StatefulSet", STATEFUL_SET, readyReplicas=3),
+        progressing("StatefulSet", STATEFUL_SET, availableReplicas=3),
+        progressing("DaemonSet", DAEMON_SET, updatedNumberScheduled=2),
+        progressing("DaemonSet", DAEMON_SET, numberReady=3),
     ],
 )
-def test_progress_starts_the_time_again(
-    kind: str, status: dict[str, int], progress: dict[str, int], clock: Clock
+def test_rollout_stalls_after_its_deadline_without_progress(
+    changes: dict[int, Workload], stalls_at: int, clock: Clock
 ) -> None:
-    watched = Stalls(PATIENCE)
-    assert not stalled(watched, rolling(status, kind))
-    clock.sleep(PATIENCE - 1)
-    assert not stalled(watched, rolling(status | progress, kind))
-    clock.sleep(PATIENCE - 1)
-    assert not stalled(watched, rolling(status | progress, kind))
-    clock.sleep(1)
-    assert stalled(watched, rolling(status | progress, kind))
-
-
-def test_pods_that_fail_are_no_progress(clock: Clock) -> None:
-    watched = Stalls(PATIENCE)
-    assert not stalled(watched, rolling(DEPLOYMENT))
-    clock.sleep(PATIENCE - 1)
-    assert not stalled(watched, rolling(DEPLOYMENT | {"readyReplicas": 2}))
-    clock.sleep(1)
-    assert stalled(watched, rolling(DEPLOYMENT | {"readyReplicas": 2}))
-
-
-def test_another_pod_template_starts_another_rollout(clock: Clock) -> None:
-    watched = Stalls(PATIENCE)
-    assert not stalled(watched, rolling(DEPLOYMENT, image=f"acme/other:{NEW}"))
-    clock.sleep(PATIENCE)
-    assert not stalled(watched, rolling(DEPLOYMENT))
-
-
-def test_time_in_which_a_deployment_is_paused_does_not_count(clock: Clock) -> None:
-    watched = Stalls(PATIENCE)
-    for paused in (False, True, True, False):
-        assert not stalled(watched, rolling(DEPLOYMENT, paused=paused))
-        clock.sleep(PATIENCE)
-    assert stalled(watched, rolling(DEPLOYMENT))
+    """changes: the workload from each second on."""
+    stalls, found = Stalls(DEADLINE), changes[0]
+    for second in range(stalls_at + 1):
+        found = changes.get(second, found)
+        assert stalls.observe([("web", found)]) == ({"web"} if second == stalls_at else set()), second
+        clock.sleep(1)

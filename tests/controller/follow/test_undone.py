@@ -12,7 +12,7 @@ def test_rollout_that_fails_is_undone_once_and_then_held(following: Lab, place: 
     """habitat-updater never went back."""
     following.push("acme/bad", OLD, NEW, BROKEN)
     following.promote("acme/bad", OLD)
-    with following.controller("impatient", "--follow-patience=2"):
+    with following.controller("short-deadline", "--follow-patience=2"):
         workloads = [
             following.deploy(place, "acme/bad", progressDeadlineSeconds=2),
             following.deploy(place, "acme/bad", "StatefulSet"),
@@ -23,7 +23,9 @@ def test_rollout_that_fails_is_undone_once_and_then_held(following: Lab, place: 
         for workload in workloads:
             workload.wait(OLD, "held")
             assert (workload.status["failed"], workload.status["latest"]) == (BROKEN, BROKEN)
-            _is_told_how_to_try_again(workload)
+            advice = f"kubectl -n {place} label {workload.name} habitat.sh/followed-"
+            assert advice in workload.status["message"]
+            workload.wait_for_event("RolloutUndone", advice)
         tries = [workload.read()["metadata"]["generation"] for workload in workloads]
         for workload in workloads:
             workload.kubectl("label", workload.name, "habitat.sh/followed-")
@@ -38,9 +40,3 @@ def _is_tried_again(workload: Workload, generation: int) -> None:
     """Until the image was changed and changed back."""
     workload.lab.cluster.wait("a try", lambda: workload.read()["metadata"]["generation"] > generation + 1)
     workload.wait(OLD, "held")
-
-
-def _is_told_how_to_try_again(workload: Workload) -> None:
-    advice = f"kubectl -n {workload.namespace} label {workload.name} habitat.sh/followed-"
-    assert advice in workload.status["message"]
-    workload.lab.cluster.wait("the Event", lambda: advice in workload.events().get("RolloutUndone", ""))

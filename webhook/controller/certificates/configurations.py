@@ -29,10 +29,7 @@ _CALL_SECONDS = 10.0
 
 @dataclass(frozen=True, slots=True)
 class WebhookEntry:
-    """One webhook in a configuration.
-
-    bundle: its caBundle, or b"" if it is missing or invalid.
-    """
+    """One webhook in a configuration. bundle: its caBundle, or b"" if it is missing or invalid."""
 
     name: str
     bundle: bytes
@@ -47,28 +44,9 @@ class Configuration:
     entries: tuple[WebhookEntry, ...]
 
     @property
-    def path(self) -> str:
-        return f"{collection(self.kind)}/{self.name}"
-
-    @property
     def identity(self) -> dict[str, str]:
         """A reference for Events."""
         return {"apiVersion": _API, "kind": self.kind, "name": self.name, "uid": self.uid}
-
-    def repair(self, wrong: Mapping[int, bytes]) -> list[dict[str, Any]]:
-        """Return a JSON Patch that sets the caBundles of some webhooks, by index."""
-        return [
-            # The API server answers 409 if the configuration has changed since this version.
-            {"op": "replace", "path": "/metadata/resourceVersion", "value": self.version},
-            *(
-                {
-                    "op": "add",
-                    "path": f"/webhooks/{place}/clientConfig/caBundle",
-                    "value": base64.b64encode(bundle).decode(),
-                }
-                for place, bundle in wrong.items()
-            ),
-        ]
 
 
 def collection(kind: str) -> str:
@@ -95,10 +73,7 @@ def listed(client: Client) -> list[Configuration]:
 
 
 class Configurations:
-    """Watches all configurations with our label.
-
-    changed: called on another thread after a change.
-    """
+    """Watches all configurations with our label. changed: called on another thread after a change."""
 
     def __init__(self, client: Client, changed: Callable[[], None], *, resync: float, log: Log) -> None:
         self._client = client
@@ -125,9 +100,10 @@ class Configurations:
         return listed(self._client)
 
     def repair(self, seen: Configuration, wrong: Mapping[int, bytes]) -> Configuration:
-        """Set the caBundles of some webhooks, by index, and return the new configuration.
-
-        Raises ApiError, 409 after a conflict.
-        """
-        answer = self._client.patch(seen.path, seen.repair(wrong), manager=MANAGER, seconds=_CALL_SECONDS)
-        return configuration(seen.kind, answer)
+        """Set the caBundles of some webhooks, by index. Raises ApiError, 409 if the version is not the one seen."""
+        patch = [{"op": "replace", "path": "/metadata/resourceVersion", "value": seen.version}]
+        for index, bundle in wrong.items():
+            value = base64.b64encode(bundle).decode()
+            patch.append({"op": "add", "path": f"/webhooks/{index}/clientConfig/caBundle", "value": value})
+        path = f"{collection(seen.kind)}/{seen.name}"
+        return configuration(seen.kind, self._client.patch(path, patch, manager=MANAGER, seconds=_CALL_SECONDS))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Literal
 
 from certs.rotation import CaState, RotationAction
@@ -74,10 +74,6 @@ class CertificateMetrics:
     def authority(self, begin: datetime, end: datetime, now: datetime) -> None:
         self._ca.set((end - now).total_seconds())
         self._ca_lifetime.set((end - begin).total_seconds())
-
-    def leaf_left(self, left: timedelta | None) -> None:
-        """Set the time until the leaf expires; None if there is no valid one."""
-        self.leaf.set(math.nan if left is None else left.total_seconds())
 
     def forget(self) -> None:
         """Reset the metrics, because another controller is active."""

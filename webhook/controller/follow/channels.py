@@ -1,4 +1,4 @@
-"""Remember what Builder's channels have, and ask again in time."""
+"""Cache the latest releases in Builder's channels, and refresh them in time."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.schedule import Schedule
 from webhook.runtime.log import Log
 
-_ASK_SECONDS = 5.0
+_QUERY_SECONDS = 5.0
 """After so many seconds, the new answers are used, and other questions have their turn."""
 
 _APART_SECONDS = 3600.0
@@ -31,7 +31,7 @@ class Channels:
         self._log = log
         self._answers: dict[Question, Answer] = {}
         self._failed: set[Question] = set()
-        self._trouble: Unanswered | None = None  # why nothing is asked at all
+        self._outage: Unanswered | None = None  # why nothing is asked at all
         self._apart: dict[Question, float] = {}  # the origins and channels without a list, and until when
         self._schedule: Schedule[Question] = Schedule(interval)
 
@@ -42,12 +42,12 @@ class Channels:
 
     def forget(self) -> None:
         """Forget all answers. Another controller may have acted on newer ones since."""
-        self._answers, self._failed, self._trouble = {}, set(), None
+        self._answers, self._failed, self._outage = {}, set(), None
         self._schedule = Schedule(self._interval)
 
     def latest(self, question: Question) -> Answer | None:
         """Return what Builder has said about a channel. None: it has not been asked yet."""
-        return self._answers.get(question, self._trouble)
+        return self._answers.get(question, self._outage)
 
     def refresh(self, builder: Builder, wanted: Iterable[tuple[str, Question]]) -> bool:
         """Ask Builder for some of the releases that are due. Return whether there are new answers.
@@ -65,16 +65,16 @@ class Channels:
         self._answers = {question: answer for question, answer in self._answers.items() if question in asked}
         self._failed &= asked
         schedule, errors = self._schedule, []
-        until, requests = time.monotonic() + _ASK_SECONDS, builder.requests
+        until, requests = time.monotonic() + _QUERY_SECONDS, builder.requests
         due = schedule.due(turns)
         for group in due:
             alone = group in groups[group]
             answers = {group: builder.answer(group)} if alone else builder.listed(group, groups[group])
             if answers is None:
                 self._apart[group] = time.monotonic() + _APART_SECONDS  # the next call asks for each package
-            elif error := self._learn(group, answers):
+            elif error := self._store(group, answers):
                 errors.append(error)
-            self._trouble = Unanswered(str(errors[-1])) if schedule.paused else None
+            self._outage = Unanswered(str(errors[-1])) if schedule.paused else None
             if time.monotonic() >= until or schedule.paused:
                 break
         self._metrics.requests.inc(builder.requests - requests)
@@ -83,7 +83,7 @@ class Channels:
             self._log("warning", "releases in channels not known", error=str(errors[0]), questions=len(self._failed))
         return bool(due)
 
-    def _learn(self, group: Question, answers: Mapping[Question, Release | BuilderError]) -> BuilderError | None:
+    def _store(self, group: Question, answers: Mapping[Question, Release | BuilderError]) -> BuilderError | None:
         """Keep the answers, and decide when to ask again. Return an error of Builder if there is one."""
         failure = None
         for question, answer in answers.items():
@@ -97,7 +97,7 @@ class Channels:
                     self._answers[question] = Unanswered(str(answer))
             else:
                 self._answers[question] = answer
-        if failure is None or not failure.passing:
+        if failure is None or not failure.transient:
             self._schedule.answered(group)
         elif failure.throttled:
             self._schedule.pause(failure.retry_after)

@@ -1,12 +1,11 @@
 """The component of the controller that updates workloads when a release is promoted.
 
-One thread asks Builder and registries. Another one compares workloads with the answers, and never waits for a server
+One thread queries Builder and registries. Another one compares workloads with the answers, and never waits for a server
 other than the API server, so that failed rollouts are undone in time.
 """
 
 from __future__ import annotations
 
-import threading
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -20,9 +19,8 @@ from webhook.builder.release import Release
 from webhook.controller.follow.channels import Channels
 from webhook.controller.follow.connections import Connections
 from webhook.controller.follow.decide import Building, Decision, State, again, decide
-from webhook.controller.follow.images import Images
+from webhook.controller.follow.images import Images, image_builder
 from webhook.controller.follow.metrics import FollowMetrics
-from webhook.controller.follow.missing import ImageBuilder
 from webhook.controller.follow.rollout import KINDS, Stage
 from webhook.controller.follow.stalls import Stalls
 from webhook.controller.follow.workload import Workload, workload
@@ -31,14 +29,12 @@ from webhook.images.request import ImageRequest
 from webhook.kube.errors import ApiError
 from webhook.kube.informer import Informer
 from webhook.runtime.log import trace
+from webhook.runtime.loop import Loop
 
 MANAGER = "habitat-webhook-follow"
 
-_GATHER_SECONDS = 0.5
-"""The debounce interval, because a rollout changes its workload many times."""
-
+_DEBOUNCE_SECONDS = 0.5  # a rollout changes its workload many times
 _WRITE_SECONDS = 10.0
-_PAUSE_SECONDS = 2.0
 _CONFLICTS = (404, 409, 422)
 """422: a `test` of the JSON Patch has failed, because a value has changed."""
 
@@ -55,93 +51,77 @@ class Following:
     def __init__(self, context: Context) -> None:
         client, settings, log = context.client, context.settings, context.log
         self._client = client
-        self._interval, self._patience = settings.follow_interval, settings.follow_patience
+        self._interval = settings.follow_interval
         self._check_images = not settings.follow_unchecked
         self._leading = context.leading
         self._log = log
         self._metrics = FollowMetrics(context.exposition)
         self._connections = Connections(settings, log)
         self._channels = Channels(self._interval, self._metrics, log)
-        self._wanted = threading.Event()
-        maker = ImageBuilder(settings.follow_image_builder) if settings.follow_image_builder else None
-        self._images = Images(self._interval, self._wanted.set, maker.ask if maker else None)
+        self._reconciling = Loop("follow", self._reconcile, debounce=_DEBOUNCE_SECONDS)
+        self._querying = Loop("follow-ask", self._query)
+        make = image_builder(settings.follow_image_builder) if settings.follow_image_builder else None
+        self._images = Images(self._interval, self._querying.wake, make)
         self._events = context.recorder("habitat.sh/follow-controller")
         self._informers = [
             Informer(
                 client,
                 f"/apis/apps/v1/{kind.lower()}s",
                 partial(workload, kind=kind),
-                lambda _old, _new: self._changed.set(),
+                lambda _old, _new: self._reconciling.wake(),
                 name=f"{kind.lower()}s",
                 resync=settings.resync,
                 log=log,
             )
             for kind in KINDS
         ]
-        self._stalls = Stalls(self._patience)
+        self._stalls = Stalls(settings.follow_patience)
         self._handled: dict[str, Workload] = {}
         self._retry = 0.0
-        self._acting = threading.Event()
-        self._changed = threading.Event()
-        self._stopping = threading.Event()
-        self._writing = threading.Lock()
-        self._threads = [
-            threading.Thread(target=self._run, name="follow", daemon=True),
-            threading.Thread(target=self._run_asking, name="follow-ask", daemon=True),
-        ]
 
     def start(self) -> None:
         self._events.start()
         for informer in self._informers:
             informer.start()
-        for thread in self._threads:
-            thread.start()
+        self._reconciling.start()
+        self._querying.start()
 
     def waiting(self) -> list[str]:
         return [informer.name for informer in self._informers if not informer.synced]
 
     def begin(self) -> None:
         self._channels.forget()
-        self._stalls = Stalls(self._patience)
-        self._acting.set()
-        self._wanted.set()
+        self._stalls.forget()
+        self._reconciling.begin()
+        self._querying.begin()
 
     def pause(self) -> None:
-        self._acting.clear()
-        if self._writing.acquire(timeout=_PAUSE_SECONDS):
-            self._writing.release()
+        self._querying.pause(0)  # it writes nothing
+        self._reconciling.pause()
         self._metrics.forget()
 
     def stop(self) -> None:
-        self._stopping.set()
-        self._acting.set()
-        self._changed.set()
-        self._wanted.set()
+        self._reconciling.stop()
+        self._querying.stop()
         for informer in self._informers:
             informer.stop()
-        for thread in self._threads:
-            thread.join(_PAUSE_SECONDS)
         self._events.stop()
 
-    def _run(self) -> None:
-        while self._acting.wait() and not self._stopping.is_set():
-            self._changed.clear()
-            try:
-                self._reconcile()
-            except Exception as error:  # noqa: BLE001 -- this thread must continue
-                self._log("error", "workloads that follow channels not reconciled", exception=trace(error))
-            self._changed.wait(self._images.seconds_left)  # stalled rollouts cause no changes
-            self._stopping.wait(_GATHER_SECONDS)
+    def _reconcile(self) -> float:
+        try:
+            self._follow_all()
+        except Exception as error:  # noqa: BLE001 -- this thread must continue
+            self._log("error", "workloads that follow channels not reconciled", exception=trace(error))
+        return self._images.seconds_left  # stalled rollouts cause no changes
 
-    def _reconcile(self) -> None:
-        """Bring every workload closer to its channel."""
+    def _follow_all(self) -> None:
         now = time.monotonic()
         if now >= self._retry:
             self._handled.clear()  # try again what was refused
             self._retry = now + self._interval
         states: Counter[State] = Counter()
         workloads = dict(self._workloads())
-        stalled = self._stalls.look(workloads.items())
+        stalled = self._stalls.observe(workloads.items())
         for key, found in workloads.items():
             if not self._may_write():
                 return
@@ -157,7 +137,7 @@ class Following:
         judged = replace(found, rollout=replace(found.rollout, stage=Stage.STALLED)) if stalled else found
         decision = decide(judged, latest, datetime.now(UTC), partial(self._image_problem, found.namespace))
         changes = decision.image or decision.record != found.record
-        if changes and self._handled.get(key) is not found:
+        if changes and self._handled.get(key) is not found and self._may_write():
             self._write(key, found, decision)
         return decision.state
 
@@ -167,25 +147,20 @@ class Following:
         package = f"{follows.package.origin}/{follows.package.name}/{release.version}/{release.number}"
         return self._images.problem(ImageRequest(follows.image_of(release), package, follows.channel), namespace)
 
-    def _run_asking(self) -> None:
-        while self._acting.wait() and not self._stopping.is_set():
-            self._wanted.clear()
-            try:
-                self._ask()
-            except Exception as error:  # noqa: BLE001 -- this thread must continue
-                self._log("error", "Builder and registries not asked", exception=trace(error))
-                self._stopping.wait(self._interval)
-            self._wanted.wait(min(self._interval, self._channels.seconds_left))
-
-    def _ask(self) -> None:
-        """Ask Builder and registries what is due, for a few seconds each."""
-        wanted = [(found.namespace, question) for _, found in self._workloads() if (question := _question(found))]
-        news = self._channels.refresh(self._connections.builder, wanted)
-        if self._images.check(self._connections.registries) or news:
-            self._changed.set()
+    def _query(self) -> float:
+        """Send Builder and registries the queries that are due, for a few seconds each."""
+        try:
+            wanted = [(found.namespace, question) for _, found in self._workloads() if (question := _question(found))]
+            news = self._channels.refresh(self._connections.builder, wanted)
+            if self._images.check(self._connections.registries) or news:
+                self._reconciling.wake()
+        except Exception as error:  # noqa: BLE001 -- this thread must continue
+            self._log("error", "Builder and registries not asked", exception=trace(error))
+            self._querying.stopping.wait(self._interval)
+        return min(self._interval, self._channels.seconds_left)
 
     def _may_write(self) -> bool:
-        return self._acting.is_set() and self._leading() and not self._stopping.is_set()
+        return self._reconciling.active and self._leading()
 
     def _workloads(self) -> Iterator[tuple[str, Workload]]:
         for informer in self._informers:
@@ -193,17 +168,14 @@ class Following:
                 yield f"{informer.name}/{key}", found
 
     def _write(self, key: str, found: Workload, decision: Decision) -> None:
-        with self._writing:
-            if not self._may_write():
-                return
-            self._handled[key] = found
-            patch = found.patch(decision.record, decision.image)
-            try:
-                self._client.patch(found.path, patch, manager=MANAGER, seconds=_WRITE_SECONDS)
-            except ApiError as error:
-                self._refused(key, found, error)
-                return
-        self._tell(found, decision)
+        self._handled[key] = found
+        patch = found.patch(decision.record, decision.image)
+        try:
+            self._client.patch(found.path, patch, manager=MANAGER, seconds=_WRITE_SECONDS)
+        except ApiError as error:
+            self._refused(key, found, error)
+        else:
+            self._report(found, decision)
 
     def _refused(self, key: str, found: Workload, error: ApiError) -> None:
         denied = "denied" in error.message  # by an admission webhook or policy, also with the status 422
@@ -214,8 +186,8 @@ class Following:
             note = f"The API server refuses the change: {error.message}"
             self._events.event(found.reference, "Warning", "ChannelNotFollowed", note)
 
-    def _tell(self, found: Workload, decision: Decision) -> None:
-        """Count a write, and write an Event if there is something to say."""
+    def _report(self, found: Workload, decision: Decision) -> None:
+        """Count a write, and write an Event if there is news."""
         record, reference = decision.record, found.reference
         self._metrics.writes["noted" if not decision.image else "started" if record.before else "undone"].inc()
         if decision.image:

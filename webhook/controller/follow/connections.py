@@ -64,16 +64,8 @@ class Connections:
         return self._web
 
     def _client(self, web: Web, token: str) -> Builder:
-        settings = self._settings
-        return Builder(
-            settings.follow_builder,
-            token,
-            settings.follow_target,
-            web=web,
-            pauses=(),
-            spacing=SPACING,
-            setting="follow.builderTokenSecret",
-        )
+        url, target = self._settings.follow_builder, self._settings.follow_target
+        return Builder(url, token, target, web=web, pauses=(), spacing=SPACING, setting="follow.builderTokenSecret")
 
     def _usable(self, setting: str, read: Callable[[], T]) -> T | None:
         """Return what is read from the file of a setting, or None if it cannot be used. It may exist later."""
@@ -82,12 +74,8 @@ class Connections:
         except (OSError, ValueError) as error:
             # Without the text of a ValueError, which may contain a part of the file.
             why = error.strerror if isinstance(error, OSError) else "its content is invalid"
-            self._log(
-                "warning",
-                f"the file of {flag(setting)} cannot be used",
-                file=getattr(self._settings, setting),
-                error=why,
-            )
+            file = getattr(self._settings, setting)
+            self._log("warning", f"the file of {flag(setting)} cannot be used", file=file, error=why)
             return None
 
 

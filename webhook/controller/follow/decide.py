@@ -66,11 +66,7 @@ ImageProblem = Callable[[Follower, Release], Building | str | None]
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What to do.
-
-    record: what the workload should have as its record.
-    image: the image to roll out, "" to leave it as it is.
-    """
+    """What to do. record: what to write on the workload. image: the image to roll out, "" to leave it as it is."""
 
     state: State
     record: Record

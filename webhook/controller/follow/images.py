@@ -1,14 +1,16 @@
-"""Remember which images exist, ask registries about them, and have missing ones made."""
+"""Remember which images exist, query registries about them, and have missing ones made."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from http import HTTPStatus
 
 from webhook.builder.registry import Registries
+from webhook.builder.web import NoAnswerError, Web
 from webhook.controller.follow.decide import Building
 from webhook.controller.follow.schedule import in_turns
-from webhook.images.request import ImageRequest
+from webhook.images.request import PATH, ImageRequest
 
 _CHECK_SECONDS = 5.0
 """After so many seconds, other questions have their turn."""
@@ -16,21 +18,23 @@ _CHECK_SECONDS = 5.0
 _BUILDING_SECONDS = 2.0
 """For how long it is certain that an image is still being made."""
 
+_REQUEST_SECONDS = 5.0
+
 Make = Callable[[ImageRequest], Building | str]
-"""Asks for a missing image. Returns that it is being made, or why not, or "" if it exists."""
+"""Requests a missing image. Returns that it is being made, or why not, or "" if it exists."""
 
 
 class Images:
-    """Answers at once with what is known. Another thread asks the registries in `check`.
+    """Answers at once with what is known. Another thread queries the registries in `check`.
 
     interval: the seconds for which an answer is valid.
-    wanted: called if there is something to check.
+    wake: called if there is something to check.
     make: None if missing images stay missing.
     """
 
-    def __init__(self, interval: float, wanted: Callable[[], None], make: Make | None = None) -> None:
+    def __init__(self, interval: float, wake: Callable[[], None], make: Make | None = None) -> None:
         self._interval = interval
-        self._call = wanted
+        self._wake = wake
         self._make = make
         self._known: dict[ImageRequest, tuple[Building | str, float]] = {}
         self._wanted: dict[ImageRequest, str] = {}
@@ -47,16 +51,16 @@ class Images:
         if time.monotonic() < until:
             return problem
         self._wanted[image] = namespace
-        self._call()
+        self._wake()
         return problem or None
 
     def check(self, registries: Registries) -> bool:
-        """Ask for wanted images. Return whether there are new answers."""
+        """Query the registries for wanted images. Return whether there are new answers."""
         now, wanted = time.monotonic(), self._wanted.copy()
         self._known = {image: kept for image, kept in self._known.items() if now < kept[1] or image in wanted}
         for image in in_turns((namespace, image) for image, namespace in wanted.items()):
             if time.monotonic() >= now + _CHECK_SECONDS:
-                self._call()
+                self._wake()
                 break
             problem: Building | str = registries.problem(image.image)
             if self._make and registries.may_lack(image.image):
@@ -65,3 +69,22 @@ class Images:
             self._known[image] = problem, time.monotonic() + seconds
             del self._wanted[image]
         return bool(wanted)
+
+
+def image_builder(address: str) -> Make:
+    """Return a client for the process `habitat-webhook image-builder`, such as http://image-builder:8081."""
+    url, web = address.rstrip("/") + PATH, Web(direct=True)
+
+    def make(request: ImageRequest) -> Building | str:
+        try:
+            answer = web.send(url, {"Content-Type": "application/json"}, "POST", request.as_json(), _REQUEST_SECONDS)
+            message = str(answer.json()["message"])
+        except NoAnswerError as error:
+            return f"the image builder {error}"
+        except (ValueError, LookupError, TypeError):
+            return f"{url} answered {answer.meaning}, which is no answer of an image builder"
+        if answer.status == HTTPStatus.ACCEPTED:
+            return Building(message)
+        return "" if answer.status == HTTPStatus.OK else message
+
+    return make

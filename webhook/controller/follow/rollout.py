@@ -57,7 +57,7 @@ def rollout(kind: str, raw: Mapping[str, Any], *, reported: bool = True) -> Roll
     if not reported:
         status = {**status, "conditions": []}
     template = crc32(orjson.dumps(spec.get("template")))
-    made = replace(_JUDGES[kind](spec, status), template=template)
+    made = replace(_READERS[kind](spec, status), template=template)
     observed = status.get("observedGeneration", 0) >= mapping(raw, "metadata").get("generation", 0)
     return made if observed else replace(made, stage=Stage.RUNNING)
 
@@ -101,6 +101,6 @@ def _numbers(status: Mapping[str, Any], *names: str) -> tuple[int, ...]:
     return tuple(status.get(name, 0) for name in names)
 
 
-_JUDGES = {"Deployment": _deployment, "StatefulSet": _stateful_set, "DaemonSet": _daemon_set}
-KINDS = tuple(_JUDGES)
+_READERS = {"Deployment": _deployment, "StatefulSet": _stateful_set, "DaemonSet": _daemon_set}
+KINDS = tuple(_READERS)
 """The kinds of workloads that have rollouts."""

@@ -12,14 +12,17 @@ from webhook.controller.follow.workload import Workload
 class Stalls:
     """Remembers since when each rollout has made no progress.
 
-    patience: the seconds without progress after which a rollout has failed, unless it has its own deadline.
+    deadline: the seconds without progress after which a rollout has failed, unless it has its own deadline.
     """
 
-    def __init__(self, patience: float) -> None:
-        self._patience = patience
+    def __init__(self, deadline: float) -> None:
+        self._default = deadline
         self._seen: Mapping[str, tuple[Rollout, float]] = {}
 
-    def look(self, workloads: Iterable[tuple[str, Workload]]) -> frozenset[str]:
+    def forget(self) -> None:
+        self._seen = {}
+
+    def observe(self, workloads: Iterable[tuple[str, Workload]]) -> frozenset[str]:
         """Return the keys of the workloads whose rollouts have stalled. Expects all workloads each time.
 
         As in Kubernetes, the time begins again when a paused rollout is resumed.
@@ -34,4 +37,4 @@ class Stalls:
         return frozenset(key for key, (rollout, since) in seen.items() if now - since >= self._deadline(rollout))
 
     def _deadline(self, rollout: Rollout) -> float:
-        return self._patience if rollout.deadline is None else rollout.deadline
+        return self._default if rollout.deadline is None else rollout.deadline

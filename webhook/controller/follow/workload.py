@@ -15,6 +15,8 @@ from webhook.objects.raw import mapping
 from webhook.objects.workloads import KubeObject, pointer
 
 _MOST_LABEL = 63
+_LABEL_PATH = "/metadata/labels/" + FOLLOWED.replace("/", "~1")
+_STATUS_PATH = "/metadata/annotations/" + FOLLOW_STATUS.replace("/", "~1")
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,10 +49,12 @@ class Record:
         if followed is None:
             return cls()
         try:
-            said = orjson.loads(mapping(metadata, "annotations").get(FOLLOW_STATUS, ""))
+            status = orjson.loads(mapping(metadata, "annotations").get(FOLLOW_STATUS, ""))
         except orjson.JSONDecodeError:
-            said = None
-        return cls(followed, **{name: str(said.get(name, "")) for name in _SAID} if isinstance(said, dict) else {})
+            status = None
+        return cls(
+            followed, **{name: str(status.get(name, "")) for name in _STATUS_FIELDS} if isinstance(status, dict) else {}
+        )
 
     @property
     def release(self) -> str:
@@ -60,10 +64,10 @@ class Record:
     @property
     def text(self) -> str:
         """The value of the annotation."""
-        return orjson.dumps({name: value for name in _SAID if (value := getattr(self, name))}).decode()
+        return orjson.dumps({name: value for name in _STATUS_FIELDS if (value := getattr(self, name))}).decode()
 
 
-_SAID = ("state", "latest", "changed", "before", "failed", "message")
+_STATUS_FIELDS = ("state", "latest", "changed", "before", "failed", "message")
 
 
 def label_value(tag: str) -> str:
@@ -117,10 +121,10 @@ class Workload:
                 steps.append(_test(place, self.follows.image))
                 steps += [{"op": "replace", "path": place, "value": image}] if image else []
         if self.labeled:
-            steps += _set(f"/metadata/labels/{_escaped(FOLLOWED)}", self.record.followed, record.followed)
+            steps += _set(_LABEL_PATH, self.record.followed, record.followed)
         else:
             steps += _set("/metadata/labels", None, {FOLLOWED: record.followed})
-        return steps + _set(f"/metadata/annotations/{_escaped(FOLLOW_STATUS)}", self.status, record.text)
+        return steps + _set(_STATUS_PATH, self.status, record.text)
 
 
 def workload(raw: Mapping[str, Any], kind: str) -> Workload | None:
@@ -158,7 +162,3 @@ def _test(path: str, value: Any) -> dict[str, Any]:
 
 def _set(path: str, old: Any, new: Any) -> list[dict[str, Any]]:
     return [_test(path, old), {"op": "add", "path": path, "value": new}]
-
-
-def _escaped(key: str) -> str:
-    return key.replace("/", "~1")

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 from click.testing import Result
-from cryptography import x509
 
 from certs import authorities as cas
 from certs import bundle, leaf
@@ -25,19 +24,11 @@ from tests.cli.running import run
 from tests.controlplane.client import wait_for
 from tests.controlplane.cluster import ControlPlane, RunningControlPlane
 from tests.support import audit
+from tests.support import controller_rights as shipped
 from tests.support.controller import QUICK, ControllerProcess, controller
-from tests.support.controller_rights import (
-    CERTIFICATES,
-    FENCE,
-    NAMESPACE,
-    RIGHTS,
-    Document,
-    installed_as_shipped,
-    user_name,
-)
 from tests.support.mount import Mount, mounted
 from tests.support.server import WebhookServer
-from tests.support.tls import Files
+from tests.support.tls import Files, serial
 from tests.support.webhook_config import registration
 from webhook.controller.certificates.configurations import LABEL, MANAGED
 
@@ -47,7 +38,9 @@ FOREIGN = "somebody-elses"
 SERVICE = "habitat-webhook.habitat-webhook.svc"
 KINDS = {"mutating": "mutatingwebhookconfigurations", "validating": "validatingwebhookconfigurations"}
 FLAGS = ("--certificates=managed", "--tls-names=127.0.0.1", "--ca-settle=2")
-USER = user_name(NAMESPACE)
+USER = shipped.user_name(shipped.NAMESPACE)
+SECRETS = f"/api/v1/namespaces/{shipped.NAMESPACE}/secrets"
+CONFIGURATIONS = "/apis/admissionregistration.k8s.io/v1"
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +54,7 @@ class Installation:
     directory: Path
     server: WebhookServer
     mount: Mount
-    roles: list[Document]
+    roles: list[shipped.Document]
     processes: list[ControllerProcess] = field(default_factory=list)
     said: list[str] = field(default_factory=list)
     keys: set[bytes] = field(default_factory=set)
@@ -79,25 +72,16 @@ class Installation:
 
     wait = staticmethod(wait_for)
 
-    def ask(self, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
-        status, answer = self.cluster.request(method, path, body)
-        assert status < 300, answer
-        return answer
-
     def certs(self, *arguments: str) -> Result:
         """One run of `habitat-webhook certs`, by the administrator."""
         result = run("certs", *arguments, f"--kubeconfig={self.cluster.kubeconfig}")
         self.said.append(result.output)
         return result
 
-    # Secrets
-
     def secret(self, name: str) -> dict[str, Any] | None:
-        status, found = self.cluster.request("GET", f"/api/v1/namespaces/{NAMESPACE}/secrets/{name}")
-        if status == 404:
-            return None
-        assert status == 200, found
-        return dict(found)
+        status, found = self.cluster.request("GET", f"{SECRETS}/{name}")
+        assert status in (200, 404), found
+        return found if status == 200 else None
 
     def data(self, name: str) -> dict[str, bytes]:
         """What a Secret holds, {} for none; its keys are noted."""
@@ -107,18 +91,16 @@ class Installation:
         return data
 
     def delete(self, name: str) -> None:
-        status, answer = self.cluster.request("DELETE", f"/api/v1/namespaces/{NAMESPACE}/secrets/{name}")
+        status, answer = self.cluster.request("DELETE", f"{SECRETS}/{name}")
         assert status in (200, 404), answer
 
     def write(self, name: str, data: dict[str, bytes], *, ours: bool = True, kind: str = "Opaque") -> None:
         """Put a Secret in the place of what is there."""
         labels = {"app.kubernetes.io/managed-by": "habitat-webhook"} if ours else {}
-        body = {
-            "metadata": {"name": name, "labels": labels},
-            "type": kind,
-            "data": {key: base64.b64encode(text).decode() for key, text in data.items()},
-        }
-        self.ask("PUT", f"/api/v1/namespaces/{NAMESPACE}/secrets/{name}", body)
+        encoded = {key: base64.b64encode(text).decode() for key, text in data.items()}
+        self.cluster.administer(
+            "PUT", f"{SECRETS}/{name}", {"metadata": {"name": name, "labels": labels}, "type": kind, "data": encoded}
+        )
 
     def authorities(self) -> Authorities:
         return cas.decode(self.data(CA))
@@ -126,10 +108,8 @@ class Installation:
     def leaf(self) -> Leaf:
         return leaf.decode(self.data(TLS))
 
-    # webhook configurations
-
     def configuration(self, kind: str, name: str = NAME) -> dict[str, Any]:
-        return dict(self.ask("GET", f"/apis/admissionregistration.k8s.io/v1/{KINDS[kind]}/{name}"))
+        return dict(self.cluster.administer("GET", f"{CONFIGURATIONS}/{KINDS[kind]}/{name}"))
 
     def bundles(self, name: str = NAME) -> list[bytes]:
         """The caBundle of every entry of both kinds."""
@@ -141,7 +121,7 @@ class Installation:
         found = self.configuration(kind, name)
         for place, text in texts.items():
             found["webhooks"][place]["clientConfig"]["caBundle"] = base64.b64encode(text).decode()
-        self.ask("PUT", f"/apis/admissionregistration.k8s.io/v1/{KINDS[kind]}/{name}", found)
+        self.cluster.administer("PUT", f"{CONFIGURATIONS}/{KINDS[kind]}/{name}", found)
 
     def whole(self) -> bool:
         """Whether every caBundle is what is kept, and the leaf in its Secret verifies by it."""
@@ -162,20 +142,13 @@ class Installation:
     def handshake(self, trusted: bytes) -> int:
         """A new TLS connection to `serve` by its Service's name; the serial number of its leaf. Raises ssl.SSLError."""
         context = ssl.create_default_context(cadata=trusted.decode())
-        with (
-            self.server.connect_plain() as plain,
-            context.wrap_socket(plain, server_hostname=SERVICE) as connection,
-        ):
-            shown = connection.getpeercert(binary_form=True)
-        assert shown is not None
-        return x509.load_der_x509_certificate(shown).serial_number
+        with self.server.connect_plain() as plain, context.wrap_socket(plain, server_hostname=SERVICE) as connection:
+            return serial(connection)
 
     def settled(self) -> None:
         """Waits until everything is as it should be."""
         self.wait("every caBundle to verify the leaf", self.whole)
         self.wait("the leaf to be served", self.served)
-
-    # admissions
 
     def admitted(self) -> tuple[int, str]:
         """A pod that is created as a trial: the status, and what is wrong with the answer, "" for nothing."""
@@ -207,17 +180,9 @@ class Installation:
                     one.result()
 
 
+_MARKS = {"habitat.sh/service": "probe", "habitat.sh/license": "accept-no-persist", "habitat.sh/inject": "true"}
 POD = {
-    "apiVersion": "v1",
-    "kind": "Pod",
-    "metadata": {
-        "name": "probe",
-        "annotations": {
-            "habitat.sh/service": "probe",
-            "habitat.sh/license": "accept-no-persist",
-            "habitat.sh/inject": "true",
-        },
-    },
+    "metadata": {"name": "probe", "annotations": _MARKS},
     "spec": {"containers": [{"name": "main", "image": "core/probe:1"}]},
 }
 
@@ -231,33 +196,23 @@ class Load:
 
 
 def validating(labelled: bool, name: str) -> dict[str, Any]:
-    """A ValidatingWebhookConfiguration that is asked about nothing there is."""
+    """A ValidatingWebhookConfiguration without rules, which is never called."""
+    entry = {"admissionReviewVersions": ["v1"], "sideEffects": "None", "clientConfig": {"url": "https://127.0.0.1:1"}}
     return {
         "apiVersion": "admissionregistration.k8s.io/v1",
         "kind": "ValidatingWebhookConfiguration",
         "metadata": {"name": name, "labels": {LABEL: MANAGED} if labelled else {}},
-        "webhooks": [
-            {
-                "name": f"{n}.check.habitat.sh",
-                "admissionReviewVersions": ["v1"],
-                "sideEffects": "None",
-                "clientConfig": {"url": "https://127.0.0.1:1/validate"},
-                "rules": [
-                    {"apiGroups": ["none.example"], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["x"]}
-                ],
-            }
-            for n in range(2)
-        ],
+        "webhooks": [entry | {"name": f"{n}.check.habitat.sh"} for n in range(2)],
     }
 
 
 @contextlib.contextmanager
 def installed(directory: Path) -> Iterator[Installation]:
-    """Without any Secret, and with two configurations of ours and two of somebody else's, none with a caBundle."""
+    """Without any Secret, and with two configurations of ours and two foreign ones, none with a caBundle."""
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(ControlPlane(nodes=1, apiserver_flags=audit.flags(directory, USER)))
-        rights = installed_as_shipped(cluster, RIGHTS, CERTIFICATES, FENCE)
-        mount = stack.enter_context(mounted(cluster, NAMESPACE, TLS, directory / "mount"))
+        rights = shipped.installed_as_shipped(cluster, shipped.RIGHTS, shipped.CERTIFICATES, shipped.FENCE)
+        mount = stack.enter_context(mounted(cluster, shipped.NAMESPACE, TLS, directory / "mount"))
         (directory / "webhook").mkdir()
         server = stack.enter_context(WebhookServer(directory / "webhook", files=Files(mount.directory)))
         for name in (NAME, FOREIGN):

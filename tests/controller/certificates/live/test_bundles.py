@@ -1,4 +1,4 @@
-"""caBundles that somebody spoils are put right, in every entry of both kinds, and in no configuration but ours."""
+"""caBundles that a user spoils are repaired, in every entry of both kinds, and in no configuration but ours."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def test_bundle_is_repaired_within_seconds(place: Installation, leader: Controll
     entry = place.configuration(kind)["webhooks"][1]["name"]
     place.wait("the log", lambda: any(line.get("entries") == entry for line in leader.lines()))
     events = f"/api/v1/namespaces/default/events?fieldSelector=reason=CaBundleRepaired,involvedObject.name={NAME}"
-    place.wait("an Event on the configuration", lambda: entry in str(place.ask("GET", events)))
+    place.wait("an Event on the configuration", lambda: entry in str(place.cluster.administer("GET", events)))
 
 
 def test_configuration_that_loses_its_label_is_left_alone_and_taken_up_with_it_again(

@@ -84,7 +84,6 @@ def test_foreign_ca_is_refused_and_not_overwritten_and_admissions_go_on(
     with place.load():
         place.delete(CA)
         place.settled()
-        place.wait("the new CA to sign", lambda: bundle.issuer(
-            place.leaf().certificate, [place.authorities().current.certificate]
-        ))  # fmt: skip
+        current = [place.authorities().current.certificate]
+        place.wait("the new CA to sign", lambda: bundle.issuer(place.leaf().certificate, current))
         place.settled()
