@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import io
+import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -20,7 +21,7 @@ Connect = Callable[..., tuple[Client, Scripted]]
 
 
 class KeptLog(Log):
-    """A log whose lines a test can look at."""
+    """A log whose lines a test can read."""
 
     def __init__(self) -> None:
         self.kept = io.BytesIO()
@@ -35,6 +36,15 @@ class KeptLog(Log):
 
 
 @pytest.fixture
+def bare_environment(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """Hide the kubeconfig and the proxies of this machine, and the pod that it may be."""
+    for name in list(os.environ):
+        if name.startswith("KUBE") or name.upper().endswith("_PROXY"):
+            monkeypatch.delenv(name)
+    monkeypatch.setenv("HOME", str(tmp_path))
+
+
+@pytest.fixture
 def log() -> KeptLog:
     return KeptLog()
 
@@ -42,9 +52,8 @@ def log() -> KeptLog:
 @pytest.fixture
 def client(cluster: Cluster) -> Iterator[Client]:
     """The administrator."""
-    made = Client.connect(cluster.kubeconfig)
-    yield made
-    made.close()
+    with closing(Client.connect(cluster.kubeconfig)) as made:
+        yield made
 
 
 @pytest.fixture

@@ -60,7 +60,7 @@ def test_metadata_alone_has_no_data(client: Client, maps: str) -> None:
     assert [item.keys() & {"metadata", "data"} for item in items] == [{"metadata"}]
     client.patch(f"{maps}/a", {"data": {"k": "y"}})
     with client.watch(maps, version, fields="metadata.name=a", metadata_only=True) as watch:
-        kind, changed = next(watch)
+        kind, changed = next(iter(watch))
     assert (kind, "data" in changed) == ("MODIFIED", False)
 
 

@@ -7,37 +7,16 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-import yaml
 
 from tests.kube.conftest import SECRET, failure
 from tests.kube.server import scripted
+from tests.kube.test_kubeconfig import of, write
 from tests.support.tls import Files
 from webhook.kube import config, serviceaccount
 from webhook.kube.client import Client, ConfigError
 
+pytestmark = pytest.mark.usefixtures("bare_environment")
 load = partial(config.load, connections=1)
-
-
-@pytest.fixture(autouse=True)
-def _nobodys_machine(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Neither the kubeconfig of who runs the tests, nor the pod they may run in."""
-    for name in ("KUBECONFIG", "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT"):
-        monkeypatch.delenv(name, raising=False)
-    monkeypatch.setenv("HOME", str(tmp_path))
-
-
-def kubeconfig(path: Path, **context: str) -> Path:
-    content = {
-        "current-context": "one",
-        "clusters": [{"name": "c", "cluster": {"server": "https://127.0.0.1:1"}}],
-        "users": [{"name": "u", "user": {}}],
-        "contexts": [
-            {"name": "one", "context": {"cluster": "c", "user": "u", **context}},
-            {"name": "two", "context": {"cluster": "c", "user": "u", "namespace": "second"}},
-        ],
-    }
-    path.write_text(yaml.safe_dump(content))
-    return path
 
 
 @pytest.fixture
@@ -55,11 +34,11 @@ def test_kubeconfig_in_the_home_folder_is_the_last_resort(tmp_path: Path) -> Non
     with pytest.raises(ConfigError, match=r"no kubeconfig at .*/\.kube/config; set --kubeconfig"):
         load(None, "")
     (tmp_path / ".kube").mkdir()
-    kubeconfig(tmp_path / ".kube" / "config")
+    (tmp_path / ".kube" / "config").write_text(of())
     assert load(None, "").namespace == "default"
 
 
-def test_user_without_a_home_folder_is_told_what_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_user_without_a_home_folder_learns_what_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
     """As in a container whose user is only a number."""
     monkeypatch.delenv("HOME")
     monkeypatch.setattr("pwd.getpwuid", {}.__getitem__)
@@ -67,28 +46,26 @@ def test_user_without_a_home_folder_is_told_what_is_missing(monkeypatch: pytest.
         load(None, "")
 
 
-def test_pod_uses_its_serviceaccount_unless_a_kubeconfig_or_context_is_named(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, token: Path
+def test_pod_uses_its_serviceaccount_unless_another_access_is_named(
+    monkeypatch: pytest.MonkeyPatch, token: Path
 ) -> None:
-    path = kubeconfig(tmp_path / "config", namespace="named")
+    path = write(token.parent / "config", "named", "named", "second")
     monkeypatch.setenv("KUBECONFIG", str(path))
     assert load(None, "").namespace == "habitat-webhook"
-    assert load(None, "two").namespace == "second"
+    assert load(None, "second").namespace == "second"
     assert load(path, "").namespace == "named"
     token.unlink()
     assert load(None, "").namespace == "named"
 
 
-def test_user_in_a_pod_uses_the_serviceaccount_only_without_a_kubeconfig(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, token: Path
-) -> None:
+def test_user_in_a_pod_uses_the_serviceaccount_as_the_last_resort(monkeypatch: pytest.MonkeyPatch, token: Path) -> None:
     assert load(None, "", as_user=True).url == "https://10.96.0.1:443"
-    (tmp_path / "empty").write_text("{}")
-    monkeypatch.setenv("KUBECONFIG", str(tmp_path / "empty"))
+    (token.parent / "config").write_text("{}")
+    monkeypatch.setenv("KUBECONFIG", str(token.parent / "config"))
     assert load(None, "", as_user=True).url == "https://10.96.0.1:443"
     with pytest.raises(ConfigError, match="has no context 'two'"):
         load(None, "two", as_user=True)
-    monkeypatch.setenv("KUBECONFIG", str(kubeconfig(tmp_path / "config")))
+    (token.parent / "config").write_text(of())
     found = load(None, "", as_user=True)
     assert (found.url, found.namespace) == ("https://127.0.0.1:1", "habitat-webhook")
 

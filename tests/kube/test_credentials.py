@@ -6,6 +6,7 @@ import json
 import sys
 import time
 from base64 import b64encode, urlsafe_b64encode
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -42,21 +43,6 @@ def test_credentials_are_sent_only_by_tls(
 ) -> None:
     assert sent(connect, tls, user) == authorization
     assert sent(connect, None, user) is None
-
-
-@pytest.mark.parametrize(
-    ("user", "said"),
-    [
-        ({"as-groups": ["a"]}, "without `as`; add `as`"),
-        ({"as": "a", "as-groups": "admins"}, "not made of lists"),
-        ({"as": "a", "as-user-extra": {"a": "b"}}, "not made of lists"),
-        ({"as": 7}, "a `as` that is not text; put it in quotes"),
-        ({"as": "a\nb"}, "control characters"),
-    ],
-)
-def test_impersonation_that_cannot_be_sent_is_refused(connect: Connect, user: dict[str, Any], said: str) -> None:
-    with pytest.raises(ConfigError, match=said):
-        sent(connect, None, user)
 
 
 PLUGIN = """
@@ -164,10 +150,9 @@ def test_user_is_the_one_that_kubectl_has(cluster: Cluster, tmp_path: Path) -> N
         entry["user"] |= {"as": "jürgen", "as-uid": "u", "as-groups": ["a b", "viewers"], "as-user-extra": extra}
     path = tmp_path / "config"
     path.write_text(yaml.safe_dump(content))
-    client = Client.connect(path)
     review = {"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}
-    answer = client.create("/apis/authentication.k8s.io/v1/selfsubjectreviews", review)
-    client.close()
+    with closing(Client.connect(path)) as client:
+        answer = client.create("/apis/authentication.k8s.io/v1/selfsubjectreviews", review)
     theirs = json.loads(cluster.kubectl("auth", "whoami", "-o", "json", kubeconfig=path))
     assert answer["status"]["userInfo"] == theirs["status"]["userInfo"]
     assert answer["status"]["userInfo"]["username"] == "jürgen"

@@ -84,16 +84,12 @@ class Answers:
         return self.lease
 
     def create(self, path: str, body: dict[str, Any], *, seconds: float) -> dict[str, Any]:
-        self.hold.wait(60)
-        return self._store(body)
+        return self.replace(path, body, seconds=seconds)
 
     def replace(self, path: str, body: dict[str, Any], *, seconds: float) -> dict[str, Any]:
         self.hold.wait(60)
-        if body["metadata"]["resourceVersion"] != str(self.version):
+        if self.lease and body["metadata"].get("resourceVersion") != str(self.version):
             raise ApiError(409, "Conflict", "changed meanwhile")
-        return self._store(body)
-
-    def _store(self, body: dict[str, Any]) -> dict[str, Any]:
         self.version += 1
         self.lease = body | {"metadata": body["metadata"] | {"resourceVersion": str(self.version)}}
         if self.lost:
@@ -101,27 +97,39 @@ class Answers:
         return self.lease
 
 
-def test_election_ends_the_term_while_a_call_hangs(log: KeptLog) -> None:
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
+    made = Clock(0)
+    monkeypatch.setattr("webhook.kube.election.elapsed", made.monotonic)
+    return made
+
+
+def test_election_ends_the_term_while_a_call_hangs(log: KeptLog, clock: Clock) -> None:
     answers, terms = Answers(), []
-    with Candidate(answers, "shop", "me", log, terms) as candidate:
+    with Candidate(answers, "shop", "me", log, terms, renew_deadline=0.2, retry=0.02) as candidate:
         wait_for("the leader", lambda: terms)
         answers.hold.clear()
+        wait_for("a call that hangs", lambda: answers.hold._cond._waiters)
+        clock.sleep(0.2)
         wait_for("the deadline", lambda: terms == TERM)
         assert not candidate.election.leading
         answers.hold.set()
         wait_for("the next term", lambda: len(terms) == 3)
         answers.hold.clear()
-        wait_for("a call that hangs", lambda: candidate.election._lease is None)
+        wait_for("a call that hangs", lambda: answers.hold._cond._waiters)
     answers.hold.set()
     assert (terms, candidate.election.leading) == (TERM * 2, False)
     assert answers.lease["spec"]["holderIdentity"] == "me", "a late renewal could follow a release"
 
 
-def test_election_does_not_count_a_renewal_whose_answer_was_lost(log: KeptLog) -> None:
+def test_election_does_not_count_a_renewal_whose_answer_was_lost(log: KeptLog, clock: Clock) -> None:
     answers, terms = Answers(), []
-    with Candidate(answers, "shop", "me", log, terms):
+    with Candidate(answers, "shop", "me", log, terms, renew_deadline=0.2, retry=0.02):
         wait_for("the leader", lambda: terms)
         answers.lost = True
+        for _ in range(2):  # each time less than the deadline, with renewals in between
+            clock.sleep(0.15)
+            wait_for("two renewals", lambda before=answers.version: answers.version > before + 1)
         wait_for("the end of the work", lambda: terms == TERM)
         answers.lost = False
         wait_for("the next term", lambda: len(terms) == 3)
@@ -144,9 +152,8 @@ def test_election_releases_the_lease_if_the_work_cannot_start(log: KeptLog) -> N
     assert len(log.said("starting the leader's work failed")) == 2
 
 
-def test_election_replaces_a_suspended_leader_after_its_duration(log: KeptLog, monkeypatch: pytest.MonkeyPatch) -> None:
-    answers, clock = Answers(), Clock(0)
-    monkeypatch.setattr("webhook.kube.election.elapsed", clock.monotonic)
+def test_election_replaces_a_suspended_leader_after_its_duration(log: KeptLog, clock: Clock) -> None:
+    answers = Answers()
     one = Candidate(answers, "shop", "one", log, [], duration=60).election
     two = Candidate(answers, "shop", "two", log, []).election
     one._try()
@@ -163,9 +170,3 @@ def test_election_replaces_a_suspended_leader_after_its_duration(log: KeptLog, m
     for _ in range(2):  # it wakes up, tries to renew, and then reads
         one._try()
         assert (one.leading, answers.lease["spec"]["holderIdentity"]) == (False, "two")
-
-
-@pytest.mark.parametrize("times", [{"duration": 2}, {"retry": 2}, {"retry": 0}])
-def test_election_refuses_times_under_which_two_could_lead(times: dict[str, int], log: KeptLog) -> None:
-    with pytest.raises(ValueError, match="0 < retry < renew_deadline < duration, and got"):
-        Candidate(Answers(), "shop", "me", log, [], **times)

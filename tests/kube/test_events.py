@@ -2,8 +2,8 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import threading
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -15,6 +15,7 @@ from webhook.kube.client import ApiError, Client
 from webhook.kube.events import Recorder
 
 SECONDS = 60
+CONTROLLER = "habitat.sh/controller"
 
 
 def service(namespace: str, name: str = "habitat-ring-default", uid: str = "") -> dict[str, str]:
@@ -28,9 +29,7 @@ def recording(client: Any, log: KeptLog, **constants: float) -> Iterator[tuple[R
     with pytest.MonkeyPatch.context() as patch:
         for name, value in constants.items():
             patch.setattr(f"webhook.kube.events._{name.upper()}", value)
-        recorder = Recorder(
-            client, controller="habitat.sh/controller", instance="pod-0", log=log, dropped=dropped.append
-        )
+        recorder = Recorder(client, controller=CONTROLLER, instance="pod-0", log=log, dropped=dropped.append)
         recorder.start()
         try:
             yield recorder, dropped
@@ -41,25 +40,18 @@ def recording(client: Any, log: KeptLog, **constants: float) -> Iterator[tuple[R
 # on the real API server
 
 
-def test_event_is_shown_by_kubectl_describe_and_get(
-    client: Client, cluster: Cluster, namespace: str, log: KeptLog
-) -> None:
+def test_event_is_shown_by_kubectl(client: Client, cluster: Cluster, namespace: str, log: KeptLog) -> None:
     body = {"metadata": {"name": "web"}, "spec": {"ports": [{"port": 80}]}}
     made = client.create(f"/api/v1/namespaces/{namespace}/services", body)
     regarding = service(namespace, "web", made["metadata"]["uid"])
     with recording(client, log) as (recorder, dropped):
-        recorder.event(regarding, "Warning", "ForeignService", "the Service web is not ours; it is left alone")
+        recorder.event(regarding, "Warning", "ForeignService", "it is not ours")
     described = cluster.kubectl("describe", "service", "web", "-n", namespace)
-    line = next(line for line in described.splitlines() if "ForeignService" in line)
-    assert line.split()[:2] == ["Warning", "ForeignService"]
-    assert line.endswith("the Service web is not ours; it is left alone")
-    assert "habitat.sh/controller" in line
-    listed = cluster.kubectl("get", "events", "-n", namespace)
-    assert "service/web" in listed
+    assert re.search(rf"Warning +ForeignService .* {CONTROLLER} +it is not ours\n", described)
+    assert "service/web" in cluster.kubectl("get", "events", "-n", namespace)
     (event,) = events(client, namespace)
     assert (event["action"], event["reportingInstance"]) == ("Reconcile", "pod-0")
-    assert sum(dropped) == 0
-    assert log.lines == []
+    assert (dropped, log.lines) == ([], [])
 
 
 def test_event_counts_up_for_each_object(client: Client, cluster: Cluster, namespace: str, log: KeptLog) -> None:
@@ -84,7 +76,7 @@ def test_event_may_have_long_texts_and_no_namespace(client: Client, namespace: s
     assert [e["note"] for e in events(client, "default") if e["regarding"]["name"] == name] == ["é" * 512]
 
 
-def test_namespace_that_goes_or_has_gone_takes_its_events_with_it(client: Client, namespace: str, log: KeptLog) -> None:
+def test_event_in_a_terminating_namespace_is_dropped_quietly(client: Client, namespace: str, log: KeptLog) -> None:
     maps = f"/api/v1/namespaces/{namespace}/configmaps"
     client.create(maps, {"metadata": {"name": "stays", "finalizers": ["test/stay"]}})
     client.delete(f"/api/v1/namespaces/{namespace}")
@@ -103,7 +95,7 @@ def path(namespace: str) -> str:
 def events(client: Client, namespace: str) -> list[dict[str, Any]]:
     """Ours: the cluster's own controllers have something to say, too."""
     found = [item for items, _ in client.list(path(namespace)) for item in items]
-    return [event for event in found if event.get("reportingController") == "habitat.sh/controller"]
+    return [event for event in found if event.get("reportingController") == CONTROLLER]
 
 
 def counts(client: Client, namespace: str) -> list[int]:
@@ -114,12 +106,13 @@ def counts(client: Client, namespace: str) -> list[int]:
 
 
 class Notes:
-    def __init__(self) -> None:
+    def __init__(self, *failures: Exception, hangs: bool = False) -> None:
         self.created: list[dict[str, Any]] = []
         self.patched: list[int] = []
-        self.failures: list[Exception] = []
+        self.failures = list(failures)
         self.hold = threading.Event()
-        self.hold.set()
+        if not hangs:
+            self.hold.set()
 
     def create(self, path: str, body: dict[str, Any], *, seconds: float) -> None:
         self._answer()
@@ -136,8 +129,7 @@ class Notes:
 
 
 def test_recorder_delays_repeats_during_and_after_a_write(log: KeptLog) -> None:
-    notes = Notes()
-    notes.hold.clear()
+    notes = Notes(hangs=True)
     with recording(notes, log) as (recorder, dropped):
         recorder.event(service("shop"), "Normal", "Repaired", "during")
         wait_for("the write that hangs", lambda: not recorder._due)
@@ -153,8 +145,7 @@ def test_recorder_delays_repeats_during_and_after_a_write(log: KeptLog) -> None:
 
 
 def test_recording_never_waits_for_the_api_server_and_drops_what_is_too_much(log: KeptLog) -> None:
-    notes = Notes()
-    notes.hold.clear()
+    notes = Notes(hangs=True)
     with recording(notes, log, most_waiting=10) as (recorder, dropped):
         recorder.event(service("shop"), "Normal", "Repaired", "under way")
         wait_for("the write that hangs", lambda: not recorder._due)
@@ -171,8 +162,7 @@ def test_recording_never_waits_for_the_api_server_and_drops_what_is_too_much(log
 
 
 def test_namespace_with_many_events_leaves_room_for_those_of_others(log: KeptLog) -> None:
-    notes = Notes()
-    notes.hold.clear()
+    notes = Notes(hangs=True)
     with recording(notes, log, writes_per_second=1e6) as (recorder, _):
         for number in range(1200):
             recorder.event(service("evil"), "Warning", "RingNotShared", f"number {number}")
@@ -189,8 +179,7 @@ AWAY = ApiError(0, "NewConnectionError", "refused")
 
 @pytest.mark.parametrize("failures", [[AWAY] * 8, [ApiError(403, "Forbidden", "no right")], [RuntimeError()]])
 def test_recorder_drops_after_lasting_failures_and_retries_others(log: KeptLog, failures: list[Exception]) -> None:
-    notes = Notes()
-    notes.failures = [*failures, AWAY, ApiError(503, "ServiceUnavailable", "starting")]
+    notes = Notes(*failures, AWAY, ApiError(503, "ServiceUnavailable", "starting"))
     with recording(notes, log, first_delay=0.001) as (recorder, dropped):
         recorder.event(service("shop"), "Normal", "Repaired", "again")
         [line] = wait_for("it to be dropped", lambda: log.said("event dropped"))
@@ -224,20 +213,13 @@ def test_old_events_are_forgotten(log: KeptLog) -> None:
 
 def test_pending_events_are_written_at_the_end_after_a_fork(log: KeptLog) -> None:
     """As gunicorn's arbiter makes it, and a worker uses it."""
-
-    class Slow:
-        written = 0
-
-        def create(self, *_: Any, **__: Any) -> None:
-            time.sleep(0.3)
-            self.written += 1
-
-    client = Slow()
-    recorder = Recorder(client, controller="habitat.sh/webhook", instance="pod-0", log=log, dropped=print)
+    notes = Notes(hangs=True)
+    recorder = Recorder(notes, controller=CONTROLLER, instance="pod-0", log=log, dropped=print)
     child = os.fork()
     if not child:
         recorder.start()
         recorder.event(service("shop"), "Warning", "InjectionWarning", "something will surprise")
+        threading.Timer(0.3, notes.hold.set).start()
         recorder.stop(SECONDS)
-        os._exit(client.written)
+        os._exit(len(notes.created))
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 1

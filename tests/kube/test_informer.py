@@ -69,6 +69,7 @@ class Followed(contextlib.AbstractContextManager):
     def __init__(self, events: list[Any] | None) -> None:
         self.events = events
         self.stopped = threading.Event()
+        self.stop = self.stopped.set
 
     def __exit__(self, *error: object) -> None:
         pass
@@ -81,11 +82,8 @@ class Followed(contextlib.AbstractContextManager):
         if self.events is None:
             self.stopped.wait(SECONDS)
 
-    def stop(self) -> None:
-        self.stopped.set()
 
-
-def gone() -> ApiError:
+def expired() -> ApiError:
     return ApiError(410, "Expired", "too old resource version")
 
 
@@ -102,6 +100,7 @@ def running(
 
     path = options.pop("path", "/api/v1/configmaps")
     informer = Informer(client, path, project, note, name="test", log=log, **options)
+    assert not informer.wait_synced(0)
     informer.start()
     try:
         yield informer, changes
@@ -114,13 +113,14 @@ def run(log: KeptLog, lists: list[Any], watches: list[Any], **options: Any) -> t
     """Until the script has been played."""
     client, last = Scripted(lists, watches), len(watches) + 1
     with running(client, log, **options) as (informer, changes):
-        wait_for("the watch after the script", lambda: len(client.versions) == last and informer._watch)
+        wait_for("the watch after the script", lambda: len(client.versions) == last)
     assert not client.lists
     return informer, changes
 
 
-def values(changes: list[Change]) -> list[tuple[str | None, str | None]]:
-    return [(old and old.name + "=" + old.value, new and new.name + "=" + new.value) for old, new in changes]
+def values(changes: list[Change]) -> list[str]:
+    """Such as ["+a=1", "-a=1 +a=2", "-a=2"]: added, changed, deleted."""
+    return [" ".join(f"{sign}{s.name}={s.value}" for sign, s in zip("-+", both, strict=True) if s) for both in changes]
 
 
 @pytest.fixture(autouse=True)
@@ -128,16 +128,15 @@ def _no_delay(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("webhook.kube.informer._FIRST_DELAY", 0.001)
 
 
-def test_first_list_is_told_in_full_and_then_it_is_synced(log: KeptLog) -> None:
+def test_first_list_is_reported_in_full_and_then_it_is_synced(log: KeptLog) -> None:
     informer, changes = run(log, [[[raw("a"), raw("b", "hidden")], [raw("c", "1")]]], [])
-    assert values(changes) == [(None, "a="), (None, "c=1")]
+    assert values(changes) == ["+a=", "+c=1"]
     assert dict(informer.store) == {"shop/a": Seen("a", "uid-a", ""), "shop/c": Seen("c", "uid-c", "1")}
-    assert informer.synced
-    assert informer.relists == 0
+    assert (informer.synced, informer.relists) == (True, 0)
     assert time.monotonic() >= informer.contact > 0
 
 
-def test_events_change_the_store_before_they_are_told(log: KeptLog) -> None:
+def test_events_change_the_store_before_they_are_reported(log: KeptLog) -> None:
     script = [
         ("ADDED", raw("b", "1", version=101)),
         ("MODIFIED", raw("b", "2", version=102)),
@@ -153,31 +152,17 @@ def test_events_change_the_store_before_they_are_told(log: KeptLog) -> None:
     there: list[set[str]] = []
     with running(client, log, lambda informer, _: there.append(set(informer.store))) as (_, changes):
         wait_for("the second watch", lambda: len(client.versions) == 2)
-    assert values(changes) == [
-        (None, "a="),
-        (None, "b=1"),
-        ("b=1", "b=2"),
-        ("b=2", None),
-        (None, "b=3"),
-        *(("b=3", None), (None, "b=3")),
-        ("a=", None),
-    ]
+    assert values(changes) == ["+a=", "+b=1", "-b=1 +b=2", "-b=2", "+b=3", "-b=3", "+b=3", "-a="]
     both = {"shop/a", "shop/b"}
     assert there == [{"shop/a"}, both, both, {"shop/a"}, both, {"shop/a"}, both, {"shop/b"}]
     assert client.versions == ["100", "110"]
 
 
-def test_relist_after_410_tells_only_what_differs_and_deletions_first(log: KeptLog) -> None:
-    first = [[raw("same", "1"), raw("other", "1"), raw("gone", "1"), raw("again", "1", uid="old")]]
+def test_relist_after_410_reports_only_what_differs_and_deletions_first(log: KeptLog) -> None:
+    first = [[raw("same", "1"), raw("other", "1"), raw("expired", "1"), raw("again", "1", uid="old")]]
     second = [[raw("new", "1"), raw("same", "1"), raw("other", "2"), raw("again", "1", uid="new")]]
-    informer, changes = run(log, [first, second], [[gone()]])
-    assert values(changes[4:]) == [
-        ("gone=1", None),
-        ("again=1", None),
-        (None, "new=1"),
-        ("other=1", "other=2"),
-        (None, "again=1"),
-    ]
+    informer, changes = run(log, [first, second], [[expired()]])
+    assert values(changes[4:]) == ["-expired=1", "-again=1", "+new=1", "-other=1 +other=2", "+again=1"]
     assert informer.relists == 1
     assert informer.store["shop/same"] is changes[0][1]
     assert informer.store["shop/again"].uid == "new"
@@ -185,8 +170,8 @@ def test_relist_after_410_tells_only_what_differs_and_deletions_first(log: KeptL
 
 
 def test_410_as_the_answer_to_a_watch_or_amid_a_list_leads_to_a_new_list(log: KeptLog) -> None:
-    informer, changes = run(log, [[[raw("a")], gone()], [[raw("a")], [raw("b")]], [[raw("b")]]], [gone()])
-    assert values(changes) == [(None, "a="), (None, "b="), ("a=", None)]
+    informer, changes = run(log, [[[raw("a")], expired()], [[raw("a")], [raw("b")]], [[raw("b")]]], [expired()])
+    assert values(changes) == ["+a=", "+b=", "-a="]
     assert informer.relists == 1
 
 
@@ -195,7 +180,7 @@ def test_watch_that_breaks_goes_on_where_it_was(log: KeptLog) -> None:
     client = Scripted([[[]]], [[("ADDED", raw("a", version=101)), broken], broken, [("ADDED", raw("b", version=102))]])
     with running(client, log) as (informer, changes):
         wait_for("the last watch", lambda: len(client.versions) == 4)
-    assert values(changes) == [(None, "a="), (None, "b=")]
+    assert values(changes) == ["+a=", "+b="]
     assert client.versions == ["100", "101", "101", "102"]
     assert informer.relists == 0
     assert [line["failures"] for line in log.said("informer interrupted")] == [1, 2]
@@ -208,23 +193,23 @@ def test_version_that_the_server_refuses_again_and_again_is_given_up(log: KeptLo
     assert informer.relists == 1
 
 
-def test_watch_that_ends_at_once_is_not_asked_for_in_a_circle(log: KeptLog) -> None:
+def test_watch_that_ends_at_once_causes_no_busy_loop(log: KeptLog) -> None:
     run(log, [[[]]], [[], [], []])
     assert [line["failures"] for line in log.said("informer interrupted")] == [1, 2, 3]
 
 
 @pytest.mark.parametrize(("asked", "waited"), [(40.0, 40), (86400.0, 60)])
-def test_wish_of_the_server_to_wait_is_obeyed_within_reason(log: KeptLog, asked: float, waited: int) -> None:
+def test_retry_after_is_obeyed_up_to_a_minute(log: KeptLog, asked: float, waited: int) -> None:
     client = Scripted([[ApiError(429, "TooManyRequests", "later", retry_after=asked)]], [])
-    with running(client, log):
-        wait_for("the refusal", lambda: log.said("informer interrupted"))
-    assert log.said("informer interrupted")[0]["retry_in"] == waited
+    with running(client, log) as (informer, _):
+        [line] = wait_for("the refusal", lambda: log.said("informer interrupted"))
+    assert (line["retry_in"], informer.synced) == (waited, False)
 
 
 def test_object_that_is_not_understood_hides_no_other_and_stays_as_it_was(log: KeptLog) -> None:
     events = [("MODIFIED", raw("a", "odd", version=101)), ("ADDED", raw("b", "1", version=102))]
     informer, changes = run(log, [[[raw("a", "1"), raw("x", "odd")]]], [events])
-    assert values(changes) == [(None, "a=1"), (None, "b=1")]
+    assert values(changes) == ["+a=1", "+b=1"]
     assert set(informer.store) == {"shop/a", "shop/b"}
     odd = log.said("object ignored, because it cannot be read")
     assert [line["object"] for line in odd] == ["shop/x", "shop/a"]
@@ -244,15 +229,15 @@ def test_reaction_that_fails_is_logged_and_the_next_change_comes(log: KeptLog) -
 
 def test_answer_of_an_unknown_form_does_not_end_the_thread(log: KeptLog) -> None:
     _, changes = run(log, [[[{"metadata": {}}]], [[raw("a")]]], [])
-    assert values(changes) == [(None, "a=")]
+    assert values(changes) == ["+a="]
     assert log.said("informer failed")
 
 
-def test_resync_tells_all_that_is_there_without_a_list(log: KeptLog) -> None:
+def test_resync_reports_all_that_is_there_without_a_list(log: KeptLog) -> None:
     client = Scripted([[[raw("a"), raw("b")]]], [[]] * 12)
     with running(client, log, resync=0.02) as (informer, changes):
         wait_for("two rounds", lambda: len(changes) >= 6)
-    assert values(changes[2:6]) == [("a=", "a="), ("b=", "b=")] * 2
+    assert values(changes[2:6]) == ["-a= +a=", "-b= +b="] * 2
     assert informer.relists == 0
     assert set(client.seconds) == {1}
 
@@ -292,19 +277,6 @@ def test_real_objects_come_and_go(client: Client, namespace: str, log: KeptLog) 
         client.patch(f"{path}/m1", {"metadata": {"labels": {"kept": "no"}}})
         client.delete(f"{path}/m2")
         client.create(path, make("m2", "again"))
-        wait_for("the last change", lambda: values(changes)[-1:] == [(None, "m2=again")])
-        assert values(changes[5:]) == [
-            (None, "late=1"),
-            ("m0=1", "m0=2"),
-            ("m1=1", None),
-            ("m2=1", None),
-            (None, "m2=again"),
-        ]
+        wait_for("the last change", lambda: values(changes)[-1:] == ["+m2=again"])
+        assert values(changes[5:]) == ["+late=1", "-m0=1 +m0=2", "-m1=1", "-m2=1", "+m2=again"]
         assert informer.relists == 0
-
-
-def test_stop_before_the_first_answer_and_without_a_start(log: KeptLog) -> None:
-    informer = Informer(Scripted([], []), "/api/v1/pods", project, lambda old, new: None, name="x", log=log)  # type: ignore[arg-type]
-    informer.stop()
-    assert not informer.synced
-    assert not informer.wait_synced(0)

@@ -18,12 +18,7 @@ from tests.support.tls import Files
 from webhook.kube import config
 from webhook.kube.client import Client, ConfigError
 
-
-@pytest.fixture(autouse=True)
-def _no_proxies(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY"):
-        monkeypatch.delenv(name, raising=False)
-        monkeypatch.delenv(name.lower(), raising=False)
+pytestmark = pytest.mark.usefixtures("bare_environment")
 
 
 def empty(request: Request) -> None:
@@ -94,10 +89,9 @@ def test_proxy_of_the_cluster_is_used_whatever_the_environment_has(
 
 
 @pytest.mark.parametrize("url", [f"ftp://me:{SECRET}@proxy", f"{SECRET}", f"http://{SECRET}:x"])
-def test_proxy_that_is_not_supported_is_refused(tmp_path: Path, url: str) -> None:
-    path = write(tmp_path / "config", "a", "a", **{"proxy-url": url})
+def test_proxy_that_is_not_supported_is_refused(connect: Connect, url: str) -> None:
     with pytest.raises(ConfigError, match="allowed: http, https, socks5://HOST:PORT") as refused:
-        config.load(path, "", connections=1)
+        connect(empty, cluster={"proxy-url": url})
     assert SECRET not in str(refused.value)
 
 
@@ -116,7 +110,12 @@ def test_certificate_that_is_not_verified_causes_no_warning_for_each_request(con
 
 
 CLUSTERS = [{"name": "c", "cluster": {"server": "https://127.0.0.1:1"}}]
+INVALID_PAIR = {"client-certificate-data": "QQ==", "client-key-data": "QQ=="}
 CONTEXTS = [{"name": "x", "context": {"cluster": "c", "user": "u"}}]
+
+
+def with_user(fields: dict[str, Any]) -> str:
+    return of(users=[{"name": "u", "user": fields}])
 
 
 def of(**content: Any) -> str:
@@ -136,14 +135,16 @@ def of(**content: Any) -> str:
         (of(clusters=[{"name": "c", "cluster": {}}]), "the cluster 'c' has no `server`"),
         (of(clusters=CLUSTERS * 2), "has two clusters with the name 'c'"),
         (of(users=[{"name": "u", "token": SECRET}]), r"users\[0\] needs `name` and `user`"),
-        (of(users=[{"name": "u", "user": {"token": [SECRET]}}]), "the user 'u' has a `token` that is not text"),
-        (of(users=[{"name": "u", "user": {"client-certificate-data": "%"}}]), "that is not base64"),
-        (of(users=[{"name": "u", "user": {"client-certificate-data": "QQ=="}}]), "without a `client-key`"),
-        (
-            of(users=[{"name": "u", "user": {"client-certificate-data": "QQ==", "client-key-data": "QQ=="}}]),
-            "a certificate or key of the cluster 'c' or the user 'u' is invalid",
-        ),
-        (of(users=[{"name": "u", "user": {"client-certificate": "gone"}}]), "No such file or directory: .*/gone"),
+        (with_user({"token": [SECRET]}), "the user 'u' has a `token` that is not text"),
+        (with_user({"client-certificate-data": "%"}), "that is not base64"),
+        (with_user({"client-certificate-data": "QQ=="}), "without a `client-key`"),
+        (with_user(INVALID_PAIR), "a certificate or key of the cluster 'c' or the user 'u' is invalid"),
+        (with_user({"client-certificate": "gone"}), "No such file or directory: .*/gone"),
+        (with_user({"as-groups": ["a"]}), "without `as`; add `as`"),
+        (with_user({"as": "a", "as-groups": "admins"}), "not made of lists"),
+        (with_user({"as": "a", "as-user-extra": {"a": "b"}}), "not made of lists"),
+        (with_user({"as": 7}), "a `as` that is not text; put it in quotes"),
+        (with_user({"as": "a\nb"}), "control characters"),
     ],
 )
 def test_kubeconfig_that_cannot_be_used_is_named_and_not_quoted(tmp_path: Path, content: str, said: str) -> None:

@@ -40,7 +40,7 @@ def test_informer_election_and_events_survive_an_outage(log: KeptLog) -> None:
         client.patch(f"{MAPS}/a", {"data": {"value": "2"}})
         with pytest.raises(ApiError, match="410 Expired"), client.watch(MAPS, version, seconds=2) as watch:
             list(watch)
-        wait_for("what happened since", lambda: values(changes) == [(None, "a=1"), ("a=1", "a=2")])
+        wait_for("what happened since", lambda: values(changes) == ["+a=1", "-a=1 +a=2"])
         wait_for("a leader", lambda: terms[-1] == "started")
         wait_for("the event", lambda: "during the outage" in cluster.kubectl("get", "events"))
     assert terms == ["started", "stopped"] * (len(terms) // 2), "never two at once"

@@ -63,12 +63,13 @@ def names(client: Client, limit: int = 100) -> list[list[str]]:
     ids=["small", "large", "larger than a page", "mixed"],
 )
 def test_every_object_comes_once_and_in_order_however_large(connect: Connect, sizes: list[int]) -> None:
-    client, _ = connect(Pods(sizes))
+    client, server = connect(Pods(sizes))
     pages = names(client)
     assert [name for page in pages for name in page] == [f"pod-{number}" for number in range(len(sizes))]
     for page in pages:
         size = sum(sizes[int(name.removeprefix("pod-"))] for name in page)
         assert size <= PAGE_BYTES or len(page) == 1
+    assert len(server.requests) <= len(pages) + 3 * len(set(sizes)), "few requests are wasted"
 
 
 def test_client_can_ask_for_smaller_pages(connect: Connect, tmp_path: Path) -> None:
@@ -87,12 +88,6 @@ def test_page_that_a_busy_server_refuses_is_asked_for_again(connect: Connect, mo
     assert [len(page) for page in names(client)] == [100, 100, 50]
     assert waited == [3.0] * 4
     assert len({request.client_address for request in server.requests}) == 1
-
-
-def test_few_requests_are_wasted_on_large_objects(connect: Connect) -> None:
-    client, server = connect(Pods([300_000] * 100))
-    pages = names(client)
-    assert len(server.requests) <= len(pages) + 3
 
 
 def test_informer_holds_no_more_than_a_page_at_a_time(connect: Connect, log: KeptLog) -> None:

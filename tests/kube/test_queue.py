@@ -69,13 +69,8 @@ def test_delay_of_a_failing_key_doubles_up_to_the_longest(queue: WorkQueue[str],
         queue.done("a")
 
 
-def test_thousand_failures_are_no_overflow(queue: WorkQueue[str]) -> None:
-    assert max(queue.retry("a") for _ in range(2000)) <= 60
-
-
 def test_success_and_other_keys_do_not_count_as_failures(queue: WorkQueue[str]) -> None:
-    for _ in range(5):
-        queue.retry("a")
+    assert max(queue.retry("a") for _ in range(2000)) <= 60, "and no overflow"
     queue.forget("a")
     assert queue.retry("a") <= 0.2
     assert queue.retry("b") <= 0.2
@@ -107,7 +102,7 @@ def test_shutdown_ends_every_wait_and_drops_what_is_left() -> None:
 def test_many_workers_never_meet_at_a_key_and_lose_no_change() -> None:
     queue: WorkQueue[int] = WorkQueue()
     wanted = [0] * 7
-    looked = [0] * 7
+    handled = [0] * 7
     busy = [threading.Lock() for _ in wanted]
     met: list[int] = []
 
@@ -115,7 +110,7 @@ def test_many_workers_never_meet_at_a_key_and_lose_no_change() -> None:
         while (key := queue.get(SECONDS)) is not None:
             if not busy[key].acquire(blocking=False):
                 met.append(key)
-            looked[key] = wanted[key]
+            handled[key] = wanted[key]
             busy[key].release()
             queue.done(key)
 
@@ -128,7 +123,7 @@ def test_many_workers_never_meet_at_a_key_and_lose_no_change() -> None:
         running = [workers.submit(work) for _ in range(4)]
         for changer in [changers.submit(change, key) for key in range(7)]:
             changer.result(SECONDS)
-        wait_for("the last look at every key", lambda: looked == wanted, seconds=SECONDS)
+        wait_for("the last change of every key", lambda: handled == wanted, seconds=SECONDS)
         queue.shutdown()
         for one in running:
             one.result(SECONDS)

@@ -7,28 +7,20 @@ import orjson
 import pytest
 
 from tests.kube.conftest import SECRET, Connect, failure
-from webhook.kube.watch import LineSplitter
-
-EVENTS = [b'{"a":1}', '{"ü":"✓"}'.encode(), b"{}", b'{"long":"' + b"x" * 500 + b'"}', b"[]"]
-
-
-@pytest.mark.parametrize("size", [1, 2, 3, 7, 10, 64, 10_000])
-def test_lines_are_the_same_however_the_stream_is_cut(size: int) -> None:
-    stream = b"\n\n".join(EVENTS) + b"\nwithout an end"
-    lines = LineSplitter()
-    chunks = [stream[at : at + size] for at in range(0, len(stream), size)]
-    assert [line for chunk in chunks for line in lines.feed(chunk)] == EVENTS
 
 
 def event(kind: str, /, **content: Any) -> bytes:
     return orjson.dumps({"type": kind, "object": content}) + b"\n"
 
 
-def test_watch_ends_with_the_answer(connect: Connect) -> None:
-    both = event("ADDED", n=1) + event("BOOKMARK", n=2)
-    client, server = connect(lambda request: request.stream([both[:10], both[10:60], both[60:], b""]))
+@pytest.mark.parametrize("size", [1, 2, 3, 7, 10, 64, 10_000])
+def test_watch_has_the_same_events_however_the_stream_is_cut(connect: Connect, size: int) -> None:
+    events = [("ADDED", {"ü": "✓"}), ("MODIFIED", {"long": "x" * 500}), ("BOOKMARK", {})]
+    stream = b"\n".join(event(kind, **content) for kind, content in events) + b"without an end"
+    chunks = [stream[at : at + size] for at in range(0, len(stream), size)]
+    client, server = connect(lambda request: request.stream([*chunks, b""]))
     with client.watch("/api/v1/pods", "1") as watch:
-        assert list(watch) == [("ADDED", {"n": 1}), ("BOOKMARK", {"n": 2})]
+        assert list(watch) == events
     query = "watch=true&allowWatchBookmarks=true&resourceVersion=1&timeoutSeconds=300"
     assert server.requests[0].path == f"/api/v1/pods?{query}"
 
@@ -46,8 +38,9 @@ def test_watch_ends_with_the_answer(connect: Connect) -> None:
 def test_watch_fails_after_the_events_that_came(connect: Connect, line: bytes, status: int, reason: str) -> None:
     client, _ = connect(lambda request: (request.stream([event("ADDED", n=1), line]), request.hang_up()))
     with client.watch("/api/v1/pods", "1") as watch:
-        assert next(watch) == ("ADDED", {"n": 1})
-        error = failure(next, watch)
+        events = iter(watch)
+        assert next(events) == ("ADDED", {"n": 1})
+        error = failure(next, events)
     assert (error.status, error.reason) == (status, reason)
 
 
@@ -64,7 +57,6 @@ def test_watch_notices_a_dead_server(connect: Connect, monkeypatch: pytest.Monke
         options = (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL, socket.TCP_KEEPCNT)
         assert [read(socket.IPPROTO_TCP, option) for option in options] == [15, 5, 3]
         assert read(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1
-        error = failure(next, watch)
-        watch.close()
-        watch.stop()  # another thread may be too late
+        error = failure(list, watch)
+    watch.stop()  # another thread may be too late
     assert (error.status, error.reason) == (0, "ReadTimeoutError")

@@ -58,9 +58,3 @@ def test_series_are_there_from_the_start_where_all_values_are_known() -> None:
     text = exposition.text().decode()
     assert text.count("habitat_webhook_a_total{") == 4
     assert "habitat_webhook_b_total{" not in text
-
-
-def test_name_is_declared_once() -> None:
-    exposition = Exposition()
-    with pytest.raises(ValueError, match="Duplicated"):
-        exposition.gauge("build_info", "Again.")

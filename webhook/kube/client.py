@@ -31,7 +31,7 @@ from webhook.kube.paths import resource_of
 from webhook.kube.times import elapsed
 from webhook.kube.watch import Watch
 
-__all__ = ["ApiError", "Client", "ConfigError", "Watch"]
+__all__ = ["ApiError", "Client", "ConfigError"]
 
 CONNECT_SECONDS = 5.0
 READ_SECONDS = 30.0
@@ -115,17 +115,14 @@ class Client:
     # reading
 
     def get(self, path: str, *, metadata_only: bool = False, seconds: float = READ_SECONDS) -> Object:
-        """Return an object.
-
-        metadata_only: return a PartialObjectMetadata, without spec, status and data.
-        """
+        """Return an object. metadata_only: a PartialObjectMetadata, without spec, status and data."""
         accept = _METADATA if metadata_only else _JSON
         return self._json("get", "GET", path, accept=accept, seconds=seconds)
 
     def clock(self) -> datetime | None:
         """Return the API server's time, from the date of its last answer. None if that had no date."""
-        said, since = self._date
-        return parsedate_to_datetime(said) + timedelta(seconds=elapsed() - since) if said else None
+        date, since = self._date
+        return parsedate_to_datetime(date) + timedelta(seconds=elapsed() - since) if date else None
 
     def list(
         self, path: str, *, labels: str = "", fields: str = "", limit: int = 500, metadata_only: bool = False
@@ -186,10 +183,7 @@ class Client:
         return self._json("create", "POST", path, query, body=body, seconds=seconds)
 
     def replace(self, path: str, body: Object, *, manager: str = "", seconds: float = READ_SECONDS) -> Object:
-        """Replace an object.
-
-        If the body has a metadata.resourceVersion and the object has changed since, this fails with 409.
-        """
+        """Replace an object. Fails with 409 if the body has a resourceVersion, and the object has changed since."""
         return self._json("update", "PUT", path, _manager(manager), body=body, seconds=seconds)
 
     def patch(self, path: str, body: Body, *, manager: str = "", seconds: float = READ_SECONDS) -> Object:
@@ -197,10 +191,7 @@ class Client:
         return self._json("patch", "PATCH", path, _manager(manager), body=body, seconds=seconds)
 
     def delete(self, path: str, *, uid: str = "") -> None:
-        """Delete an object.
-
-        uid: delete only the object with this uid (409 otherwise).
-        """
+        """Delete an object. uid: only if it has this uid (409 otherwise)."""
         body = {"preconditions": {"uid": uid}} if uid else None
         self._json("delete", "DELETE", path, body=body)
 
@@ -208,9 +199,8 @@ class Client:
 
     def _streamed(self, verb: str, path: str, query: Query, most: int | None, accept: str, seconds: float) -> bytes:
         """Return the body of a GET, but at most `most` bytes."""
-        with contextlib.closing(
-            self._send(verb, "GET", path, query, accept=accept, seconds=seconds, stream=True)
-        ) as answer:
+        answer = self._send(verb, "GET", path, query, accept=accept, seconds=seconds, stream=True)
+        with contextlib.closing(answer):
             try:
                 return answer.read(most)
             except (HTTPError, OSError) as error:
@@ -275,24 +265,19 @@ class Client:
         with self._lock:
             access = self._access
             try:
-                said = access.authorization()
+                authorization = access.authorization()
             except Exception as error:  # noqa: BLE001 - this reads files, runs plugins and calls identity providers
-                # Omit the cause, whose text may contain a credential.
-                raise ApiError(
-                    NO_ANSWER, "Credential", f"the credential could not be renewed ({type(error).__name__})", call=call
-                ) from None
+                what = f"the credential could not be renewed ({type(error).__name__})"
+                raise ApiError(NO_ANSWER, "Credential", what, call=call) from None  # the cause may contain a credential
         # Without the final newline of a token file, which would cause an exception that contains the token.
-        said = "".join(said.splitlines()).strip()
+        authorization = "".join(authorization.splitlines()).strip()
         headers = HTTPHeaderDict(access.impersonation)
-        if said:
-            headers["Authorization"] = said
+        if authorization:
+            headers["Authorization"] = authorization
         return access, headers
 
     def _reload(self, refused: Access) -> bool:
-        """Reload the access after a 401. Return whether there may be a new credential.
-
-        refused: the access that got the 401.
-        """
+        """Reload the access that got a 401. Return whether there may be a new credential."""
         with self._lock:
             if self._access is not refused:
                 return True

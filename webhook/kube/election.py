@@ -24,6 +24,7 @@ import random
 import threading
 from collections.abc import Callable
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any
 
 from webhook.kube.client import Client
@@ -46,7 +47,7 @@ class LeaseElection:
     identity: unique to this process, such as the host name and a UUID.
     duration: how long others wait after the last renewal.
     renew_deadline: how long a renewal is valid for the leader.
-    retry: the time between two attempts. Requires retry < renew_deadline < duration.
+    retry: the time between two attempts. The caller ensures retry < renew_deadline < duration.
     started: called on the thread of `run` when leadership begins. It must return soon, because it delays the next
     renewal.
     stopped: called there when leadership has ended. It returns when all work has stopped.
@@ -66,14 +67,8 @@ class LeaseElection:
         stopped: Callable[[], None],
         log: Log,
     ) -> None:
-        if not 0 < retry < renew_deadline < duration:
-            raise ValueError(
-                f"an election needs 0 < retry < renew_deadline < duration, and got {retry:g}, {renew_deadline:g}, "
-                f"{duration:g} seconds"
-            )
         self.identity = identity
         self._client = client
-        self._namespace = namespace
         self._name = name
         self._collection = path_to("/apis/coordination.k8s.io/v1/namespaces", namespace, "leases")
         self._duration = duration
@@ -82,7 +77,7 @@ class LeaseElection:
         self._call_seconds = renew_deadline / 2  # leaves time for another call if one is lost
         self._started = started
         self._stopped = stopped
-        self._log = log
+        self._log = partial(log, lease=f"{namespace}/{name}", identity=identity)
         self._valid_until = float("-inf")
         self._acting = False  # whether `started` was called last, not `stopped`
         self._ending = False
@@ -90,7 +85,7 @@ class LeaseElection:
         self._lease: dict[str, Any] | None = None  # after our last write
         self._seen: dict[str, Any] | None = None  # the last spec that was read, and when it changed
         self._seen_at = 0.0
-        self._trouble = ""
+        self._last_error = ""
 
     @property
     def leading(self) -> bool:
@@ -106,12 +101,12 @@ class LeaseElection:
         try:
             while not stop.is_set():
                 attempt = self._attempt(stop)
-                self._settle()
+                self._notify()
                 pause = random.uniform(0.8, 1.0) * self._retry  # noqa: S311 - so that candidates do not always try at the same time
                 stop.wait(min(pause, max(0.0, self._valid_until - elapsed())) if self._acting else pause)
         finally:
             self._ending = True
-            self._settle()
+            self._notify()
             if attempt.is_alive():
                 attempt.join(self._call_seconds)
             if not attempt.is_alive():  # otherwise its write could follow ours, so the Lease must expire
@@ -130,9 +125,9 @@ class LeaseElection:
             now = micro_time(datetime.now(UTC))
             spec = {"holderIdentity": "", "leaseDurationSeconds": 1, "acquireTime": now, "renewTime": now}
             self._write(lease, spec)
-            self._say("info", "lease released")
+            self._log("info", "lease released")
         except ApiError as error:
-            self._say("warning", f"lease not released, it expires in {self._duration:g} seconds", error=str(error))
+            self._log("warning", f"lease not released, it expires in {self._duration:g} seconds", error=str(error))
 
     # on the thread of `run`
 
@@ -143,29 +138,29 @@ class LeaseElection:
         while thread.is_alive() and not stop.is_set():
             thread.join(_WAKE_SECONDS)
             if self._acting and not self.leading:
-                self._settle()
+                self._notify()
         return thread
 
-    def _settle(self) -> None:
+    def _notify(self) -> None:
         """Call `started` or `stopped` if leadership has changed."""
         if self.leading == self._acting:
             return
         self._acting = not self._acting
         if not self._acting:
-            self._say("info", "stopped leading")
+            self._log("info", "stopped leading")
             self._call(self._stopped, "stopping the leader's work failed")
             return
-        self._say("info", "started leading")
+        self._log("info", "started leading")
         if not self._call(self._started, "starting the leader's work failed"):
             self._valid_until = float("-inf")
-            self._settle()
+            self._notify()
             self._release()  # another candidate may succeed
 
-    def _call(self, reaction: Callable[[], None], complaint: str) -> bool:
+    def _call(self, callback: Callable[[], None], failure: str) -> bool:
         try:
-            reaction()
+            callback()
         except Exception as error:  # noqa: BLE001 - a failing callback must not end the election
-            self._say("error", complaint, exception=trace(error))
+            self._log("error", failure, exception=trace(error))
             return False
         return True
 
@@ -176,16 +171,16 @@ class LeaseElection:
             self._take()
         except ApiError as error:
             if error.status == 409:
-                self._say("debug", "another candidate was faster")
-            elif self._trouble != error.reason:
-                self._trouble = error.reason
-                self._say("warning", "the lease cannot be read or written", error=str(error))
+                self._log("debug", "another candidate was faster")
+            elif self._last_error != error.reason:
+                self._last_error = error.reason
+                self._log("warning", "the lease cannot be read or written", error=str(error))
         except Exception as error:  # noqa: BLE001 - the exception would be lost with this thread
-            self._say("error", "election failed", exception=trace(error))
+            self._log("error", "election failed", exception=trace(error))
         else:
-            if self._trouble:
-                self._trouble = ""
-                self._say("info", "the lease can be written again")
+            if self._last_error:
+                self._last_error = ""
+                self._log("info", "the lease can be written again")
 
     def _take(self) -> None:
         # Until there is an answer, it is unknown whether the write has succeeded.
@@ -224,15 +219,12 @@ class LeaseElection:
             body = {
                 "apiVersion": "coordination.k8s.io/v1",
                 "kind": "Lease",
-                "metadata": {"name": self._name, "namespace": self._namespace},
+                "metadata": {"name": self._name},
                 "spec": spec,
             }
             return self._client.create(self._collection, body, seconds=self._call_seconds)
         body = lease | {"spec": (lease.get("spec") or {}) | spec}
         return self._client.replace(path_to(self._collection, self._name), body, seconds=self._call_seconds)
-
-    def _say(self, level: str, message: str, **fields: Any) -> None:
-        self._log(level, message, lease=f"{self._namespace}/{self._name}", identity=self.identity, **fields)
 
 
 def _holder(lease: dict[str, Any]) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import KW_ONLY, dataclass
 from http import HTTPStatus
 from typing import Any, TypeVar, cast
 
@@ -21,6 +22,7 @@ class ConfigError(Exception):
     """There is no usable access to a cluster. The text says what was tried and what to do."""
 
 
+@dataclass(eq=False)
 class ApiError(Exception):
     """The API server refused a call or did not answer.
 
@@ -33,23 +35,13 @@ class ApiError(Exception):
     call: the request, such as "PATCH /api/v1/namespaces/shop/pods/web-0".
     """
 
-    def __init__(
-        self,
-        status: int,
-        reason: str,
-        message: str,
-        *,
-        retry_after: float = 0.0,
-        causes: tuple[str, ...] = (),
-        call: str = "",
-    ) -> None:
-        super().__init__(status, reason, message)
-        self.status = status
-        self.reason = reason
-        self.message = message
-        self.retry_after = retry_after
-        self.causes = causes
-        self.call = call
+    status: int
+    reason: str
+    message: str
+    _: KW_ONLY
+    retry_after: float = 0.0
+    causes: tuple[str, ...] = ()
+    call: str = ""
 
     def __str__(self) -> str:
         call = f"{self.call}: " if self.call else ""
@@ -57,10 +49,10 @@ class ApiError(Exception):
         return f"{call}{status}{self.reason}: {self.message}"
 
 
-def unless(ask: Callable[[], T], *statuses: int) -> T | None:
+def unless(call: Callable[[], T], *statuses: int) -> T | None:
     """Return an answer, or None for an error with one of these HTTP statuses."""
     try:
-        return ask()
+        return call()
     except ApiError as error:
         if error.status in statuses:
             return None
@@ -68,10 +60,7 @@ def unless(ask: Callable[[], T], *statuses: int) -> T | None:
 
 
 def from_answer(status: int, headers: Mapping[str, str], body: bytes, *, call: str, resource: str) -> ApiError:
-    """Return the error for an answer with a status of 300 or more.
-
-    resource: such as "pods" or "secrets".
-    """
+    """Return the error for an answer with a status of 300 or more. resource: such as "pods" or "secrets"."""
     try:
         content = orjson.loads(body)
     except orjson.JSONDecodeError:
@@ -80,16 +69,16 @@ def from_answer(status: int, headers: Mapping[str, str], body: bytes, *, call: s
         # The text is not from the API server. It may be a proxy's error page.
         content = {"message": "the answer is not from a Kubernetes API server; check the address and any proxies"}
     error = from_status(content, call=call, status=status)
-    if (asked := retry_after(headers)) is not None:
-        error.retry_after = asked
+    if (seconds := retry_after(headers)) is not None:
+        error.retry_after = seconds
     if resource.partition("/")[0] == "secrets" and status in _QUOTING:
         error.message = "the API server's message is not shown, because it may contain values of the Secret"
     return error
 
 
 def retry_after(headers: Mapping[str, str]) -> float | None:
-    asked = headers.get("Retry-After", "")
-    return float(asked) if asked.isascii() and asked.isdigit() else None
+    seconds = headers.get("Retry-After", "")
+    return float(seconds) if seconds.isascii() and seconds.isdigit() else None
 
 
 def from_status(content: Mapping[str, Any], *, call: str, status: int = 0) -> ApiError:

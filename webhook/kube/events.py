@@ -7,6 +7,7 @@ Repeated Events increase the count of an existing one. Events that cannot be wri
 from __future__ import annotations
 
 import heapq
+import itertools
 import secrets
 import threading
 import time
@@ -19,6 +20,7 @@ from typing import Literal
 from webhook.kube.client import Client
 from webhook.kube.errors import NO_ANSWER, ApiError
 from webhook.kube.paths import path_to
+from webhook.kube.queue import backoff
 from webhook.kube.times import micro_time
 from webhook.runtime.log import Log, trace
 
@@ -87,7 +89,7 @@ class Recorder:
         self._entries: OrderedDict[Key, _PendingEvent] = OrderedDict()  # the last repeated one is at the end
         self._due: list[tuple[float, int, _PendingEvent]] = []  # a heap
         self._waiting: Counter[str] = Counter()  # Events in `_due` by namespace
-        self._order = 0
+        self._order = itertools.count()
         self._tokens = _BURST
         self._filled = time.monotonic()
         self._wait_until = 0.0
@@ -149,8 +151,7 @@ class Recorder:
     def _queue(self, entry: _PendingEvent, due: float) -> None:
         entry.queued = True
         self._waiting[entry.namespace] += 1
-        self._order += 1
-        heapq.heappush(self._due, (due, self._order, entry))
+        heapq.heappush(self._due, (due, next(self._order), entry))
         self._changed.notify()
 
     # the thread
@@ -234,25 +235,25 @@ class Recorder:
                 self._queue(entry, now + _REPEAT_SECONDS)
             return
         entry.attempts += 1
-        if _passing(error) and entry.attempts < _ATTEMPTS and self._ends == float("inf"):
-            delay = min(_MOST_DELAY, _FIRST_DELAY * 2.0 ** (entry.attempts - 1))
+        if _is_transient(error) and entry.attempts < _ATTEMPTS and self._ends == float("inf"):
+            delay = backoff(entry.attempts - 1, _FIRST_DELAY, _MOST_DELAY)
             # This delays all Events, because they go to the same server.
             self._wait_until = now + max(delay, error.retry_after if isinstance(error, ApiError) else 0.0)
             self._queue(entry, self._wait_until)
             return
         self._drop(entry.count - entry.written)
         self._entries.pop(entry.key, None)
-        said = str(error) if isinstance(error, ApiError) else trace(error)
-        level = "debug" if _namespace_goes(error) else "warning"
-        self._log(level, "event dropped", reason=entry.reason, regarding="/".join(entry.key[1:4]), error=said)
+        text = str(error) if isinstance(error, ApiError) else trace(error)
+        level = "debug" if _namespace_is_terminating(error) else "warning"
+        self._log(level, "event dropped", reason=entry.reason, regarding="/".join(entry.key[1:4]), error=text)
 
 
-def _passing(error: Exception) -> bool:
+def _is_transient(error: Exception) -> bool:
     """Return whether the write may succeed later."""
     return isinstance(error, ApiError) and (error.status in (NO_ANSWER, 429) or error.status >= 500)
 
 
-def _namespace_goes(error: Exception) -> bool:
+def _namespace_is_terminating(error: Exception) -> bool:
     """Return whether the namespace no longer exists or is being deleted."""
     if not isinstance(error, ApiError):
         return False

@@ -23,14 +23,12 @@ from webhook.runtime.log import Log, trace
 T = TypeVar("T")
 
 _FIRST_DELAY, _MOST_DELAY = 0.2, 10.0
-_MOST_ASKED = 60.0
-"""The longest delay that is accepted from the server."""
-
+_MOST_RETRY_AFTER = 60.0
 _WATCH_SECONDS = 300
 _SHORTEST_WATCH = 1.0
 """A watch that ends sooner without any events counts as a failure, to avoid a busy loop."""
 
-_DOUBT = 5
+_MOST_REFUSALS = 5
 """After this many refused watches in a row, list again.
 
 The server may never have the last known version, for instance after a restore of etcd.
@@ -114,8 +112,7 @@ class Informer(Generic[T]):
         self._interrupted = False
         self._stop = threading.Event()
         self._synced = threading.Event()
-        self._lock = threading.Lock()
-        self._watch: Watch | None = None
+        self._watch: Watch | None = None  # the last one
         self._thread: threading.Thread | None = None
 
     @property
@@ -136,9 +133,8 @@ class Informer(Generic[T]):
     def stop(self) -> None:
         """Stop calling `changed`. A watch ends immediately, a list after its current page."""
         self._stop.set()
-        with self._lock:
-            if self._watch is not None:
-                self._watch.stop()
+        if watch := self._watch:  # a later one sees `_stop`
+            watch.stop()
         if self._thread is not None and threading.current_thread() is not self._thread:
             self._thread.join(_STOP_SECONDS)
 
@@ -150,8 +146,8 @@ class Informer(Generic[T]):
                 if self._stop.is_set():
                     return
                 if self._resync and time.monotonic() - self._resynced >= self._resync:
-                    self._all_again()
-                self._follow()
+                    self._resync_all()
+                self._watch_once()
             except ApiError as error:
                 self._failed(error)
             except Exception as error:  # noqa: BLE001 - this thread must continue, whatever the answer looks like
@@ -201,27 +197,22 @@ class Informer(Generic[T]):
 
     # watch
 
-    def _follow(self) -> None:
+    def _watch_once(self) -> None:
         """Watch until the server ends it."""
         seconds = random.uniform(0.8, 1.0) * _WATCH_SECONDS  # noqa: S311 - so that informers do not reconnect at the same time
         if self._resync:
             seconds = min(seconds, self._resynced + self._resync - time.monotonic())
         began, events = time.monotonic(), 0
         with self._client.watch(self._path, self._version, seconds=max(1, round(seconds)), **self._selection) as watch:
-            with self._lock:
-                self._watch = watch
+            self._watch = watch
             if self._stop.is_set():
                 return
-            self._answered()
-            try:
-                for kind, raw in watch:
-                    self._event(kind, raw)
-                    del raw  # free its memory before the next event
-                    events += 1
-                    self._failures = self._refusals = 0
-            finally:
-                with self._lock:
-                    self._watch = None
+            self._watch_started()
+            for kind, raw in watch:
+                self._event(kind, raw)
+                del raw  # free its memory before the next event
+                events += 1
+                self._failures = self._refusals = 0
         self.contact = time.monotonic()
         if events == 0 and self.contact - began < min(_SHORTEST_WATCH, seconds) and not self._stop.is_set():
             raise ApiError(NO_ANSWER, "WatchEnded", "the watch ended immediately", call=f"WATCH {self._path}")
@@ -250,22 +241,22 @@ class Informer(Generic[T]):
         else:
             self._uids[key] = uid
             self._kept[key] = new
-        self._tell(key, old, new)
+        self._notify(key, old, new)
 
-    def _tell(self, key: str, old: T | None, new: T | None) -> None:
+    def _notify(self, key: str, old: T | None, new: T | None) -> None:
         try:
             self._changed(old, new)
         except Exception as error:  # noqa: BLE001 - a bug in the callback; the store is correct
             self._log("error", "handling a change failed", object=key, exception=trace(error))
 
-    def _all_again(self) -> None:
+    def _resync_all(self) -> None:
         for key, kept in self.store.items():
             if self._stop.is_set():
                 return
-            self._tell(key, kept, kept)
+            self._notify(key, kept, kept)
         self._resynced = time.monotonic()
 
-    # when it goes wrong
+    # failures
 
     def _failed(self, error: ApiError) -> None:
         if self._stop.is_set():
@@ -274,20 +265,20 @@ class Informer(Generic[T]):
             self._version = ""
         elif error.status != NO_ANSWER:
             self._refusals += 1
-            if self._refusals % _DOUBT == 0:
+            if self._refusals % _MOST_REFUSALS == 0:
                 self._version = ""
         level = "debug" if error.status == 410 and self._failures == 0 else "warning"
         self._pause(level, "informer interrupted", least=error.retry_after, error=str(error))
 
     def _pause(self, level: str, message: str, *, least: float = 0.0, **fields: Any) -> None:
         delay = min(_MOST_DELAY, _FIRST_DELAY * 2.0 ** min(self._failures, 16))
-        delay = max(min(least, _MOST_ASKED), delay * random.uniform(0.5, 1.0))  # noqa: S311 - spreads load, keeps no secret
+        delay = max(min(least, _MOST_RETRY_AFTER), delay * random.uniform(0.5, 1.0))  # noqa: S311 - spreads load, keeps no secret
         self._failures += 1
         self._interrupted = True
         self._log(level, message, failures=self._failures, retry_in=round(delay, 2), **fields)
         self._stop.wait(delay)
 
-    def _answered(self) -> None:
+    def _watch_started(self) -> None:
         """Note that a watch has started. The retry delay is reset only after the first event."""
         self.contact = time.monotonic()
         if self._interrupted:

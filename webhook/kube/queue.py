@@ -10,6 +10,8 @@ It follows the rules of client-go's workqueue:
 from __future__ import annotations
 
 import heapq
+import itertools
+import math
 import random
 import threading
 import time
@@ -20,8 +22,7 @@ from typing import Generic, TypeVar
 K = TypeVar("K", bound=Hashable)
 
 _JITTER = 0.2
-_MOST_DOUBLINGS = 32
-"""Prevents a float overflow."""
+_MOST_DOUBLINGS = 32  # prevents a float overflow
 
 
 def backoff(failures: int, first: float = 0.2, most: float = 60.0) -> float:
@@ -41,7 +42,7 @@ class WorkQueue(Generic[K]):
         self._working: set[K] = set()
         self._due: dict[K, float] = {}
         self._timers: list[tuple[float, int, K]] = []  # a heap; entries that differ from _due are obsolete
-        self._order = 0  # orders entries with the same time, because keys may not be comparable
+        self._order = itertools.count()  # orders entries with the same time, because keys may not be comparable
         self._failures: dict[K, int] = {}
         self._closed = False
 
@@ -53,12 +54,23 @@ class WorkQueue(Generic[K]):
 
     def add(self, key: K) -> None:
         with self._changed:
-            self._add(key)
+            if self._closed or key in self._wanted:
+                return
+            self._wanted.add(key)
+            if key not in self._working:
+                self._ready.append(key)
+                self._changed.notify()
 
     def add_after(self, key: K, seconds: float) -> None:
         """Queue the key after this many seconds, or earlier if it is already due earlier."""
         with self._changed:
-            self._add_after(key, seconds)
+            due = self._clock() + seconds
+            if seconds <= 0:
+                self.add(key)
+            elif not self._closed and due < self._due.get(key, math.inf):
+                self._due[key] = due
+                heapq.heappush(self._timers, (due, next(self._order), key))
+                self._changed.notify()  # waiting workers may have to wake up earlier
 
     def get(self, timeout: float | None = None) -> K | None:
         """Return the next key, which must be passed to `done`. None after a timeout or after `shutdown`."""
@@ -91,7 +103,7 @@ class WorkQueue(Generic[K]):
             failures = self._failures.get(key, 0)
             self._failures[key] = failures + 1
             delay = backoff(failures)
-            self._add_after(key, delay)
+            self.add_after(key, delay)
             return delay
 
     def forget(self, key: K) -> None:
@@ -105,26 +117,6 @@ class WorkQueue(Generic[K]):
             self._closed = True
             self._changed.notify_all()
 
-    def _add(self, key: K) -> None:
-        if self._closed or key in self._wanted:
-            return
-        self._wanted.add(key)
-        if key not in self._working:
-            self._ready.append(key)
-            self._changed.notify()
-
-    def _add_after(self, key: K, seconds: float) -> None:
-        if seconds <= 0:
-            self._add(key)
-            return
-        due = self._clock() + seconds
-        if self._closed or self._due.get(key, float("inf")) <= due:
-            return
-        self._due[key] = due
-        self._order += 1
-        heapq.heappush(self._timers, (due, self._order, key))
-        self._changed.notify()  # waiting workers may have to wake up earlier
-
     def _promote(self) -> None:
         """Queue the keys that are due."""
         now = self._clock()
@@ -132,4 +124,4 @@ class WorkQueue(Generic[K]):
             due, _, key = heapq.heappop(self._timers)
             if self._due.get(key) == due:
                 del self._due[key]
-                self._add(key)
+                self.add(key)

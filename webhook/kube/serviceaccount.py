@@ -41,12 +41,8 @@ def load(connections: int) -> Access:
     for file in (token, ca):
         _check(file)
     url = f"https://{f'[{host}]' if ':' in host else host}:{port}"
-    return Access(
-        url=url,
-        namespace=namespace(),
-        connections=transport.pool(url, connections, ca_certs=str(ca)),
-        authorization=lambda: f"Bearer {token.read_text()}",
-    )
+    pool = transport.pool(url, connections, ca_certs=str(ca))
+    return Access(url, namespace(), pool, lambda: f"Bearer {token.read_text()}")
 
 
 def _check(file: Path) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import threading
-from collections import deque
 from collections.abc import Iterator
 from typing import Any
 
@@ -21,22 +20,7 @@ from webhook.kube.errors import NO_ANSWER, ApiError, from_status
 _CHUNK_BYTES = 64 * 1024
 
 
-class LineSplitter:
-    def __init__(self) -> None:
-        self._begun: list[bytes] = []
-
-    def feed(self, chunk: bytes) -> list[bytes]:
-        """Return the lines that this chunk completes, without newlines and empty lines."""
-        *ended, rest = chunk.split(b"\n")
-        if ended:
-            ended[0] = b"".join([*self._begun, ended[0]])
-            self._begun.clear()
-        if rest:
-            self._begun.append(rest)
-        return [line for line in ended if line]
-
-
-class Watch(Iterator[tuple[str, dict[str, Any]]], contextlib.AbstractContextManager["Watch"]):
+class Watch(contextlib.AbstractContextManager["Watch"]):
     """Yields events: ("ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK", the object).
 
     It ends when the server ends it, or after `stop`. Raises ApiError for an ERROR event (status 410: the
@@ -48,28 +32,28 @@ class Watch(Iterator[tuple[str, dict[str, Any]]], contextlib.AbstractContextMana
     def __init__(self, response: BaseHTTPResponse, call: str) -> None:
         self._response = response
         self._call = call
-        self._lines = LineSplitter()
-        self._waiting: deque[bytes] = deque()
         self._closing = threading.Lock()
         self._closed = False
         self._stopped = False
 
-    def __next__(self) -> tuple[str, dict[str, Any]]:
-        while not self._waiting:
-            chunk = self._read()
-            if not chunk:
-                raise StopIteration
-            self._waiting.extend(self._lines.feed(chunk))
-        if self._stopped:
-            raise StopIteration
+    def __iter__(self) -> Iterator[tuple[str, dict[str, Any]]]:
+        begun = bytearray()
+        while chunk := self._read():
+            *ends, rest = chunk.split(b"\n")
+            for end in ends:
+                begun += end
+                if begun and not self._stopped:
+                    yield self._event(begun)
+                begun.clear()
+            begun += rest
+
+    def _event(self, line: bytearray) -> tuple[str, dict[str, Any]]:
         try:
-            event = orjson.loads(self._waiting.popleft())
+            event = orjson.loads(line)
             kind, found = event["type"], event["object"]
         except (orjson.JSONDecodeError, KeyError, TypeError):
-            # Omit the cause, whose text contains the line.
-            raise ApiError(
-                NO_ANSWER, "BadEvent", "the watch sent a line that is not an event", call=self._call
-            ) from None
+            what = "the watch sent a line that is not an event"
+            raise ApiError(NO_ANSWER, "BadEvent", what, call=self._call) from None  # the cause contains the line
         if kind == "ERROR":
             raise from_status(found, call=self._call)
         return kind, found
@@ -93,11 +77,7 @@ class Watch(Iterator[tuple[str, dict[str, Any]]], contextlib.AbstractContextMana
             if not self._closed:
                 self._response.shutdown()
 
-    def close(self) -> None:
-        """Close the connection. Only the thread that iterates may call this."""
+    def __exit__(self, *_error: object) -> None:
         with self._closing:
             self._closed = True
             self._response.close()
-
-    def __exit__(self, *_error: object) -> None:
-        self.close()

@@ -54,7 +54,7 @@ class Metric:
 
 
 class Exposition:
-    """The metrics of a command. If all values of the labels are listed, every series exists from the start.
+    """The metrics of a command. Names get PREFIX. If all values of the labels are listed, every series exists at once.
 
     workers: how many processes have these metrics. Counters, histograms and sums are those of all of them. Gauges are
     those of the process that is asked, because they are the same in all.
@@ -76,15 +76,12 @@ class Exposition:
         PlatformCollector(registry=self.registry)
 
     def counter(self, name: str, doc: str, **labels: Values) -> Counter:
-        """Declare a counter. The name has neither the prefix nor `_total`."""
-        self._declare(Metric(f"{PREFIX}{name}_total", "counter", doc, labels))
+        """Declare a counter. The name has no `_total`."""
         with self.numbers.declaring():
-            return _all_series(Counter(PREFIX + name, doc, list(labels), registry=self.registry), labels)
+            return self._declare(Counter, Metric(f"{PREFIX}{name}_total", "counter", doc, labels))
 
     def gauge(self, name: str, doc: str, **labels: Values) -> Gauge:
-        """Declare a gauge. The name has no prefix."""
-        self._declare(Metric(PREFIX + name, "gauge", doc, labels))
-        return _all_series(Gauge(PREFIX + name, doc, list(labels), registry=self.registry), labels)
+        return self._declare(Gauge, Metric(PREFIX + name, "gauge", doc, labels))
 
     def sum(self, name: str, doc: str) -> Gauge:
         """Declare a gauge to which each worker sets its own part."""
@@ -92,22 +89,18 @@ class Exposition:
             return self.gauge(name, doc)
 
     def histogram(self, name: str, doc: str, buckets: tuple[float, ...], **labels: Values) -> Histogram:
-        """Declare a histogram. The name has no prefix, and the buckets do not include +Inf."""
-        self._declare(Metric(PREFIX + name, "histogram", doc, labels, buckets))
+        """Declare a histogram. The buckets do not include +Inf."""
         with self.numbers.declaring():
-            made = Histogram(PREFIX + name, doc, list(labels), buckets=buckets, registry=self.registry)
-            return _all_series(made, labels)
+            return self._declare(Histogram, Metric(PREFIX + name, "histogram", doc, labels, buckets), buckets=buckets)
 
     def text(self) -> bytes:
         """Return the metrics in Prometheus' text format."""
         return generate_latest(self.registry)
 
-    def _declare(self, metric: Metric) -> None:
+    def _declare(self, kind: type[M], metric: Metric, **options: Any) -> M:
         self.declared[metric.name] = metric
-
-
-def _all_series(metric: M, labels: Mapping[str, Values]) -> M:
-    if labels and all(isinstance(values, Mapping) for values in labels.values()):
-        for values in itertools.product(*labels.values()):
-            metric.labels(*values)
-    return metric
+        made = kind(metric.name, metric.doc, list(metric.labels), registry=self.registry, **options)
+        if metric.labels and all(isinstance(values, Mapping) for values in metric.labels.values()):
+            for values in itertools.product(*metric.labels.values()):
+                made.labels(*values)
+        return made
