@@ -1,6 +1,6 @@
 """The controller's account behind the fence of deploy/install.yaml on a real API server, and what it tries there.
 
-RBAC alone would refuse much of what these tests try, and nobody would see whether the fence holds. So the account is
+RBAC alone would refuse much of what these tests try, and hide whether the fence holds. So the account is
 given a broad ClusterRole beside its shipped one: here it is the fence, and nothing else, that stands in the way.
 """
 
@@ -17,9 +17,12 @@ from tests.support.controller_rights import ACCOUNT, Installed, installed
 
 JSON_PATCH, MERGE_PATCH = "application/json-patch+json", "application/merge-patch+json"
 STRATEGIC_PATCH, APPLY_PATCH = "application/strategic-merge-patch+json", "application/apply-patch+yaml"
-MANAGED = {"app.kubernetes.io/managed-by": "habitat-webhook", "habitat.sh/ring": "default"}
+MANAGER = "app.kubernetes.io/managed-by"
+MANAGED = {MANAGER: "habitat-webhook", "habitat.sh/ring": "default"}
+PASSED, CREATED = (200, ""), (201, "")
 
 _RBAC = "rbac.authorization.k8s.io"
+_CONFIGURATIONS = ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"]
 # More than the shipped roles have: every verb on what the fence guards.
 _BROAD = [
     {
@@ -33,11 +36,7 @@ _BROAD = [
     },
     {"apiGroups": ["apps"], "resources": ["*"], "verbs": ["*"]},
     {"apiGroups": ["", "events.k8s.io"], "resources": ["events"], "verbs": ["*"]},
-    {
-        "apiGroups": ["admissionregistration.k8s.io"],
-        "resources": ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"],
-        "verbs": ["*"],
-    },
+    {"apiGroups": ["admissionregistration.k8s.io"], "resources": _CONFIGURATIONS, "verbs": ["*"]},
 ]
 
 
@@ -54,13 +53,16 @@ class Fenced:
     def cluster(self) -> Cluster:
         return self.rights.cluster
 
-    def ask(
-        self, method: str, path: str, body: Any = None, kind: str = "application/json", *, token: str | None = None
-    ) -> tuple[int, str]:
+    @property
+    def secrets(self) -> str:
+        """The API path of the Secrets in the controller's own namespace."""
+        return f"/api/v1/namespaces/{self.rights.namespace}/secrets"
+
+    def ask(self, method: str, path: str, body: Any = None, kind: str = "", *, token: str = "") -> tuple[int, str]:
         """One request as the controller (or by another token): status, and the message when it is refused."""
-        status, answer = self.cluster.request(
-            method, path, body, token=token or self.token, headers={"Content-Type": kind}
-        )
+        patch = JSON_PATCH if isinstance(body, list) else MERGE_PATCH
+        headers = {"Content-Type": kind or (patch if method == "PATCH" else "application/json")}
+        status, answer = self.cluster.request(method, path, body, token=token or self.token, headers=headers)
         return status, str(answer["message"]) if status >= 400 else ""
 
     def refused(self, *request: Any) -> str:

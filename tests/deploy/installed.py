@@ -6,15 +6,15 @@ import base64
 from typing import Any
 
 from tests.controlplane.client import Cluster, WaitError
-from tests.deploy.chart import NAMESPACE
+from tests.deploy.chart import CONTROLLER, NAMESPACE, SERVE
 from tests.deploy.fenced import JSON_PATCH, add
 
 CONFIGURATION = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/habitat-webhook"
-DEPLOYMENTS = ("habitat-webhook", "habitat-webhook-controller")
+DEPLOYMENTS = (SERVE, CONTROLLER)
 
 
 class Installed:
-    """An installation in a cluster in which nobody else installs it."""
+    """An installation in a cluster that has no other one."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -37,7 +37,7 @@ class Installed:
         """Writes caBundle of all entries as the controller does it: by its account, which the fence lets do that."""
         places = range(len(self.configuration()["webhooks"]))
         patch = [add(f"/webhooks/{n}/clientConfig/caBundle", self.bundle)[0] for n in places]
-        token, headers = self.cluster.token(NAMESPACE, "habitat-webhook-controller"), {"Content-Type": JSON_PATCH}
+        token, headers = self.cluster.token(NAMESPACE, CONTROLLER), {"Content-Type": JSON_PATCH}
 
         def written() -> bool:  # the rights are a moment old
             return self.cluster.request("PATCH", CONFIGURATION, patch, token=token, headers=headers)[0] == 200

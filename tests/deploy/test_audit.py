@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from tests.support import audit
-from tests.support.audit import Call, Right, forbidden, unused_rules
+from tests.support.audit import Call, forbidden, unused_rules
 
 USER = "system:serviceaccount:here:controller"
 
@@ -22,25 +22,17 @@ def call(verb: str, resource: str, *, code: int = 200, **known: str) -> Call:
     return Call(verb, resource=resource, code=code, **parts)
 
 
-def role(*rules: dict[str, list[str]], kind: str = "ClusterRole", **metadata: str) -> dict[str, Any]:
-    return {"kind": kind, "metadata": {"name": "r", **metadata}, "rules": list(rules)}
+def role(verbs: str, resources: str = "pods", namespace: str = "", **more: list[str]) -> dict[str, Any]:
+    rule = {"apiGroups": [""], "resources": resources.split(), "verbs": verbs.split()} | more
+    metadata = {"name": "r", "namespace": namespace}
+    return {"kind": "Role" if namespace else "ClusterRole", "metadata": metadata, "rules": [rule]}
 
 
-def pods(*verbs: str) -> dict[str, list[str]]:
-    return {"apiGroups": [""], "resources": ["pods"], "verbs": list(verbs)}
-
-
-def event(**parts: Any) -> str:
-    whole = {
-        "auditID": "1",
-        "stage": "ResponseComplete",
-        "requestURI": "/api/v1/pods?watch=1",
-        "verb": "list",
-        "user": {"username": USER},
-        "objectRef": {"resource": "pods", "apiVersion": "v1"},
-        "responseStatus": {"code": 200},
-    }
-    return json.dumps(whole | parts) + "\n"
+def event(number: int = 1, stage: str = "ResponseComplete", **parts: Any) -> str:
+    whole = {"auditID": str(number), "stage": stage, "requestURI": "/api/v1/pods?watch=1", "verb": "watch"}
+    whole |= {"user": {"username": USER}, "objectRef": {"resource": "pods"}}
+    answer = {} if stage == "RequestReceived" else {"responseStatus": {"code": 200}}
+    return json.dumps(whole | answer | parts, separators=(",", ":")) + "\n"
 
 
 def test_refused_calls_are_found_each_kind_once() -> None:
@@ -48,74 +40,58 @@ def test_refused_calls_are_found_each_kind_once() -> None:
     assert forbidden([call("list", "pods"), *refused, *refused, call("get", "pods", code=404)]) == refused
 
 
-def test_right_is_used_by_a_call_of_its_verb_group_and_resource() -> None:
-    rights = role(pods("list", "watch"), {"apiGroups": ["apps"], "resources": ["pods"], "verbs": ["list"]})
-    assert unused_rules([rights], [call("list", "pods")]) == [
-        Right("list", "apps", "pods", "", "ClusterRole r"),
-        Right("watch", "", "pods", "", "ClusterRole r"),
-    ]
-    others = [call("watch", "pods", namespace="shop", name="x"), call("list", "pods", api_group="apps")]
-    assert unused_rules([rights], [call("list", "pods"), *others]) == []
-
-
-def test_refused_call_uses_nothing() -> None:
-    assert unused_rules([role(pods("list"))], [call("list", "pods", code=403)])
-    assert not unused_rules([role(pods("list"))], [call("list", "pods", code=404)])
-
-
-def test_subresource_is_another_resource() -> None:
-    rights = role({"apiGroups": [""], "resources": ["pods", "pods/status"], "verbs": ["patch"]})
-    [unused] = unused_rules([rights], [call("patch", "pods", subresource="status")])
-    assert unused.resource == "pods"
-
-
-def test_each_name_of_a_rule_has_to_be_used() -> None:
-    rights = role({"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["a", "b"], "verbs": ["get"]})
-    [unused] = unused_rules([rights], [call("get", "secrets", name="b"), call("get", "secrets", name="c")])
-    assert unused.name == "a"
-
-
-def test_role_is_used_in_its_namespace_only() -> None:
-    rights = role(pods("get"), kind="Role", namespace="here")
-    assert unused_rules([rights], [call("get", "pods", namespace="there", name="x"), call("get", "pods")])
-    assert not unused_rules([rights], [call("get", "pods", namespace="here", name="x")])
-
-
 @pytest.mark.parametrize(
-    "rule",
-    [pods("*"), {"nonResourceURLs": ["/metrics"], "verbs": ["get"]}, pods("get") | {"resources": ["*/scale"]}],
+    ("rights", "calls", "unused"),
+    [
+        (role("list watch"), [call("list", "pods")], ["watch pods "]),
+        (role("watch"), [call("watch", "pods", namespace="shop", name="x")], []),
+        (role("list", apiGroups=["apps"]), [call("list", "pods")], ["list pods "]),
+        (role("list", apiGroups=["apps"]), [call("list", "pods", api_group="apps")], []),
+        (role("list get"), [call("list", "pods", code=403), call("get", "pods", code=404)], ["list pods "]),
+        (role("patch", "pods pods/status"), [call("patch", "pods", subresource="status")], ["patch pods "]),
+        (role("get", resourceNames=["a", "b"]), [call("get", "pods", name=name) for name in "bc"], ["get pods a"]),
+        (role("get", namespace="here"), [call("get", "pods", namespace=n) for n in ("there", "")], ["get pods "]),
+        (role("get", namespace="here"), [call("get", "pods", namespace="here", name="x")], []),
+    ],
 )
-def test_rule_that_allows_what_nobody_can_list_is_refused(rule: dict[str, list[str]]) -> None:
+def test_right_is_used_only_by_a_call_that_it_allows(rights: Any, calls: list[Call], unused: list[str]) -> None:
+    assert [f"{right.verb} {right.resource} {right.name}" for right in unused_rules([rights], calls)] == unused
+
+
+@pytest.mark.parametrize("rights", [role("*"), role("get", nonResourceURLs=["/metrics"]), role("get", "*/scale")])
+def test_rule_whose_rights_cannot_be_listed_is_refused(rights: Any) -> None:
     with pytest.raises(ValueError, match="name each verb, group and resource"):
-        unused_rules([role(rule)], [])
+        unused_rules([rights], [])
 
 
-def test_watch_counts_once_and_a_half_written_line_not_at_all() -> None:
-    started = event(stage="ResponseStarted", verb="watch")
-    half = event(auditID="2")[:40]
-    [only] = audit.parse(started + event(verb="watch") + half, USER)
-    assert (only, only.path) == (call("watch", "pods"), "/api/v1/pods")
+def test_log_has_each_call_of_the_user_once_as_rbac_saw_it() -> None:
+    made = {"resource": "pods", "name": "web"}
+    bound = made | {"subresource": "x"}
+    lines = {
+        event(1, "ResponseStarted"): None,
+        event(1): call("watch", "pods"),
+        event(2, user={"username": "admin"}): None,
+        event(3, user={}, responseStatus={"code": 401}): call("watch", "pods", code=401),  # an unknown token
+        event(4, user={}): None,
+        event(5, verb="create", objectRef=made): call("create", "pods"),
+        event(6, verb="create", objectRef=bound): call("create", "pods", subresource="x", name="web"),
+        event(7)[:40]: None,
+    }
+    found = audit.parse("".join(lines), USER)
+    assert (found, found[0].path) == (list(filter(None, lines.values())), "/api/v1/pods")
 
 
 def test_calls_that_have_begun_are_waited_for(tmp_path: Path) -> None:
     """Their changes are there before their answers are."""
-
-    def line(call: str, stage: str, begun: datetime) -> str:
-        parts = {"auditID": call, "stage": stage, "verb": "list", "user": {"username": USER}, "requestURI": "/"}
-        answer = {"responseStatus": {"code": 200}} if stage == "ResponseComplete" else {}
-        times = {"requestReceivedTimestamp": begun.isoformat()}
-        return json.dumps(parts | answer | times, separators=(",", ":")) + "\n"
-
-    now = datetime.now(UTC)
-    cut_off = line("old", "RequestReceived", now - timedelta(minutes=1))
-    log = audit.log(tmp_path)
-    log.write_text(cut_off + line("new", "RequestReceived", now))
+    now, log = datetime.now(UTC), audit.log(tmp_path)
+    begun = [event(n, "RequestReceived", requestReceivedTimestamp=str(now - timedelta(minutes=n))) for n in (1, 0)]
+    log.write_text("".join(begun))  # the older one was cut off with its API server
     with ThreadPoolExecutor(1) as reader:
         calls = reader.submit(audit.calls, tmp_path, USER)
         with pytest.raises(TimeoutError):
             calls.result(timeout=0.1)
         with log.open("a") as end:
-            end.write(line("new", "ResponseComplete", now))
+            end.write(event(0, requestReceivedTimestamp=str(now)))
         assert len(calls.result()) == 1
 
 

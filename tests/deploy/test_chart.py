@@ -4,24 +4,13 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
-import yaml
 
-from tests.deploy.chart import (
-    CHART,
-    RENDERED,
-    SHIPPED,
-    HelmError,
-    Render,
-    cases,
-    documents,
-    renders,
-    run_helm,
-    shipped,
-    template,
-)
+from tests.deploy import chart
+from tests.deploy.chart import CHART, CONTROLLER, RENDERED, SERVE, HelmError, Render, container, pods, template
 from tests.support.manifests import RENDERS, Document, install, named, parse, rendered
 from webhook.cli.controller import controller
 from webhook.cli.imagebuilder import image_builder
@@ -30,15 +19,22 @@ from webhook.cli.serve import serve
 from webhook.controller.settings import ControllerSettings
 from webhook.server.settings import ServeSettings
 
-KEYLESS = "habitat-webhook-keyless-rings"
+KEYLESS = ControllerSettings().keyless_rings
 COMMANDS = {"serve": serve, "controller": controller, "image-builder": image_builder}
 
 
-def deployments(name: str) -> list[Document]:
-    return [d for d in documents(name) if d["kind"] == "Deployment"]
+@pytest.fixture(params=RENDERED)
+def name(request: pytest.FixtureRequest) -> str:
+    return request.param
 
 
-@pytest.mark.parametrize("render", renders(), ids=lambda r: r.name)
+@pytest.fixture
+def made(name: str) -> list[Document]:
+    """The objects of each stored render."""
+    return chart.documents(name)
+
+
+@pytest.mark.parametrize("render", [Render(name) for name in RENDERED], ids=lambda r: r.name)
 @pytest.mark.usefixtures("programs")
 def test_stored_renders_match_the_chart(render: Render, request: pytest.FixtureRequest) -> None:
     if request.config.getoption("--update"):
@@ -49,18 +45,18 @@ def test_stored_renders_match_the_chart(render: Render, request: pytest.FixtureR
 
 
 def test_explain_assumes_the_shipped_configuration() -> None:
-    assert SHIPPED.read_text() == shipped(install()), "shipped.json is stale: run make install-yaml"
+    assert chart.SHIPPED.read_text() == chart.shipped(install()), "shipped.json is stale: run make install-yaml"
 
 
 def test_no_render_is_stale() -> None:
-    known = {path for case in cases() for path in (case.path, case.values)}
+    known = {path for case in chart.cases() for path in (case.path, case.values)}
     assert set(RENDERS.iterdir()) == known
 
 
-@pytest.mark.parametrize("case", cases(), ids=lambda c: c.name)
+@pytest.mark.parametrize("case", chart.cases(), ids=lambda c: c.name)
 @pytest.mark.usefixtures("programs")
 def test_helm_has_nothing_to_find_fault_with(case: Render) -> None:
-    done = run_helm("lint", "--strict", str(CHART), f"--values={case.values}")
+    done = chart.run_helm("lint", "--strict", str(CHART), f"--values={case.values}")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "[WARNING]" not in done.stdout
 
@@ -73,10 +69,9 @@ def test_nothing_is_looked_up_generated_or_left_to_chance() -> None:
     assert re.findall(r"\{\{[^}]*" + chance, text) == []
 
 
-@pytest.mark.parametrize("name", RENDERED)
-def test_no_secret_and_no_ca_bundle_is_rendered(name: str) -> None:
-    assert "Secret" not in {d["kind"] for d in documents(name)}
-    assert "caBundle" not in json.dumps([d for d in documents(name) if d["kind"].endswith("WebhookConfiguration")])
+def test_no_secret_and_no_ca_bundle_is_rendered(made: list[Document]) -> None:
+    assert "Secret" not in {d["kind"] for d in made}
+    assert "caBundle" not in json.dumps([d for d in made if d["kind"].endswith("WebhookConfiguration")])
 
 
 # Values that the schema refuses, and what it says.
@@ -137,6 +132,8 @@ CONTRADICTIONS = {
     "images.build=true,follow.enabled=true,follow.checkImages=false": "follow.checkImages is false",
     "images.build=true,follow.enabled=true,follow.registries=null": "follow.registries is empty",
     "images.build=true,follow.enabled=true": "images.origins is empty: name the origins",
+    "controller.serviceAccount.name=habitat-webhook": "the same ServiceAccount, habitat-webhook: ",
+    "serve.podDisruptionBudget.minAvailable=1,serve.podDisruptionBudget.maxUnavailable=1": "Kubernetes allows one of",
 }
 
 
@@ -156,57 +153,52 @@ def test_one_replica_is_had_where_that_is_meant(more: str) -> None:
 @pytest.mark.usefixtures("programs")
 def test_name_that_looks_like_a_number_stays_a_name() -> None:
     """YAML reads a bare 123 as a number, and on as true; both are names of namespaces and of Secrets."""
-    names = '["123","on","1e3","null"]'
-    made = list(
-        yaml.safe_load_all(template(f"--set-json=admission.excludedNamespaces={names},image.pullSecrets={names}"))
-    )
+    names = ["123", "on", "1e3", "null"]
+    made = chart.made(admission_excludedNamespaces=names, image_pullSecrets=names)
     for webhook in named(made, "MutatingWebhookConfiguration", "habitat-webhook")["webhooks"]:
-        assert webhook["namespaceSelector"]["matchExpressions"][1]["values"][-4:] == json.loads(names)
-    for role in ("habitat-webhook", "habitat-webhook-controller"):
-        secrets = named(made, "Deployment", role)["spec"]["template"]["spec"]["imagePullSecrets"]
-        assert [s["name"] for s in secrets] == json.loads(names)
+        assert webhook["namespaceSelector"]["matchExpressions"][1]["values"][-4:] == names
+    assert [[s["name"] for s in pod["imagePullSecrets"]] for pod in pods(made).values()] == [names] * 2
 
 
 def test_schema_is_closed_but_for_what_is_kubernetes_own() -> None:
     schema = json.loads((CHART / "values.schema.json").read_text())
-    open_ones: list[str] = []
 
-    def walk(at: Any, path: str) -> None:
+    def open_ones(at: Any, path: str) -> Iterator[str]:
         if isinstance(at, dict):
             if at.get("type") == "object" and at.get("additionalProperties", True) is True:
-                open_ones.append(path)
+                yield path
             for key, value in at.items():
-                walk(value, f"{path}/{key}")
+                yield from open_ones(value, f"{path}/{key}")
 
-    walk(schema, "")
     inside = "/definitions/affinity/properties/"
     expected = {inside + kind for kind in ("nodeAffinity", "podAffinity", "podAntiAffinity")}
-    assert set(open_ones) == expected | {
+    assert set(open_ones(schema, "")) == expected | {
         "/properties/global",
         "/definitions/spread/items/properties/labelSelector",
         "/properties/policy/properties/document",  # deploy/policy.schema.json is its own
     }
 
 
-@pytest.mark.parametrize("name", RENDERED)
-def test_commands_take_their_arguments(name: str) -> None:
-    for deployment in deployments(name):
-        [container] = deployment["spec"]["template"]["spec"]["containers"]
-        role, *args = container["args"]
-        assert role == container["name"]
-        COMMANDS[role].make_context(role, list(args))  # raises for one that it does not know
+def test_pods_have_valid_arguments_and_a_token_only_where_they_call_the_api(made: list[Document]) -> None:
+    for pod in pods(made).values():
+        [main] = pod["containers"]
+        role, *args = main["args"]
+        assert role == main["name"]
+        assert pod["automountServiceAccountToken"] is (role != "image-builder" and "--namespaces=none" not in args)
+        assert (pod["enableServiceLinks"], main["securityContext"]["readOnlyRootFilesystem"]) == (False, True)
+        COMMANDS[role].make_context(role, args)  # raises for one that it does not know
+    assert [d["automountServiceAccountToken"] for d in made if d["kind"] == "ServiceAccount"] == [False, False]
 
 
-@pytest.mark.parametrize("name", RENDERED)
-def test_selectors_find_the_pods_of_one_role(name: str) -> None:
+def test_selectors_find_the_pods_of_one_role(made: list[Document]) -> None:
     """Selectors of Service, budget, network policy, spread and Deployment; ports by their names."""
-    pods = {d["metadata"]["name"]: d["spec"]["template"] for d in deployments(name)}
+    pods = {d["metadata"]["name"]: d["spec"]["template"] for d in made if d["kind"] == "Deployment"}
 
     def found(labels: dict[str, str]) -> list[str]:
         return [n for n, pod in pods.items() if labels.items() <= pod["metadata"]["labels"].items()]
 
     ports = {n: {p["name"] for c in pod["spec"]["containers"] for p in c["ports"]} for n, pod in pods.items()}
-    for document in documents(name):
+    for document in made:
         kind, about, spec = document["kind"], document["metadata"]["name"], document.get("spec", {})
         if kind in ("Deployment", "PodDisruptionBudget"):
             assert found(spec["selector"]["matchLabels"]) == [about]
@@ -225,9 +217,8 @@ def test_selectors_find_the_pods_of_one_role(name: str) -> None:
             assert container[probe]["httpGet"]["port"] in ports[about]
 
 
-@pytest.mark.parametrize("name", RENDERED)
-def test_files_and_the_time_that_serve_needs_are_there(name: str) -> None:
-    pod = named(documents(name), "Deployment", "habitat-webhook")["spec"]["template"]["spec"]
+def test_files_and_the_time_that_serve_needs_are_there(made: list[Document]) -> None:
+    pod = pods(made)[SERVE]
     [container] = pod["containers"]
     settings = settings_of(ServeSettings, serve.make_context("serve", container["args"][1:]).params)
     [mount] = [m for m in container["volumeMounts"] if m["name"] == "tls"]
@@ -239,62 +230,37 @@ def test_files_and_the_time_that_serve_needs_are_there(name: str) -> None:
     assert settings.listen.endswith(f":{next(p['containerPort'] for p in container['ports'] if p['name'] == 'https')}")
 
 
-@pytest.mark.parametrize("name", RENDERED)
-def test_every_pod_is_restricted_and_has_a_token_only_where_it_calls_the_api(name: str) -> None:
-    for deployment in deployments(name):
-        pod = deployment["spec"]["template"]["spec"]
-        [container] = pod["containers"]
-        without = container["name"] == "image-builder" or "--namespaces=none" in container["args"]
-        assert pod["automountServiceAccountToken"] is not without
-        assert pod["enableServiceLinks"] is False
-        for container in pod["containers"]:
-            assert container["securityContext"]["readOnlyRootFilesystem"] is True
-    accounts = [d for d in documents(name) if d["kind"] == "ServiceAccount"]
-    assert [a["automountServiceAccountToken"] for a in accounts] == [False, False]
+def rights_of_serve(made: list[Document]) -> list[Document]:
+    bound = [d["roleRef"] for d in made if any(s["name"] == SERVE for s in d.get("subjects", ()))]
+    return [rule for ref in bound for rule in named(made, ref["kind"], ref["name"])["rules"]]
 
 
-def roles_of(account: str, made: list[Document]) -> list[Document]:
-    bound = [d["roleRef"] for d in made if any(s["name"] == account for s in d.get("subjects", ()))]
-    return [named(made, ref["kind"], ref["name"]) for ref in bound]
-
-
-@pytest.mark.parametrize("name", RENDERED)
-def test_serve_may_read_namespaces_and_keyless_rings_write_events_and_do_nothing_else(name: str) -> None:
-    rights = [rule for role in roles_of("habitat-webhook", documents(name)) for rule in role["rules"]]
+def test_serve_may_only_read_namespaces_and_keyless_rings_and_write_events(name: str, made: list[Document]) -> None:
     watch = {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["get", "list", "watch"]}
     write = {"apiGroups": ["events.k8s.io"], "resources": ["events"], "verbs": ["create", "patch"]}
     keyless = {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [KEYLESS], "verbs": ["list", "watch"]}
-    assert rights == ([] if name == "minimal" else [watch, write, keyless])
-
-
-@pytest.mark.parametrize("name", RENDERED)
-def test_serve_and_the_controller_use_the_same_list_of_rings_and_an_upgrade_keeps_it(name: str) -> None:
-    made = documents(name)
-    [container] = named(made, "Deployment", "habitat-webhook")["spec"]["template"]["spec"]["containers"]
-    assert (f"--keyless-rings={KEYLESS}" in container["args"]) == (name != "minimal")
-    assert ControllerSettings().keyless_rings == KEYLESS
-    assert "data" not in named(made, "ConfigMap", KEYLESS)
+    assert rights_of_serve(made) == ([] if name == "minimal" else [watch, write, keyless])
+    assert (f"--keyless-rings={KEYLESS}" in container(made, SERVE)["args"]) == (name != "minimal")
+    assert "data" not in named(made, "ConfigMap", KEYLESS), "an upgrade would reset the list"
 
 
 @pytest.mark.parametrize("secrets", [["default", "cache"], []])
 @pytest.mark.usefixtures("programs")
 def test_controller_reads_the_keys_of_the_named_rings_alone(secrets: list[str]) -> None:
-    made = parse(template(f"--set-json=rings.adoptKeys={json.dumps(secrets)}"))
+    made = chart.made(rings_adoptKeys=secrets)
     role = named(made, "ClusterRole", "habitat-webhook-controller")
     read = [r["resourceNames"] for r in role["rules"] if r["resources"] == ["secrets"] and r["verbs"] == ["get"]]
     assert read == ([[f"habitat-ring-{name}-key" for name in secrets]] if secrets else [])
-    [container] = named(made, "Deployment", "habitat-webhook-controller")["spec"]["template"]["spec"]["containers"]
-    assert f"--adopt-keys={','.join(secrets)}" in container["args"]
+    assert f"--adopt-keys={','.join(secrets)}" in container(made, CONTROLLER)["args"]
 
 
 @pytest.mark.parametrize(("values", "writes"), [((), True), (("--set=serve.events=false",), False)])
 @pytest.mark.usefixtures("programs")
 def test_without_events_serve_has_no_side_effects(values: tuple[str, ...], writes: bool) -> None:
     made = parse(template(*values))
-    [container] = named(made, "Deployment", "habitat-webhook")["spec"]["template"]["spec"]["containers"]
-    rights = [rule["resources"] for role in roles_of("habitat-webhook", made) for rule in role["rules"]]
+    rights = [rule["resources"] for rule in rights_of_serve(made)]
     effects = {w["sideEffects"] for w in named(made, "MutatingWebhookConfiguration", "habitat-webhook")["webhooks"]}
-    assert ("--events" in container["args"], ["events"] in rights) == (writes, writes)
+    assert ("--events" in container(made, SERVE)["args"], ["events"] in rights) == (writes, writes)
     assert effects == {"NoneOnDryRun" if writes else "None"}
 
 
@@ -335,14 +301,13 @@ def test_only_the_controller_asks_for_images() -> None:
     made = rendered("image-builder")
     policy = named(made, "NetworkPolicy", "habitat-webhook-image-builder")["spec"]
     [clients] = [rule["from"] for rule in policy["ingress"] if rule["ports"][0]["port"] == "images"]
-    controller_pod = named(made, "Deployment", "habitat-webhook-controller")["spec"]["template"]
     assert clients == [{"podSelector": named(made, "Deployment", "habitat-webhook-controller")["spec"]["selector"]}]
     service = named(made, "Service", "habitat-webhook-image-builder")
     url = f"http://{service['metadata']['name']}.{service['metadata']['namespace']}.svc:{service['spec']['ports'][0]['port']}"
-    assert f"--follow-image-builder={url}" in controller_pod["spec"]["containers"][0]["args"]
+    assert f"--follow-image-builder={url}" in container(made, CONTROLLER)["args"]
 
 
-def test_with_cert_manager_nobody_of_ours_touches_certificates() -> None:
+def test_with_cert_manager_the_controller_does_not_touch_certificates() -> None:
     made = rendered("cert-manager")
     configuration = named(made, "MutatingWebhookConfiguration", "habitat-webhook")
     assert "habitat.sh/ca-bundle" not in configuration["metadata"]["labels"]
@@ -351,28 +316,26 @@ def test_with_cert_manager_nobody_of_ours_touches_certificates() -> None:
     assert source == f"{certificate['metadata']['namespace']}/habitat-webhook-tls"
     assert certificate["spec"]["secretName"] == "habitat-webhook-tls"
     assert "habitat-webhook.habitat-webhook.svc" in certificate["spec"]["dnsNames"]
-    [container] = named(made, "Deployment", "habitat-webhook-controller")["spec"]["template"]["spec"]["containers"]
-    assert "--certificates=none" in container["args"]
+    assert "--certificates=none" in container(made, CONTROLLER)["args"]
     assert "habitat-webhook-certificates" not in {d["metadata"]["name"] for d in made}
     assert "habitat-webhook-controller-webhooks" not in {d["metadata"]["name"] for d in made}
 
 
 @pytest.mark.usefixtures("programs")
 def test_with_certificates_of_your_own_nothing_makes_them_or_writes_ca_bundle() -> None:
-    made = parse(template("--set=certificates.mode=none"))
-    kinds = {(d["apiVersion"], d["kind"], d["metadata"]["name"]) for d in made}
-    with_cert_manager = {(d["apiVersion"], d["kind"], d["metadata"]["name"]) for d in rendered("cert-manager")}
-    assert kinds == {one for one in with_cert_manager if not one[0].startswith("cert-manager.io/")}
+    made, others = chart.made(certificates_mode="none"), rendered("cert-manager")
+    others = [d for d in others if not d["apiVersion"].startswith("cert-manager.io/")]
+    assert {(d["kind"], d["metadata"]["name"]) for d in made} == {(d["kind"], d["metadata"]["name"]) for d in others}
     configuration = named(made, "MutatingWebhookConfiguration", "habitat-webhook")["metadata"]
     assert ("annotations" in configuration, "habitat.sh/ca-bundle" in configuration["labels"]) == (False, False)
-    [container] = named(made, "Deployment", "habitat-webhook-controller")["spec"]["template"]["spec"]["containers"]
-    assert "--certificates=none" in container["args"]
+    assert "--certificates=none" in container(made, CONTROLLER)["args"]
 
 
 @pytest.mark.parametrize("name", [name for name in RENDERED if name != "minimal"])
 def test_workloads_never_wait_for_the_webhook_and_go_to_the_same_namespaces_as_pods(name: str) -> None:
-    pods = named(documents(name), "MutatingWebhookConfiguration", "habitat-webhook")["webhooks"][0]
-    entries = named(documents(name), "ValidatingWebhookConfiguration", "habitat-webhook")["webhooks"]
+    made = chart.documents(name)
+    pods = named(made, "MutatingWebhookConfiguration", "habitat-webhook")["webhooks"][0]
+    entries = named(made, "ValidatingWebhookConfiguration", "habitat-webhook")["webhooks"]
     assert len(entries) == (2 if name == "policy" else 1)
     for entry in entries:
         assert (entry["failurePolicy"], entry["sideEffects"]) == ("Ignore", "None")

@@ -29,7 +29,7 @@ def test_types_of_every_expression_are_right(fenced: Fenced) -> None:
     assert fenced.type_warnings() == [{}] * 5
 
 
-def test_policies_refuse_what_they_cannot_decide_and_nobody_else() -> None:
+def test_policies_refuse_what_they_cannot_decide_and_only_their_account() -> None:
     documents = shipped(FENCE, SERVE)
     policies = {d["metadata"]["name"]: d["spec"] for d in documents if d["kind"] == "ValidatingAdmissionPolicy"}
     bindings = [d["spec"] for d in documents if d["kind"] == "ValidatingAdmissionPolicyBinding"]
@@ -44,20 +44,16 @@ def test_policies_refuse_what_they_cannot_decide_and_nobody_else() -> None:
         assert {v["reason"] for v in policy["validations"]} == {"Forbidden"}
 
 
-def test_every_binding_names_the_account_and_a_role_of_its_part() -> None:
+def test_roles_have_no_wildcard_and_are_bound_to_the_account_alone() -> None:
     for part in ROLES:
         documents = shipped(part)
         assert documents
+        assert "*" not in json.dumps([d.get("rules") for d in documents])
         roles = {(d["kind"], d["metadata"]["name"]) for d in documents if d["kind"] in ("ClusterRole", "Role")}
         bindings = [d for d in documents if d["kind"].endswith("Binding")]
         assert {(b["roleRef"]["kind"], b["roleRef"]["name"]) for b in bindings} == roles
         for binding in bindings:
             assert binding["subjects"] == [{"kind": "ServiceAccount", "name": ACCOUNT, "namespace": NAMESPACE}]
-
-
-def test_no_rule_has_a_wildcard() -> None:
-    rules = [r for d in shipped(*ROLES) for r in d.get("rules", ())]
-    assert "*" not in json.dumps(rules)
 
 
 @pytest.mark.parametrize(

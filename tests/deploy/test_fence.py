@@ -1,7 +1,4 @@
-"""The fence, pods: what the controller's real token changes on a real API server, and what it does not.
-
-See fenced.py for the rights that it has here.
-"""
+"""The fence, pods: what the controller's real token changes on a real API server, and what it does not."""
 
 from __future__ import annotations
 
@@ -9,30 +6,37 @@ from typing import Any
 
 import pytest
 
-from tests.deploy.fenced import APPLY_PATCH, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH, Fenced, add, remove
+from tests.deploy.fenced import (
+    APPLY_PATCH,
+    CREATED,
+    MERGE_PATCH,
+    PASSED,
+    STRATEGIC_PATCH,
+    Fenced,
+    add,
+    remove,
+)
 
 ANNOTATION, LABEL = "/metadata/annotations/{}", "/metadata/labels/{}"
 PEERS, GENERATION = ANNOTATION.format("habitat.sh~1peers"), ANNOTATION.format("habitat.sh~1config-generation")
 COST = ANNOTATION.format("controller.kubernetes.io~1pod-deletion-cost")
 LEADER = LABEL.format("habitat.sh~1leader")
-PASSED = (200, "")
 
 
 def test_peers_of_an_injected_pod_are_written_changed_and_removed(fenced: Fenced, pod: str) -> None:
     path = f"{pod}?fieldManager=habitat-webhook-peers"
     same = {"op": "test", "path": "/metadata/uid", "value": fenced.read(pod)["metadata"]["uid"]}
     for value in ("10.128.0.7\n10.128.0.8:9640", "10.128.0.8:9640", ""):
-        assert fenced.ask("PATCH", path, [same, *add(PEERS, value)], JSON_PATCH) == PASSED
+        assert fenced.ask("PATCH", path, [same, *add(PEERS, value)]) == PASSED
         assert fenced.read(pod)["metadata"]["annotations"]["habitat.sh/peers"] == value
-    assert fenced.ask("PATCH", path, remove(PEERS), JSON_PATCH) == PASSED
+    assert fenced.ask("PATCH", path, remove(PEERS)) == PASSED
     assert "habitat.sh/peers" not in fenced.read(pod)["metadata"]["annotations"]
 
 
-def test_generation_and_the_leader_label_are_written_and_removed(fenced: Fenced, pod: str) -> None:
-    for path, value in ((GENERATION, "a1"), (GENERATION, "0" * 64), (LEADER, "true"), (LEADER, "false")):
-        assert fenced.ask("PATCH", pod, add(path, value), JSON_PATCH) == PASSED
-    for path in (GENERATION, LEADER):
-        assert fenced.ask("PATCH", pod, remove(path), JSON_PATCH) == PASSED
+def test_generation_leader_label_and_deletion_cost_are_written_and_removed(fenced: Fenced, pod: str) -> None:
+    for path, values in {GENERATION: ("a1", "0" * 64), LEADER: ("true", "false"), COST: ("1000",)}.items():
+        for patch in (*(add(path, value) for value in values), remove(path), add(path, values[0]) + remove(path)):
+            assert fenced.ask("PATCH", pod, patch) == PASSED
 
 
 @pytest.mark.parametrize("kind", [MERGE_PATCH, STRATEGIC_PATCH, APPLY_PATCH])
@@ -44,16 +48,13 @@ def test_every_kind_of_patch_passes(fenced: Fenced, common_pod: str, kind: str) 
 
 def test_pod_without_labels_is_written_to(fenced: Fenced, place: str) -> None:
     bare = fenced.make_pod(place, labels={}, annotations={"habitat.sh/injected": "{}"})
-    for written in (
-        {"annotations": {"habitat.sh/peers": "10.0.0.1"}},
-        {"labels": {"habitat.sh/leader": "true"}},
-        {"labels": None},
-    ):
-        assert fenced.ask("PATCH", bare, {"metadata": written}, MERGE_PATCH) == PASSED
+    peers, leader = {"habitat.sh/peers": "10.0.0.1"}, {"habitat.sh/leader": "true"}
+    for written in ({"annotations": peers}, {"labels": leader}, {"labels": None}):
+        assert fenced.ask("PATCH", bare, {"metadata": written}) == PASSED
 
 
 def test_large_pod_is_within_the_cost_budget(fenced: Fenced, place: str) -> None:
-    """200 KiB in 2,000 annotations, 1,000 labels and 40 containers: far beyond what anybody runs."""
+    """200 KiB in 2,000 annotations, 1,000 labels and 40 containers: far beyond what is run."""
     annotations = {f"example.com/{number:06}": "x" * 75 for number in range(2000)}
     labels = {f"example.com/{number:06}": f"{number}" for number in range(1000)}
     env = [{"name": f"NAME_{number}", "value": "x" * 100} for number in range(50)]
@@ -61,31 +62,26 @@ def test_large_pod_is_within_the_cost_budget(fenced: Fenced, place: str) -> None
     metadata = {"name": "large", "annotations": annotations | {"habitat.sh/injected": "{}"}, "labels": labels}
     fenced.make(f"{place}/pods", {"metadata": metadata, "spec": {"containers": containers}})
     peers = "\n".join(f"10.128.{number}.255:65535" for number in range(40))
-    assert fenced.ask("PATCH", f"{place}/pods/large", add(PEERS, peers), JSON_PATCH) == PASSED
-    said = fenced.refused("PATCH", f"{place}/pods/large", add(LABEL.format("app"), "web"), JSON_PATCH)
+    assert fenced.ask("PATCH", f"{place}/pods/large", add(PEERS, peers)) == PASSED
+    said = fenced.refused("PATCH", f"{place}/pods/large", add(LABEL.format("app"), "web"))
     assert said.endswith("and not these: app")
-
-
-def test_leader_gets_a_deletion_cost_and_loses_it(fenced: Fenced, pod: str) -> None:
-    for patch in (add(COST, "1000"), remove(COST), add(COST, "1000") + remove(COST)):
-        assert fenced.ask("PATCH", pod, patch, JSON_PATCH) == PASSED
 
 
 @pytest.mark.parametrize(("before", "wanted"), [("", "999"), ("", "-1"), ("7", "1000"), ("7", "")])
 def test_another_deletion_cost_is_not_touched(fenced: Fenced, pod: str, before: str, wanted: str) -> None:
     if before:
-        assert fenced.ask("PATCH", pod, add(COST, before), JSON_PATCH, token=fenced.other) == PASSED
-    said = fenced.refused("PATCH", pod, add(COST, wanted) if wanted else remove(COST), JSON_PATCH)
+        assert fenced.ask("PATCH", pod, add(COST, before), token=fenced.other) == PASSED
+    said = fenced.refused("PATCH", pod, add(COST, wanted) if wanted else remove(COST))
     assert said.endswith("pod-deletion-cost with the value 1000, and remove it again")
 
 
-def test_value_of_somebody_else_does_not_stop_other_writes(fenced: Fenced, pod: str) -> None:
+def test_value_of_another_account_does_not_stop_other_writes(fenced: Fenced, pod: str) -> None:
     """The controller answers for the values that it writes, not for those that it finds."""
     foreign = {"habitat.sh/peers": "# mine", "habitat.sh/config-generation": "Mine!"}
     body = {"metadata": {"annotations": foreign}}
-    assert fenced.ask("PATCH", pod, body, MERGE_PATCH, token=fenced.other) == PASSED
+    assert fenced.ask("PATCH", pod, body, token=fenced.other) == PASSED
     for patch in (add(LEADER, "true"), add(PEERS, "10.0.0.1"), add(GENERATION, "a")):
-        assert fenced.ask("PATCH", pod, patch, JSON_PATCH) == PASSED
+        assert fenced.ask("PATCH", pod, patch) == PASSED
 
 
 OWNER = {"apiVersion": "v1", "kind": "Pod", "name": "x", "uid": "u"}
@@ -112,7 +108,7 @@ REFUSED_CHANGES = {
 def test_nothing_else_of_a_pod_is_changed(fenced: Fenced, common_pod: str, change: str) -> None:
     patch, said = REFUSED_CHANGES[change]
     before = fenced.read(common_pod)
-    assert fenced.refused("PATCH", common_pod, patch, JSON_PATCH).endswith(said)
+    assert fenced.refused("PATCH", common_pod, patch).endswith(said)
     assert fenced.read(common_pod) == before
 
 
@@ -120,10 +116,8 @@ def test_nothing_else_of_a_pod_is_changed(fenced: Fenced, common_pod: str, chang
     ("field", "names"),
     [("annotations", {"habitat.sh/injected", "habitat.sh/service"}), ("labels", {"app", "habitat.sh/ring"})],
 )
-def test_every_name_that_may_not_be_changed_is_in_the_message(
-    fenced: Fenced, common_pod: str, field: str, names: set[str]
-) -> None:
-    said = fenced.refused("PATCH", common_pod, remove(f"/metadata/{field}"), JSON_PATCH)
+def test_message_has_every_refused_name(fenced: Fenced, common_pod: str, field: str, names: set[str]) -> None:
+    said = fenced.refused("PATCH", common_pod, remove(f"/metadata/{field}"))
     assert set(said.rpartition(": ")[2].split(", ")) == names
 
 
@@ -134,11 +128,11 @@ def test_owners_and_finalizers_of_a_pod_cannot_be_removed(fenced: Fenced, place:
     held = fenced.make_pod(place, finalizers=["a.b/c"], ownerReferences=[reference])
     try:
         for name in ("finalizers", "ownerReferences"):
-            said = fenced.refused("PATCH", held, remove(f"/metadata/{name}"), JSON_PATCH)
+            said = fenced.refused("PATCH", held, remove(f"/metadata/{name}"))
             assert said.endswith(f"these fields of a pod's metadata: {name}")
-        assert fenced.ask("PATCH", held, add(PEERS, "10.0.0.1"), JSON_PATCH) == PASSED
+        assert fenced.ask("PATCH", held, add(PEERS, "10.0.0.1")) == PASSED
     finally:
-        fenced.ask("PATCH", held, remove("/metadata/finalizers"), JSON_PATCH, token=fenced.other)
+        fenced.ask("PATCH", held, remove("/metadata/finalizers"), token=fenced.other)
 
 
 @pytest.mark.parametrize("annotations", [{"habitat.sh/service": "web"}, {}], ids=["annotated", "plain"])
@@ -146,7 +140,7 @@ def test_pod_that_was_not_injected_is_not_touched(fenced: Fenced, place: str, an
     path = fenced.make_pod(place, annotations=annotations)
     # Nor by bringing the record along.
     for written in ({"habitat.sh/peers": "10.0.0.1"}, {"habitat.sh/peers": "", "habitat.sh/injected": "{}"}):
-        said = fenced.refused("PATCH", path, {"metadata": {"annotations": written}}, MERGE_PATCH)
+        said = fenced.refused("PATCH", path, {"metadata": {"annotations": written}})
         assert said.endswith("injected pods only; this one does not carry the annotation habitat.sh/injected")
 
 
@@ -155,63 +149,36 @@ GOOD_PEERS = (
     *("10.0.0.1\n10.0.0.2\n10.0.0.3", "10.0.0.1:9638\n10.0.0.2"),
 )
 BAD_PEERS = {
-    "blank line": "10.0.0.1\n\n10.0.0.2",
-    "lone newline": "\n",
-    "newline at the end": "10.0.0.1\n",
-    "newline at the beginning": "\n10.0.0.1",
-    "carriage return": "10.0.0.1\r\n10.0.0.2",
-    "comment": "# peers",
-    "comment behind": "10.0.0.1 # web-0",
-    "leading space": " 10.0.0.1",
-    "trailing space": "10.0.0.1 ",
-    "lone space": " ",
-    "tab": "10.0.0.1\t",
-    "two on a line": "10.0.0.1 10.0.0.2",
-    "comma": "10.0.0.1,10.0.0.2",
-    "IPv6": "2001:db8::1",
-    "IPv6 with port": "[2001:db8::1]:9638",
-    "IPv4 in IPv6": "::ffff:10.0.0.1",
-    "name": "web.shop.svc",
-    "localhost": "localhost",
-    "name with port": "web:9638",
-    "number out of range": "10.0.0.256",
-    "first number out of range": "256.0.0.1",
-    "leading zero": "10.0.0.01",
-    "three numbers": "10.0.0",
-    "five numbers": "10.0.0.1.2",
-    "hexadecimal": "0x0a.0.0.1",
-    "prefix": "10.0.0.0/8",
-    "port 0": "10.0.0.1:0",
-    "port too large": "10.0.0.1:65536",
-    "no port": "10.0.0.1:",
-    "two ports": "10.0.0.1:1:2",
-    "signed port": "10.0.0.1:+1",
-    "digits of another script": "10.0.0.\u0661",
-    "unspecified": "0.0.0.0",
-    "loopback": "127.0.0.1",
-    "multicast": "224.0.0.1",
-    "broadcast": "255.255.255.255",
-    "last line": "10.0.0.1\n10.0.0.2\nx",
-    "too long": "\n".join(["10.128.100.100:65535"] * 60),
-    "far too long": "\n".join(["10.128.100.100"] * 15000),
+    "blank lines": ("10.0.0.1\n\n10.0.0.2", "\n", "10.0.0.1\n", "\n10.0.0.1"),
+    "separators": ("10.0.0.1\r\n10.0.0.2", "10.0.0.1 10.0.0.2", "10.0.0.1,10.0.0.2"),
+    "comments": ("# peers", "10.0.0.1 # web-0"),
+    "spaces": (" 10.0.0.1", "10.0.0.1 ", " ", "10.0.0.1\t"),
+    "IPv6": ("2001:db8::1", "[2001:db8::1]:9638", "::ffff:10.0.0.1"),
+    "names": ("web.shop.svc", "localhost", "web:9638", "10.0.0.1\n10.0.0.2\nx"),
+    "numbers": ("10.0.0.256", "256.0.0.1", "10.0.0.01", "0x0a.0.0.1", "10.0.0.\u0661"),
+    "other forms": ("10.0.0", "10.0.0.1.2", "10.0.0.0/8"),
+    "ports": ("10.0.0.1:0", "10.0.0.1:65536", "10.0.0.1:", "10.0.0.1:1:2", "10.0.0.1:+1"),
+    "addresses of no pod": ("0.0.0.0", "127.0.0.1", "224.0.0.1", "255.255.255.255"),
+    "too long": ("\n".join(["10.128.100.100:65535"] * 60), "\n".join(["10.128.100.100"] * 15000)),
 }
 
 
 def test_peers_that_a_supervisor_takes_pass(fenced: Fenced, common_pod: str) -> None:
     path = f"{common_pod}?dryRun=All"
-    answers = {peers: fenced.ask("PATCH", path, add(PEERS, peers), JSON_PATCH) for peers in GOOD_PEERS}
+    answers = {peers: fenced.ask("PATCH", path, add(PEERS, peers)) for peers in GOOD_PEERS}
     assert answers == dict.fromkeys(GOOD_PEERS, PASSED)
 
 
 @pytest.mark.parametrize("case", BAD_PEERS)
 def test_peers_that_would_end_or_strand_a_supervisor_are_refused(fenced: Fenced, common_pod: str, case: str) -> None:
-    said = fenced.refused("PATCH", common_pod, add(PEERS, BAD_PEERS[case]), JSON_PATCH)
-    assert "may write into habitat.sh/peers nothing but lines of one IPv4 address each" in said
+    for peers in BAD_PEERS[case]:
+        said = fenced.refused("PATCH", common_pod, add(PEERS, peers))
+        assert "may write into habitat.sh/peers nothing but lines of one IPv4 address each" in said
 
 
 @pytest.mark.parametrize("value", ["A", "a-b", "a b", "a\n", "é", "0" * 65], ids=ascii)
 def test_generation_of_other_characters_or_longer_is_refused(fenced: Fenced, common_pod: str, value: str) -> None:
-    said = fenced.refused("PATCH", common_pod, add(GENERATION, value), JSON_PATCH)
+    said = fenced.refused("PATCH", common_pod, add(GENERATION, value))
     assert said.endswith("may write into habitat.sh/config-generation up to 64 characters of a-z and 0-9 only")
 
 
@@ -228,7 +195,7 @@ def requesting(cpu: str) -> dict[str, Any]:
 
 
 OTHER_WAYS: list[tuple[str, tuple[Any, ...]]] = [
-    ("UPDATE pods/status", ("PATCH", "/pods/web/status", {"status": {"podIP": "10.9.9.9"}}, MERGE_PATCH)),
+    ("UPDATE pods/status", ("PATCH", "/pods/web/status", {"status": {"podIP": "10.9.9.9"}})),
     ("UPDATE pods/ephemeralcontainers", ("PATCH", "/pods/web/ephemeralcontainers", EPHEMERAL, STRATEGIC_PATCH)),
     ("UPDATE pods/resize", ("PATCH", "/pods/waiting/resize", requesting("200m"), STRATEGIC_PATCH)),
     ("CREATE pods/binding", ("POST", "/pods/web/binding", BOUND)),
@@ -270,9 +237,9 @@ def test_update_by_put_is_held_to_the_same(fenced: Fenced, common_pod: str) -> N
 @pytest.mark.parametrize("who", ["other", "namesake"])
 def test_other_accounts_are_not_held_by_the_fence(fenced: Fenced, place: str, pod: str, who: str) -> None:
     token = getattr(fenced, who)
-    assert fenced.ask("PATCH", pod, add("/spec/containers/0/image", "x:2"), JSON_PATCH, token=token) == PASSED
-    assert fenced.ask("PATCH", pod, add(PEERS, "# x"), JSON_PATCH, token=token) == PASSED
+    assert fenced.ask("PATCH", pod, add("/spec/containers/0/image", "x:2"), token=token) == PASSED
+    assert fenced.ask("PATCH", pod, add(PEERS, "# x"), token=token) == PASSED
     for kind, spec in (("secrets", {}), ("services", {"spec": {"ports": [{"port": 1}]}})):
-        assert fenced.ask("POST", f"{place}/{kind}", {"metadata": {"name": "any"}} | spec, token=token) == (201, "")
+        assert fenced.ask("POST", f"{place}/{kind}", {"metadata": {"name": "any"}} | spec, token=token) == CREATED
         assert fenced.ask("DELETE", f"{place}/{kind}/any", token=token) == PASSED
     assert fenced.ask("DELETE", pod, token=token) == PASSED

@@ -1,25 +1,29 @@
-"""The fence, certificates: which Secrets and webhook configurations the controller's real token makes and changes.
-
-See fenced.py for the rights that it has here.
-"""
+"""The fence, certificates: which Secrets and webhook configurations the controller's real token makes and changes."""
 
 from __future__ import annotations
 
 import base64
-import copy
 import uuid
 from collections.abc import Iterator
 from typing import Any
 
+import jsonpatch
 import pytest
 
-from tests.deploy.fenced import JSON_PATCH, MERGE_PATCH, Fenced, add
+from tests.deploy.fenced import (
+    CREATED,
+    MANAGER,
+    PASSED,
+    Fenced,
+    add,
+    remove,
+)
 from tests.support.webhook_config import shipped
 
 CONFIGURATIONS = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
-MANAGER = "app.kubernetes.io/managed-by"
 PEM = base64.b64encode(b"-----BEGIN CERTIFICATE-----\nMA==\n-----END CERTIFICATE-----\n").decode()
 PAIR = {"tls.crt": PEM, "tls.key": PEM}
+KEYS_ONLY = "may create Secrets of ring keys only"
 Body = dict[str, Any]
 
 
@@ -31,61 +35,52 @@ CA = secret("habitat-webhook-ca", "Opaque", **{"ca.crt": PEM})
 LEAF = secret("habitat-webhook-tls", "kubernetes.io/tls", **PAIR)
 
 
-@pytest.mark.parametrize("body", [CA, LEAF], ids=["ca", "leaf"])
+@pytest.fixture(params=[CA, LEAF], ids=["ca", "leaf"])
+def body(request: pytest.FixtureRequest, fenced: Fenced) -> Iterator[Body]:
+    yield request.param
+    fenced.cluster.request("DELETE", f"{fenced.secrets}/{request.param['metadata']['name']}")
+
+
 def test_certificates_are_made_and_renewed_in_their_own_namespace(fenced: Fenced, body: Body) -> None:
-    secrets = f"/api/v1/namespaces/{fenced.rights.namespace}/secrets"
-    path = f"{secrets}/{body['metadata']['name']}"
-    try:
-        assert fenced.ask("POST", secrets, body) == (201, "")
-        whole = fenced.read(path)
-        assert fenced.ask("PUT", path, whole | {"data": whole["data"] | {"more": PEM}}) == (200, "")
-        assert fenced.refused("DELETE", path).endswith("neither change nor delete one; this is DELETE")
-    finally:
-        fenced.cluster.request("DELETE", path)
+    path = f"{fenced.secrets}/{body['metadata']['name']}"
+    assert fenced.ask("POST", fenced.secrets, body) == CREATED
+    whole = fenced.read(path)
+    assert fenced.ask("PUT", path, whole | {"data": whole["data"] | {"more": PEM}}) == PASSED
+    assert fenced.refused("DELETE", path).endswith("neither change nor delete one; this is DELETE")
 
 
+TOKEN = secret("habitat-webhook-ca", "kubernetes.io/service-account-token")
+TOKEN["metadata"]["annotations"] = {"kubernetes.io/service-account.name": "default"}
 REFUSED_SECRETS = {
     "another name": secret("web-tls", "kubernetes.io/tls", **PAIR),
     "the CA as another type": secret("habitat-webhook-ca", "kubernetes.io/tls", **PAIR),
     "the leaf as another type": secret("habitat-webhook-tls", "Opaque", **PAIR),
+    "a token under the name of the CA": TOKEN,
 }
 
 
 @pytest.mark.parametrize("case", REFUSED_SECRETS)
 def test_no_other_secret_is_made_there(fenced: Fenced, case: str) -> None:
-    said = fenced.refused("POST", f"/api/v1/namespaces/{fenced.rights.namespace}/secrets", REFUSED_SECRETS[case])
-    assert "may create Secrets of ring keys only" in said
+    assert KEYS_ONLY in fenced.refused("POST", fenced.secrets, REFUSED_SECRETS[case])
 
 
-def test_token_is_not_had_under_the_name_of_a_certificate(fenced: Fenced) -> None:
-    body = secret("habitat-webhook-ca", "kubernetes.io/service-account-token")
-    body["metadata"]["annotations"] = {"kubernetes.io/service-account.name": "default"}
-    said = fenced.refused("POST", f"/api/v1/namespaces/{fenced.rights.namespace}/secrets", body)
-    assert "may create Secrets of ring keys only" in said
-
-
-@pytest.mark.parametrize("body", [CA, LEAF], ids=["ca", "leaf"])
 def test_certificates_are_made_in_no_other_namespace(fenced: Fenced, place: str, body: Body) -> None:
-    assert "may create Secrets of ring keys only" in fenced.refused("POST", f"{place}/secrets", body)
+    assert KEYS_ONLY in fenced.refused("POST", f"{place}/secrets", body)
     path = f"{place}/secrets/{body['metadata']['name']}"
     fenced.make(f"{place}/secrets", body)
     assert fenced.refused("PUT", path, fenced.read(path)).endswith("neither change nor delete one; this is UPDATE")
 
 
-@pytest.mark.parametrize("body", [CA, LEAF], ids=["ca", "leaf"])
-def test_certificate_of_somebody_elses_is_neither_overwritten_nor_adopted(fenced: Fenced, body: Body) -> None:
-    secrets = f"/api/v1/namespaces/{fenced.rights.namespace}/secrets"
-    path = f"{secrets}/{body['metadata']['name']}"
-    foreign = body | {"metadata": {"name": body["metadata"]["name"]}}
-    assert "may create Secrets of ring keys only" in fenced.refused("POST", secrets, foreign)
-    fenced.make(secrets, foreign)
-    try:
-        whole = fenced.read(path)
-        for labels in ({}, {MANAGER: "habitat-webhook"}):
-            change = whole | {"metadata": whole["metadata"] | {"labels": labels}}
-            assert fenced.refused("PUT", path, change).endswith("neither change nor delete one; this is UPDATE")
-    finally:
-        fenced.cluster.request("DELETE", path)
+def test_foreign_certificate_is_neither_overwritten_nor_adopted(fenced: Fenced, body: Body) -> None:
+    name = body["metadata"]["name"]
+    foreign = body | {"metadata": {"name": name}}
+    assert KEYS_ONLY in fenced.refused("POST", fenced.secrets, foreign)
+    whole = fenced.make(fenced.secrets, foreign)
+    for labels in ({}, {MANAGER: "habitat-webhook"}):
+        said = fenced.refused(
+            "PUT", f"{fenced.secrets}/{name}", whole | {"metadata": whole["metadata"] | {"labels": labels}}
+        )
+        assert said.endswith("neither change nor delete one; this is UPDATE")
 
 
 @pytest.fixture
@@ -112,49 +107,32 @@ def test_ca_of_every_entry_is_written_replaced_and_taken_out(fenced: Fenced, con
         version = fenced.read(path)["metadata"]["resourceVersion"]
         patch = [{"op": "replace", "path": "/metadata/resourceVersion", "value": version}]
         patch += [add(f"/webhooks/{n}/clientConfig/caBundle", text)[0] for n in (0, 1)]
-        assert fenced.ask("PATCH", path, patch, JSON_PATCH) == (200, "")
+        assert fenced.ask("PATCH", path, patch) == PASSED
         assert [w["clientConfig"].get("caBundle", "") for w in fenced.read(path)["webhooks"]] == [text, text]
 
 
-def _first(body: Body) -> Body:
-    found: Body = body["webhooks"][0]
-    return found
-
-
-def _set(*keys: str, to: Any) -> Any:
-    def change(body: Body) -> None:
-        at: Any = body
-        for key in keys[:-1]:
-            at = at[int(key)] if key.isdigit() else at[key]
-        at[keys[-1]] = to
-
-    return change
-
-
 REFUSED_CHANGES = {
-    "another service": _set("webhooks", "0", "clientConfig", "service", "name", to="other"),
-    "another path": _set("webhooks", "0", "clientConfig", "service", "path", to="/other"),
-    "a URL": _set("webhooks", "0", "clientConfig", to={"url": "https://evil.example.com/mutate"}),
-    "more pods": _set("webhooks", "1", "matchConditions", to=[]),
-    "more namespaces": _set("webhooks", "0", "namespaceSelector", to={}),
-    "more resources": lambda body: _first(body)["rules"][0]["resources"].append("secrets"),
-    "failure policy": _set("webhooks", "0", "failurePolicy", to="Ignore"),
-    "one entry more": lambda body: body["webhooks"].append(_first(body) | {"name": "more.habitat.sh"}),
-    "one entry less": lambda body: body["webhooks"].pop(),
-    "no entry": lambda body: body.pop("webhooks"),
-    "an entry under another name": _set("webhooks", "0", "name", to="other.habitat.sh"),
-    "an annotation": _set("metadata", "annotations", to={"a": "b"}),
-    "a label": _set("metadata", "labels", "a", to="b"),
-    "not ours any more": lambda body: body["metadata"]["labels"].pop("habitat.sh/ca-bundle"),
-    "a finalizer": _set("metadata", "finalizers", to=["a.b/c"]),
+    "another service": add("/webhooks/0/clientConfig/service/name", "other"),
+    "another path": add("/webhooks/0/clientConfig/service/path", "/other"),
+    "a URL": add("/webhooks/0/clientConfig", {"url": "https://evil.example.com/mutate"}),
+    "more pods": add("/webhooks/1/matchConditions", []),
+    "more namespaces": add("/webhooks/0/namespaceSelector", {}),
+    "more resources": add("/webhooks/0/rules/0/resources/-", "secrets"),
+    "failure policy": add("/webhooks/0/failurePolicy", "Ignore"),
+    "one entry more": [{"op": "copy", "from": "/webhooks/0", "path": "/webhooks/2"}, *add("/webhooks/2/name", "a.b.c")],
+    "one entry less": remove("/webhooks/1"),
+    "no entry": remove("/webhooks"),
+    "an entry under another name": add("/webhooks/0/name", "other.habitat.sh"),
+    "an annotation": add("/metadata/annotations", {"a": "b"}),
+    "a label": add("/metadata/labels/a", "b"),
+    "not ours any more": remove("/metadata/labels/habitat.sh~1ca-bundle"),
+    "a finalizer": add("/metadata/finalizers", ["a.b/c"]),
 }
 
 
 @pytest.mark.parametrize("case", REFUSED_CHANGES)
 def test_nothing_else_of_a_configuration_is_changed(fenced: Fenced, configuration: Body, case: str) -> None:
-    body = copy.deepcopy(configuration)
-    REFUSED_CHANGES[case](body)
-    said = fenced.refused("PUT", path_of(configuration), body)
+    said = fenced.refused("PUT", path_of(configuration), jsonpatch.apply_patch(configuration, REFUSED_CHANGES[case]))
     assert said.endswith("may change caBundle of webhooks, and nothing else of their configuration")
     assert fenced.read(path_of(configuration)) == configuration
 
@@ -162,7 +140,7 @@ def test_nothing_else_of_a_configuration_is_changed(fenced: Fenced, configuratio
 def test_configuration_without_our_label_is_neither_changed_nor_adopted(fenced: Fenced, configuration: Body) -> None:
     path = path_of(configuration)
     label = {"metadata": {"labels": {"habitat.sh/ca-bundle": None}}}
-    assert fenced.ask("PATCH", path, label, MERGE_PATCH, token=fenced.other)[0] == 200
+    assert fenced.ask("PATCH", path, label, token=fenced.other)[0] == 200
     body = fenced.read(path)
     said = "may change webhook configurations only that are labelled habitat.sh/ca-bundle=managed already"
     assert fenced.refused("PUT", path, body).endswith(said)

@@ -1,7 +1,4 @@
-"""The fence, Events: the accounts of the controller and of the webhook write their own, and no others.
-
-See fenced.py for the rights that the controller has here.
-"""
+"""The fence, Events: the accounts of the controller and of the webhook write their own, and no others."""
 
 from __future__ import annotations
 
@@ -10,7 +7,11 @@ from typing import Any
 import pytest
 
 from tests.controlplane.client import Cluster
-from tests.deploy.fenced import MERGE_PATCH, Fenced
+from tests.deploy.fenced import (
+    CREATED,
+    PASSED,
+    Fenced,
+)
 from tests.support.controller_rights import SERVE, SERVE_ACCOUNT, installed
 
 AT = "2026-03-01T12:00:00.000000Z"
@@ -42,8 +43,8 @@ def event(events: str, reporter: str, name: str = "web.1", **parts: Any) -> dict
 
 @pytest.mark.parametrize("reporter", REPORTERS)
 def test_controller_writes_and_counts_its_own_events(fenced: Fenced, events: str, reporter: str) -> None:
-    assert fenced.ask("POST", events, event(events, reporter)) == (201, "")
-    assert fenced.ask("PATCH", f"{events}/web.1", SERIES, MERGE_PATCH) == (200, "")
+    assert fenced.ask("POST", events, event(events, reporter)) == CREATED
+    assert fenced.ask("PATCH", f"{events}/web.1", SERIES) == PASSED
     assert fenced.read(f"{events}/web.1")["series"]["count"] == 2
 
 
@@ -61,14 +62,14 @@ def test_events_of_the_core_api_are_held_to_the_same(fenced: Fenced, events: str
     # This API lets an update change the reporter.
     for before, after in (("kubelet", REPORTERS[0]), (REPORTERS[0], "kubelet")):
         made = fenced.make(events, event(events, before, f"web.{len(before)}"))["metadata"]["name"]
-        assert OWN in fenced.refused("PATCH", f"{core}/{made}", {"reportingComponent": after}, MERGE_PATCH)
+        assert OWN in fenced.refused("PATCH", f"{core}/{made}", {"reportingComponent": after})
 
 
 def test_controller_neither_changes_nor_deletes_events_of_others(fenced: Fenced, events: str) -> None:
     path = f"{events}/web.1"
     before = fenced.make(events, event(events, "kubelet"))
     for change in (SERIES, {"metadata": {"labels": {"a": "b"}}}):
-        assert OWN in fenced.refused("PATCH", path, change, MERGE_PATCH)
+        assert OWN in fenced.refused("PATCH", path, change)
     for gone in (path, events):
         assert fenced.refused("DELETE", gone).endswith("may create and update Events, and do nothing else to them")
     assert fenced.read(path) == before
@@ -77,7 +78,7 @@ def test_controller_neither_changes_nor_deletes_events_of_others(fenced: Fenced,
 def test_webhook_writes_its_own_events_and_no_others(cluster: Cluster, events: str) -> None:
     with installed(cluster, SERVE, account=SERVE_ACCOUNT) as rights:
         webhook = Fenced(rights, rights.token(), "", "")
-        assert webhook.ask("POST", events, event(events, "habitat.sh/webhook")) == (201, "")
-        assert webhook.ask("PATCH", f"{events}/web.1", SERIES, MERGE_PATCH) == (200, "")
+        assert webhook.ask("POST", events, event(events, "habitat.sh/webhook")) == CREATED
+        assert webhook.ask("PATCH", f"{events}/web.1", SERIES) == PASSED
         status, message = webhook.ask("POST", events, event(events, REPORTERS[0], "web.2"))
     assert (status, "habitat-webhook may write its own Events only" in message) == (403, True)

@@ -1,7 +1,4 @@
-"""The fence, the objects of a ring: which Services and Secrets the controller's real token makes and changes.
-
-See fenced.py for the rights that it has here.
-"""
+"""The fence, the objects of a ring: which Services and Secrets the controller's real token makes and changes."""
 
 from __future__ import annotations
 
@@ -9,9 +6,13 @@ from typing import Any
 
 import pytest
 
-from tests.deploy.fenced import MANAGED, MERGE_PATCH, Fenced
-
-MANAGER = "app.kubernetes.io/managed-by"
+from tests.deploy.fenced import (
+    CREATED,
+    MANAGED,
+    MANAGER,
+    PASSED,
+    Fenced,
+)
 
 
 def service(name: str = "habitat-ring-default", labels: dict[str, str] = MANAGED, **spec: Any) -> dict[str, Any]:
@@ -23,17 +24,15 @@ def service(name: str = "habitat-ring-default", labels: dict[str, str] = MANAGED
 
 def test_service_of_a_ring_is_made_repaired_and_removed(fenced: Fenced, place: str) -> None:
     path = f"{place}/services/habitat-ring-default"
-    assert fenced.ask("POST", f"{place}/services", service()) == (201, "")
+    assert fenced.ask("POST", f"{place}/services", service()) == CREATED
     whole = fenced.read(path)
     whole["spec"]["publishNotReadyAddresses"] = True
-    assert fenced.ask("PUT", path, whole) == (200, "")
+    assert fenced.ask("PUT", path, whole) == PASSED
     gone = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": whole["metadata"]["uid"]}}
-    assert fenced.ask("DELETE", path, gone) == (200, "")
+    assert fenced.ask("DELETE", path, gone) == PASSED
 
 
-NAMED = (
-    "may write Services of rings only: named habitat-ring-* and labelled app.kubernetes.io/managed-by=habitat-webhook"
-)
+NAMED = f"may write Services of rings only: named habitat-ring-* and labelled {MANAGER}=habitat-webhook"
 HEADLESS = "may write headless Services only: clusterIP None, no externalIPs"
 REFUSED_SERVICES = {
     "name": (service("web"), NAMED),
@@ -56,14 +55,12 @@ def test_no_other_service_is_made(fenced: Fenced, common_place: str, case: str) 
 
 @pytest.mark.parametrize("name", ["web", "habitat-ring-default"])
 @pytest.mark.parametrize("labels", [{}, {"a": "b"}, {MANAGER: "Helm"}], ids=["no labels", "a label", "other manager"])
-def test_foreign_service_is_neither_changed_nor_adopted_nor_deleted(
-    fenced: Fenced, place: str, name: str, labels: dict[str, str]
-) -> None:
+def test_foreign_service_stays_as_it_is(fenced: Fenced, place: str, name: str, labels: dict[str, str]) -> None:
     path = f"{place}/services/{name}"
     fenced.make(f"{place}/services", service(name, labels))
     before = fenced.read(path)
     for request in (
-        ("PATCH", path, {"metadata": {"labels": MANAGED}}, MERGE_PATCH),
+        ("PATCH", path, {"metadata": {"labels": MANAGED}}),
         ("PUT", path, before | {"metadata": before["metadata"] | {"labels": MANAGED}}),
         ("DELETE", path),
         ("DELETE", f"{place}/services"),  # the whole collection
@@ -75,15 +72,15 @@ def test_foreign_service_is_neither_changed_nor_adopted_nor_deleted(
 
 def test_service_of_a_ring_stays_one(fenced: Fenced, place: str) -> None:
     path = f"{place}/services/habitat-ring-default"
-    assert fenced.ask("POST", f"{place}/services", service()) == (201, "")
+    assert fenced.ask("POST", f"{place}/services", service()) == CREATED
     before = fenced.read(path)
     for change, said in (
         ({"metadata": {"labels": {MANAGER: None}}}, NAMED),
         ({"metadata": {"labels": {MANAGER: "Helm"}}}, NAMED),
         ({"spec": {"externalIPs": ["192.0.2.1"]}}, HEADLESS),
     ):
-        assert fenced.refused("PATCH", path, change, MERGE_PATCH).endswith(said)
-    assert fenced.refused("PATCH", f"{path}/status", {}, MERGE_PATCH).endswith("this is UPDATE services/status")
+        assert fenced.refused("PATCH", path, change).endswith(said)
+    assert fenced.refused("PATCH", f"{path}/status", {}).endswith("this is UPDATE services/status")
     assert fenced.refused("GET", f"{path}/proxy/").endswith("this is CONNECT services/proxy")
     assert fenced.read(path) == before
 
@@ -97,24 +94,21 @@ def secret(name: str = "habitat-ring-default-key", labels: dict[str, str] = MANA
 @pytest.mark.parametrize("name", ["habitat-ring-default-key", "habitat-ring-shared.infra-key"])
 def test_key_of_a_ring_is_made_and_asked_for_by_a_dry_run(fenced: Fenced, place: str, name: str) -> None:
     question = ("POST", f"{place}/secrets?dryRun=All", secret(name))
-    assert fenced.ask(*question) == (201, "")
-    assert fenced.ask("POST", f"{place}/secrets", secret(name)) == (201, "")
+    assert fenced.ask(*question) == CREATED
+    assert fenced.ask("POST", f"{place}/secrets", secret(name)) == CREATED
     status, message = fenced.ask(*question)
     assert (status, "already exists" in message) == (409, True)
-
-
-def test_question_whether_a_key_exists_has_to_have_the_form_of_one(fenced: Fenced, place: str) -> None:
-    """The fence looks before the name is taken: a bare Secret asks nothing, whether the key is there or not."""
-    bare = secret(stringData={})
-    assert "with the key ring-key alone" in fenced.refused("POST", f"{place}/secrets?dryRun=All", bare)
-    assert fenced.ask("POST", f"{place}/secrets", secret()) == (201, "")
-    assert "with the key ring-key alone" in fenced.refused("POST", f"{place}/secrets?dryRun=All", bare)
+    # The fence decides before the name is checked, so a dry run has to have the form of a key.
+    assert fenced.refused(*question[:2], secret(name, stringData={})).endswith(OPAQUE)
 
 
 KEY = f"may create Secrets of ring keys only: named habitat-ring-*-key and labelled {MANAGER}=habitat-webhook"
 IMMUTABLE = "may create immutable Secrets only: immutable must be true"
 OPAQUE = "may create Secrets of type Opaque with the key ring-key alone"
+TOKEN = secret("habitat-ring-shared-key", type="kubernetes.io/service-account-token")
+TOKEN["metadata"]["annotations"] = {"kubernetes.io/service-account.name": "default"}
 REFUSED_SECRETS = {
+    "one that Kubernetes would write a token into": (TOKEN, OPAQUE),
     "name": (secret("web"), KEY),
     "no ring": (secret("habitat-ring-key"), KEY),
     "beginning of the name": (secret("a-habitat-ring-x-key"), KEY),
@@ -142,11 +136,10 @@ def master(name: str = "habitat-webhook-ring-keys", **parts: Any) -> dict[str, A
 
 
 def test_master_key_is_made_in_the_controller_s_own_namespace_alone(fenced: Fenced, place: str) -> None:
-    own = f"/api/v1/namespaces/{fenced.rights.namespace}/secrets"
-    path = f"{own}/habitat-webhook-ring-keys"
+    path = f"{fenced.secrets}/habitat-webhook-ring-keys"
     try:
-        assert fenced.ask("POST", own, master()) == (201, "")
-        assert fenced.ask("GET", path) == (200, "")
+        assert fenced.ask("POST", fenced.secrets, master()) == CREATED
+        assert fenced.ask("GET", path) == PASSED
         assert fenced.refused("PUT", path, fenced.read(path))
         assert fenced.refused("DELETE", path)
     finally:
@@ -157,26 +150,19 @@ def test_master_key_is_made_in_the_controller_s_own_namespace_alone(fenced: Fenc
 @pytest.mark.parametrize(
     "body",
     [master(immutable=False), master(type="example.com/other"), master(labels={}), master("other")],
-    ids=["mutable", "another type", "somebody else's", "another name"],
+    ids=["mutable", "another type", "foreign", "another name"],
 )
 def test_no_other_secret_is_made_under_the_name_of_the_master_key(fenced: Fenced, body: dict[str, Any]) -> None:
-    assert fenced.refused("POST", f"/api/v1/namespaces/{fenced.rights.namespace}/secrets", body).endswith(KEY)
-
-
-def test_no_token_is_had_by_way_of_a_secret(fenced: Fenced, common_place: str) -> None:
-    """Kubernetes would write a token of the account `default` into it."""
-    body = secret("habitat-ring-shared-key", type="kubernetes.io/service-account-token")
-    body["metadata"]["annotations"] = {"kubernetes.io/service-account.name": "default"}
-    assert fenced.refused("POST", f"{common_place}/secrets", body).endswith(OPAQUE)
+    assert fenced.refused("POST", fenced.secrets, body).endswith(KEY)
 
 
 def test_key_is_neither_overwritten_nor_deleted(fenced: Fenced, place: str) -> None:
     path = f"{place}/secrets/habitat-ring-default-key"
-    assert fenced.ask("POST", f"{place}/secrets", secret()) == (201, "")
+    assert fenced.ask("POST", f"{place}/secrets", secret()) == CREATED
     before = fenced.read(path)
     for way, request in (
         ("UPDATE", ("PUT", path, before)),
-        ("UPDATE", ("PATCH", path, {"metadata": {"annotations": {"a": "b"}}}, MERGE_PATCH)),
+        ("UPDATE", ("PATCH", path, {"metadata": {"annotations": {"a": "b"}}})),
         ("DELETE", ("DELETE", path)),
         ("DELETE", ("DELETE", f"{place}/secrets")),  # the whole collection
     ):

@@ -11,7 +11,13 @@ from typing import Any
 import pytest
 
 from tests.controlplane.client import Cluster
-from tests.deploy.fenced import JSON_PATCH, MERGE_PATCH, Fenced, add, behind_the_fence, remove
+from tests.deploy.fenced import (
+    PASSED,
+    Fenced,
+    add,
+    behind_the_fence,
+    remove,
+)
 from tests.support.controller_rights import FOLLOW, RIGHTS
 
 KINDS = {"deployments": "Deployment", "statefulsets": "StatefulSet", "daemonsets": "DaemonSet"}
@@ -19,7 +25,6 @@ IMAGE, OTHER = "registry.example.com:5000/acme/web", "example/sidecar:1.0-202601
 OLD, NEW = f"{IMAGE}:1.3.2-20261020083000", f"{IMAGE}:1.4.0-20261201101500"
 TEMPLATE, CONTAINERS = "/spec/template/spec", "/spec/template/spec/containers"
 STATUS, LABEL = "/metadata/annotations/habitat.sh~1follow-status", "/metadata/labels/habitat.sh~1followed"
-PASSED = (200, "")
 
 
 @pytest.fixture(scope="module")
@@ -64,9 +69,9 @@ def test_release_changes_forth_and_back(follower: Fenced, place: str, resource: 
     path = f"{place}/{resource}/web"
     for new in (NEW, OLD):
         patch = image(0, new) + image(0, new, "initContainers") + add(STATUS, "{}") + add(LABEL, new.rpartition(":")[2])
-        assert follower.ask("PATCH", path, patch, JSON_PATCH) == PASSED
+        assert follower.ask("PATCH", path, patch) == PASSED
         assert follower.read(path)["spec"]["template"]["spec"]["containers"][0]["image"] == new
-    assert follower.ask("PATCH", path, remove(STATUS) + remove(LABEL), JSON_PATCH) == PASSED
+    assert follower.ask("PATCH", path, remove(STATUS) + remove(LABEL)) == PASSED
 
 
 MIXED = image(0, NEW) + image(1, OTHER.replace("2026", "2027"))
@@ -102,13 +107,13 @@ REFUSED = {
 @pytest.mark.parametrize("change", REFUSED)
 def test_nothing_else_of_a_workload_is_changed(follower: Fenced, deployment: str, change: str) -> None:
     patch, said = REFUSED[change]
-    assert said in follower.refused("PATCH", f"{deployment}?dryRun=All", patch, JSON_PATCH)
+    assert said in follower.refused("PATCH", f"{deployment}?dryRun=All", patch)
 
 
 def test_workload_that_follows_nothing_is_not_changed(follower: Fenced, place: str) -> None:
     follower.make(f"{place}/deployments", workload("Deployment", "plain", metadata={"name": "plain"}))
     for patch in (image(0, NEW), add("/metadata/annotations", {"habitat.sh/follow": "stable"})):
-        said = follower.refused("PATCH", f"{place}/deployments/plain?dryRun=All", patch, JSON_PATCH)
+        said = follower.refused("PATCH", f"{place}/deployments/plain?dryRun=All", patch)
         assert said.endswith("may change workloads with the annotation habitat.sh/follow only")
 
 
@@ -119,8 +124,8 @@ def test_workloads_are_neither_made_scaled_nor_deleted(follower: Fenced, place: 
         (("POST", f"{place}/deployments", workload("Deployment", "new")), "CREATE deployments"),
         (("DELETE", deployment), "DELETE deployments"),
         (("DELETE", f"{place}/statefulsets"), "DELETE statefulsets"),
-        (("PATCH", f"{deployment}/scale", scale, MERGE_PATCH), "UPDATE deployments/scale"),
-        (("PATCH", f"{deployment}/status", {"status": {"replicas": 9}}, MERGE_PATCH), "UPDATE deployments/status"),
+        (("PATCH", f"{deployment}/scale", scale), "UPDATE deployments/scale"),
+        (("PATCH", f"{deployment}/status", {"status": {"replicas": 9}}), "UPDATE deployments/status"),
     ):
         assert follower.refused(*request).endswith(f"this is {said}")
 
@@ -135,9 +140,9 @@ def test_large_workload_is_within_the_cost_budget(follower: Fenced, place: str) 
     spec["containers"] = [{"name": f"c{number}", "image": OLD, "env": env} for number in range(40)]
     follower.make(f"{place}/deployments", large)
     every = [step for index in range(40) for step in image(index, NEW)] + image(0, NEW, "initContainers")
-    assert follower.ask("PATCH", f"{place}/deployments/large", every + add(STATUS, "{}"), JSON_PATCH) == PASSED
+    assert follower.ask("PATCH", f"{place}/deployments/large", every + add(STATUS, "{}")) == PASSED
     last = add(f"{CONTAINERS}/39/env/49/value", "y")
-    assert follower.refused("PATCH", f"{place}/deployments/large", last, JSON_PATCH).endswith(ONE_IMAGE)
+    assert follower.refused("PATCH", f"{place}/deployments/large", last).endswith(ONE_IMAGE)
 
 
 def test_types_of_every_expression_are_right(follower: Fenced) -> None:

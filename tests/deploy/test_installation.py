@@ -6,7 +6,6 @@ node (tests/node).
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,6 +15,7 @@ from tests.controlplane.client import Cluster
 from tests.deploy.chart import NAMESPACE
 from tests.deploy.documented import run
 from tests.deploy.installed import Installed
+from tests.deploy.test_fence_ring_objects import secret, service
 from tests.support import audit, controller_rights
 from tests.support.manifests import DEPLOY, INSTALL, Document, install
 
@@ -24,20 +24,21 @@ from tests.support.manifests import DEPLOY, INSTALL, Document, install
 def applied(vacant: Cluster) -> Iterator[Installed]:
     """deploy/install.yaml as docs/quick-start.md has it applied, in a cluster of its own, and a ring in namespace shop.
 
-    In the end it is uninstalled as docs/upgrade-uninstall.md says, and what is left is looked at.
+    In the end it is uninstalled as docs/upgrade-uninstall.md says, and what is left is checked.
     """
     cluster = vacant
     run(cluster, "quick-start.md", "2. Install habitat-webhook")
     place = Installed(cluster)
     place.available()
     place.publish()
-    cluster.apply("\n---\n".join(json.dumps(d) for d in RING))
+    for resource, body in RING.items():
+        cluster.administer("POST", f"/api/v1/namespaces/shop/{resource}", body)
     cluster.kubectl("wait", "pod/web", "-n", "shop", "--for=condition=Ready", "--timeout=60s")
     yield place
     run(cluster, "upgrade-uninstall.md", "Uninstall with kubectl")
     place.gone()
     left = cluster.get("pods,services,secrets", "-n", "shop")["items"]
-    assert {(d["kind"], d["metadata"]["name"]) for d in left} == {(d["kind"], d["metadata"]["name"]) for d in RING}
+    assert [d["metadata"]["name"] for d in left] == [d["metadata"]["name"] for d in RING.values()]
     [pod] = [d for d in left if d["kind"] == "Pod"]
     assert (pod["status"]["phase"], "deletionTimestamp" in pod["metadata"]) == ("Running", False)
     run(cluster, "upgrade-uninstall.md", "Clean up rings")
@@ -45,50 +46,27 @@ def applied(vacant: Cluster) -> Iterator[Installed]:
 
 
 # A pod that was injected before, and what the controller has made for its ring.
-_MADE = {"app.kubernetes.io/managed-by": "habitat-webhook", "habitat.sh/ring": "default"}
-RING: list[Document] = [
-    {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {
-            "name": "web",
-            "namespace": "shop",
-            "labels": {"habitat.sh/service": "web", "habitat.sh/ring": "default"},
-            "annotations": {"habitat.sh/service": "web", "habitat.sh/injected": "{}", "habitat.sh/inject": "false"},
-        },
-        "spec": {"containers": [{"name": "web", "image": "core/web:1"}]},
-    },
-    {
-        "apiVersion": "v1",
-        "kind": "Service",
-        "metadata": {"name": "habitat-ring-default", "namespace": "shop", "labels": _MADE},
-        "spec": {"clusterIP": "None", "ports": [{"port": 9638}]},
-    },
-    {
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": {"name": "habitat-ring-default-key", "namespace": "shop", "labels": _MADE},
-        "data": {},
-    },
-]
+_MARKS = {"habitat.sh/service": "web", "habitat.sh/injected": "{}", "habitat.sh/inject": "false"}
+_POD = {"name": "web", "labels": {"habitat.sh/service": "web", "habitat.sh/ring": "default"}, "annotations": _MARKS}
+RING: dict[str, Document] = {
+    "pods": {"metadata": _POD, "spec": {"containers": [{"name": "web", "image": "core/web:1"}]}},
+    "services": service(),
+    "secrets": secret(),
+}
 
 
 def test_one_command_installs_it(applied: Installed) -> None:
     pods = applied.cluster.get("pods", "-n", NAMESPACE)["items"]
-    assert len(pods) == 4
-    by_role: dict[str, set[str]] = {}
-    for pod in pods:
-        role = pod["metadata"]["labels"]["app.kubernetes.io/component"]
-        by_role.setdefault(role, set()).add(pod["spec"]["nodeName"])
-    assert {role: len(nodes) for role, nodes in by_role.items()} == {"admission": 2, "controller": 2}, "not spread"
+    places = {(pod["metadata"]["labels"]["app.kubernetes.io/component"], pod["spec"]["nodeName"]) for pod in pods}
+    assert len(pods) == len(places), "not spread"
+    assert sorted(role for role, _ in places) == ["admission", "admission", "controller", "controller"]
 
 
 def test_controller_account_is_limited_and_the_audit_log_shows_it(applied: Installed, audit_folder: Path) -> None:
     cluster = applied.cluster
     rights = controller_rights.Installed(cluster, NAMESPACE, install())
     token = rights.token()
-    service = {"metadata": {"name": "web"}, "spec": {"clusterIP": "None", "ports": [{"port": 1}]}}
-    create = ("POST", "/api/v1/namespaces/default/services?dryRun=All", service)
+    create = ("POST", "/api/v1/namespaces/default/services?dryRun=All", service("web"))
     cluster.wait("the fence", lambda: cluster.request(*create, token=token)[0] == 403)
     before = len(audit.calls(audit_folder, rights.user))
     lease = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases/{rights.account}"
@@ -158,7 +136,7 @@ def test_webhook_switched_off_and_on_has_no_ca_until_the_controller_adds_it(appl
     assert applied.published()
 
 
-def test_all_its_pods_come_back_at_once_though_nobody_answers_and_only_annotated_ones_wait(applied: Installed) -> None:
+def test_all_its_pods_come_back_at_once_without_the_webhook_and_only_annotated_ones_wait(applied: Installed) -> None:
     """No container runs here, so the webhook is down in any case, with failurePolicy Fail."""
     cluster = applied.cluster
     before = {pod["metadata"]["uid"] for pod in cluster.get("pods", "-n", NAMESPACE)["items"]}
@@ -168,7 +146,7 @@ def test_all_its_pods_come_back_at_once_though_nobody_answers_and_only_annotated
     cluster.kubectl("label", "namespace", "shop", "habitat.sh/injection=enabled")
 
     def created(namespace: str, **annotations: str) -> tuple[int, str]:
-        pod = {"metadata": {"name": "probe", "annotations": annotations}, "spec": RING[0]["spec"]}
+        pod = {"metadata": {"name": "probe", "annotations": annotations}, "spec": RING["pods"]["spec"]}
         status, answer = cluster.request("POST", f"/api/v1/namespaces/{namespace}/pods?dryRun=All", pod)
         return status, answer.get("message", "")
 

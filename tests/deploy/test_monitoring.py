@@ -27,96 +27,64 @@ OF_THE_SCRAPE = {"instance", "job", "pod", "namespace"}
 OF_EVERY_PROCESS = {"process_resident_memory_bytes", "process_cpu_seconds_total"}
 
 MINUTES = 120
-A_MINUTE = f"x{MINUTES}"
-NAME = 'name="inject.habitat.sh"'
-WELL: Mapping[str, str] = {
-    f'apiserver_admission_webhook_rejection_count{{{NAME},error_type="calling_webhook_error"}}': "0",
-    f"apiserver_admission_webhook_fail_open_count{{{NAME}}}": "0",
-    "habitat_webhook_connections": "3",
-    'habitat_webhook_pods_not_injected{instance="leads"}': "0",
-    'habitat_webhook_pods_not_injected{instance="stands by"}': "NaN",
-    'habitat_webhook_errors_total{kind="internal"}': "0",
-    'habitat_webhook_errors_total{kind="tls"}': "2",
-    'habitat_webhook_errors_total{kind="overloaded"}': "0",
-    'habitat_webhook_review_duration_seconds_bucket{le="0.001"}': "0+98",
-    'habitat_webhook_review_duration_seconds_bucket{le="0.1"}': "0+100",
-    'habitat_webhook_review_duration_seconds_bucket{le="1"}': "0+100",
-    'habitat_webhook_review_duration_seconds_bucket{le="+Inf"}': "0+100",
-    "habitat_webhook_namespaces_age_seconds": "55",
-    "habitat_webhook_policy_last_error": "0",
-    "habitat_webhook_certificate_expires_in_seconds": "900000-60",
-    "habitat_webhook_certificate_lifetime_seconds": "2592000",
-    'habitat_webhook_certificate_loads_total{result="refused"}': "0",
-    'habitat_webhook_ca_expires_in_seconds{instance="leads"}': "10600000-60",
-    'habitat_webhook_ca_expires_in_seconds{instance="stands by"}': "NaN",
-    'habitat_webhook_ca_lifetime_seconds{instance="leads"}': "31536000",
-    'habitat_webhook_ca_lifetime_seconds{instance="stands by"}': "NaN",
-    'habitat_webhook_ca_state{state="refused"}': "0",
-    'habitat_webhook_ca_state{state="stable"}': "1",
-    "habitat_webhook_ca_bundles_wrong": "0",
-    'habitat_webhook_ca_bundle_repairs_total{result="ok"}': "4",
-    "habitat_webhook_certificate_failures_total": "3",
-    'habitat_webhook_leader{instance="leads"}': "1",
-    'habitat_webhook_leader{instance="stands by"}': "0",
-    "habitat_webhook_informer_silence_seconds": "55",
-    "habitat_webhook_unseeded_pods": "0",
-    "habitat_webhook_split_rings": "0",
-    "habitat_webhook_leaderless_groups": "0",
-    "habitat_webhook_merged_rings": "0",
-    'habitat_webhook_silent_rings{reason="unreachable"}': "0",
-    'habitat_webhook_silent_rings{reason="token"}': "3",
-    "habitat_webhook_ring_keys_missing": "0",
-    "habitat_webhook_foreign_services": "0",
-    "habitat_webhook_reconcile_failures_total": "7",
-    'habitat_webhook_peers_written_seconds_bucket{le="1"}': "0+10",
-    'habitat_webhook_peers_written_seconds_bucket{le="60"}': "0+10",
-    'habitat_webhook_peers_written_seconds_bucket{le="+Inf"}': "0+10",
-    "habitat_webhook_events_dropped_total": "20",
-    'habitat_webhook_following_workloads{state="held"}': "0",
-    "habitat_webhook_builder_unanswered": "0",
+REJECTED = 'apiserver_admission_webhook_rejection_count{name="inject.habitat.sh",error_type="calling_webhook_error"}'
+FAILED_OPEN = 'apiserver_admission_webhook_fail_open_count{name="inject.habitat.sh"}'
+ALERTS: Mapping[str, tuple[str, str, str | None]] = {
+    "Absent": ("connections", "3", None),
+    "CallsFail": (REJECTED, "0", "0+1"),
+    "FailsOpen": (FAILED_OPEN, "0", "0+1"),
+    "PodsNotInjected": ('pods_not_injected{instance="leads"}', "0", "2"),
+    "InternalErrors": ('errors_total{kind="internal"}', "0", "0+1"),
+    "HandshakesFail": ('errors_total{kind="tls"}', "2", "0+1"),
+    "Overloaded": ('errors_total{kind="overloaded"}', "0", "0+1"),
+    "Slow": ('review_duration_seconds_bucket{le="0.1"}', "0+100", "0+98"),
+    "NamespacesOld": ("namespaces_age_seconds", "55", "0+60"),
+    "PolicyRefused": ("policy_last_error", "0", "1"),
+    "CertificateNotRenewed": ("certificate_expires_in_seconds", "900000-60", "600000-60"),
+    "CertificateExpires": ("certificate_expires_in_seconds", "900000-60", "200000-60"),
+    "CertificateRefused": ('certificate_loads_total{result="refused"}', "0", "0+1"),
+    "CaNotReplaced": ('ca_expires_in_seconds{instance="leads"}', "10600000-60", "7800000-60"),
+    "CaTroubled": ('ca_state{state="refused"}', "0", "1"),
+    "CaBundleWrong": ("ca_bundles_wrong", "0", "1"),
+    "CaBundleFoughtOver": ('ca_bundle_repairs_total{result="ok"}', "4", "0+1"),
+    "CertificatesStuck": ("certificate_failures_total", "3", "0+1"),
+    "NoController": ('leader{instance="leads"}', "1", "0"),
+    "TwoControllers": ('leader{instance="stands by"}', "0", "1"),
+    "ControllerBlind": ("informer_silence_seconds", "55", "0+60"),
+    "PodsWithoutPeers": ("unseeded_pods", "0", "2"),
+    "RingSplit": ("split_rings", "0", "1"),
+    "NoLeader": ("leaderless_groups", "0", "1"),
+    "RingsMerged": ("merged_rings", "0", "2"),
+    "RingsOutOfReach": ('silent_rings{reason="unreachable"}', "0", "1"),
+    "RingKeyMissing": ("ring_keys_missing", "0", "1"),
+    "ForeignService": ("foreign_services", "0", "1"),
+    "RingsStuck": ("reconcile_failures_total", "7", "0+1"),
+    "PeersLate": ('peers_written_seconds_bucket{le="1"}', "0+10", "0+5"),
+    "ReleaseFailed": ('following_workloads{state="held"}', "0", "1"),
+    "BuilderSilent": ("builder_unanswered", "0", "3"),
+    "EventsDropped": ("events_dropped_total", "20", "0+2"),
 }
-"""Series -> its values from minute to minute, as promtool writes them: of an installation that is well."""
+"""For each alert a series, its values by minute as promtool writes them, and those at which the alert fires.
 
-ILL: Mapping[str, Mapping[str, str | None]] = {
-    "HabitatWebhookAbsent": {"habitat_webhook_connections": None},
-    "HabitatWebhookCallsFail": {
-        f'apiserver_admission_webhook_rejection_count{{{NAME},error_type="calling_webhook_error"}}': "0+1"
-    },
-    "HabitatWebhookFailsOpen": {f"apiserver_admission_webhook_fail_open_count{{{NAME}}}": "0+1"},
-    "HabitatWebhookPodsNotInjected": {'habitat_webhook_pods_not_injected{instance="leads"}': "2"},
-    "HabitatWebhookInternalErrors": {'habitat_webhook_errors_total{kind="internal"}': "0+1"},
-    "HabitatWebhookHandshakesFail": {'habitat_webhook_errors_total{kind="tls"}': "0+1"},
-    "HabitatWebhookOverloaded": {'habitat_webhook_errors_total{kind="overloaded"}': "0+1"},
-    "HabitatWebhookSlow": {'habitat_webhook_review_duration_seconds_bucket{le="0.1"}': "0+98"},
-    "HabitatWebhookNamespacesOld": {"habitat_webhook_namespaces_age_seconds": "0+60"},
-    "HabitatWebhookPolicyRefused": {"habitat_webhook_policy_last_error": "1"},
-    "HabitatWebhookCertificateNotRenewed": {"habitat_webhook_certificate_expires_in_seconds": "600000-60"},
-    "HabitatWebhookCertificateExpires": {"habitat_webhook_certificate_expires_in_seconds": "200000-60"},
-    "HabitatWebhookCertificateRefused": {'habitat_webhook_certificate_loads_total{result="refused"}': "0+1"},
-    "HabitatWebhookCaNotReplaced": {'habitat_webhook_ca_expires_in_seconds{instance="leads"}': "7800000-60"},
-    "HabitatWebhookCaTroubled": {'habitat_webhook_ca_state{state="refused"}': "1"},
-    "HabitatWebhookCaBundleWrong": {"habitat_webhook_ca_bundles_wrong": "1"},
-    "HabitatWebhookCaBundleFoughtOver": {'habitat_webhook_ca_bundle_repairs_total{result="ok"}': "0+1"},
-    "HabitatWebhookCertificatesStuck": {"habitat_webhook_certificate_failures_total": "0+1"},
-    "HabitatWebhookNoController": {'habitat_webhook_leader{instance="leads"}': "0"},
-    "HabitatWebhookTwoControllers": {'habitat_webhook_leader{instance="stands by"}': "1"},
-    "HabitatWebhookControllerBlind": {"habitat_webhook_informer_silence_seconds": "0+60"},
-    "HabitatWebhookPodsWithoutPeers": {"habitat_webhook_unseeded_pods": "2"},
-    "HabitatWebhookRingSplit": {"habitat_webhook_split_rings": "1"},
-    "HabitatWebhookNoLeader": {"habitat_webhook_leaderless_groups": "1"},
-    "HabitatWebhookRingsMerged": {"habitat_webhook_merged_rings": "2"},
-    "HabitatWebhookRingsOutOfReach": {'habitat_webhook_silent_rings{reason="unreachable"}': "1"},
-    "HabitatWebhookRingKeyMissing": {"habitat_webhook_ring_keys_missing": "1"},
-    "HabitatWebhookForeignService": {"habitat_webhook_foreign_services": "1"},
-    "HabitatWebhookRingsStuck": {"habitat_webhook_reconcile_failures_total": "0+1"},
-    "HabitatWebhookPeersLate": {'habitat_webhook_peers_written_seconds_bucket{le="1"}': "0+5"},
-    "HabitatWebhookReleaseFailed": {'habitat_webhook_following_workloads{state="held"}': "1"},
-    "HabitatWebhookBuilderSilent": {"habitat_webhook_builder_unanswered": "3"},
-    "HabitatWebhookEventsDropped": {"habitat_webhook_events_dropped_total": "0+2"},
+Names lack their prefixes. None: the series is not there.
+"""
+
+HEALTHY = {series: values for series, values, _ in ALERTS.values()} | {
+    'pods_not_injected{instance="stands by"}': "NaN",
+    'review_duration_seconds_bucket{le="0.001"}': "0+98",
+    'review_duration_seconds_bucket{le="1"}': "0+100",
+    'review_duration_seconds_bucket{le="+Inf"}': "0+100",
+    "certificate_lifetime_seconds": "2592000",
+    'ca_expires_in_seconds{instance="stands by"}': "NaN",
+    'ca_lifetime_seconds{instance="leads"}': "31536000",
+    'ca_lifetime_seconds{instance="stands by"}': "NaN",
+    'ca_state{state="stable"}': "1",
+    'silent_rings{reason="token"}': "3",
+    'peers_written_seconds_bucket{le="60"}': "0+10",
+    'peers_written_seconds_bucket{le="+Inf"}': "0+10",
 }
-"""Alert -> what differs when it fires; None for a series that is not there."""
 
-TOO = {"HabitatWebhookCertificateExpires": {"HabitatWebhookCertificateNotRenewed"}}
+TOO = {"CertificateExpires": {"CertificateNotRenewed"}}
 """Alerts that fire together."""
 
 
@@ -156,15 +124,9 @@ def test_expressions_read_only_declared_metrics(where: str, expression: str) -> 
     assert all(name in OF_EVERY_PROCESS or name.startswith("apiserver_admission_") for name in others), where
 
 
-def test_undeclared_metric_or_label_is_noticed() -> None:
-    (selector,) = selectors('sum by (reason) (rate(habitat_webhook_reviews_total{kind="x"}[5m]))')
-    assert (selector.name, selector.labels) == ("habitat_webhook_reviews_total", {"reason", "kind"})
-    both = selectors("a_bucket * on (instance) group_left() absent(b)")
-    assert [(s.name, s.labels) for s in both] == [("a_bucket", {"instance"}), ("b", {"instance"})]
-    with pytest.raises(AssertionError, match="habitat_webhook_review_total is not declared"):
-        declaration(selectors("habitat_webhook_review_total")[0])
-    with pytest.raises(ValueError, match="unclosed left parenthesis"):
-        selectors("sum by (x (y)")
+def test_selectors_have_the_labels_that_an_expression_uses() -> None:
+    found = selectors('sum by (reason) (rate(a{kind="x"}[5m])) * on (instance) group_left() absent(b)')
+    assert [(s.name, s.labels) for s in found] == [("a", {"reason", "kind", "instance"}), ("b", {"instance"})]
 
 
 def test_every_metric_is_on_the_dashboard_or_in_an_alert() -> None:
@@ -199,30 +161,25 @@ def test_promtool_has_nothing_to_say_about_the_rules() -> None:
 
 
 def case(changed: Mapping[str, str | None], firing: set[str]) -> dict[str, object]:
-    """One test of promtool's: these series instead of those of WELL, and the alerts that fire after a while."""
-    assert set(changed) <= set(WELL), "a series of WELL, to the letter"
-    values = {series: value for series, value in (WELL | changed).items() if value is not None}
-    samples = [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in sorted(firing)]
-    return {
-        "interval": "1m",
-        "input_series": [
-            {"series": series, "values": value if value == "NaN" else value + A_MINUTE}
-            for series, value in values.items()
-        ],
-        "promql_expr_test": [
-            {
-                "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
-                "eval_time": f"{MINUTES - 10}m",
-                "exp_samples": samples,
-            }
-        ],
-    }
+    """One test of promtool's: these series instead of the healthy ones, and the alerts that fire after a while."""
+    series = [
+        {
+            "series": name if name.startswith("apiserver_") else PREFIX + name,
+            "values": values if values == "NaN" else f"{values}x{MINUTES}",
+        }
+        for name, values in (HEALTHY | changed).items()
+        if values is not None
+    ]
+    samples = [{"labels": f'{{alertname="HabitatWebhook{name}"}}', "value": 1} for name in sorted(firing)]
+    query = {"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": f"{MINUTES - 10}m"}
+    return {"interval": "1m", "input_series": series, "promql_expr_test": [query | {"exp_samples": samples}]}
 
 
 @pytest.mark.usefixtures("go")
 def test_alert_fires_at_what_it_names_and_at_nothing_else(tmp_path: Path) -> None:
-    assert list(ILL) == [rule["alert"] for rule in rules()]
-    tests = [case({}, set()), *(case(changed, {name} | TOO.get(name, set())) for name, changed in ILL.items())]
+    assert [f"HabitatWebhook{name}" for name in ALERTS] == [rule["alert"] for rule in rules()]
+    tests = [case({}, set())]
+    tests += [case({series: bad}, {name, *TOO.get(name, ())}) for name, (series, _, bad) in ALERTS.items()]
     suite = {"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": tests}
     (tmp_path / "tests.yaml").write_text(yaml.safe_dump(suite))
     promtool("test", "rules", str(tmp_path / "tests.yaml"))

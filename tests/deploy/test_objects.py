@@ -59,11 +59,8 @@ def test_pod_security_restricted_takes_the_pods(cluster: Cluster, strict: str, n
         status, answer = cluster.request("POST", f"/api/v1/namespaces/{strict}/pods?dryRun=All", pod)
         if name == "host-network" and pod["metadata"]["name"] == "habitat-webhook":
             # All that it minds is what was asked for; the rendered Namespace is labelled privileged for it.
-            assert status == 403
-            assert (
-                'violates PodSecurity "restricted:latest": host namespaces (hostNetwork=true), hostPort'
-                in answer["message"]
-            )
+            why = 'violates PodSecurity "restricted:latest": host namespaces (hostNetwork=true), hostPort'
+            assert (status, why in answer["message"]) == (403, True)
         else:
             assert status == 201, answer
 

@@ -12,33 +12,25 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.deploy.chart import CHART, NAMESPACE, HelmError, cases, helm, template
+from tests.deploy.chart import CHART, CONTROLLER, NAMESPACE, SERVE, cases, container, helm, images, made, pods
 from tests.support.manifests import Document, named, parse
 
 pytestmark = pytest.mark.usefixtures("programs")
 
-ROLES = {"serve": "habitat-webhook", "controller": "habitat-webhook-controller"}
+ROLES = {"serve": SERVE, "controller": CONTROLLER}
 
 
-def made(**values: Any) -> list[Document]:
-    """The objects that the chart renders. Each value is set by its path, with `_` for a dot."""
-    arguments = [f"--set-json={name.replace('_', '.')}={json.dumps(value)}" for name, value in values.items()]
-    return parse(template(*arguments))
-
-
-def pods(documents: list[Document]) -> list[Document]:
-    return [d["spec"]["template"]["spec"] for d in documents if d["kind"] == "Deployment"]
-
-
-@pytest.mark.parametrize("place", ["image_pullSecrets", "global_imagePullSecrets"])
-def test_pull_secrets_are_accepted_in_both_spellings_and_places(place: str) -> None:
-    documents = made(**{place: ["123", {"name": "456"}]})
-    assert [pod["imagePullSecrets"] for pod in pods(documents)] == [[{"name": "123"}, {"name": "456"}]] * 2
-
-
-def test_pull_secrets_of_both_places_are_used_once_each() -> None:
-    documents = made(image_pullSecrets=["own", "all"], global_imagePullSecrets=[{"name": "all"}])
-    assert [pod["imagePullSecrets"] for pod in pods(documents)] == [[{"name": "all"}, {"name": "own"}]] * 2
+@pytest.mark.parametrize(
+    "values",
+    [
+        {"image_pullSecrets": ["123", {"name": "456"}]},
+        {"global_imagePullSecrets": ["123", {"name": "456"}]},
+        {"image_pullSecrets": ["456", "123"], "global_imagePullSecrets": [{"name": "123"}]},
+    ],
+)
+def test_pull_secrets_of_both_spellings_and_places_are_used_once_each(values: dict[str, Any]) -> None:
+    secrets = [pod["imagePullSecrets"] for pod in pods(made(**values)).values()]
+    assert secrets == [[{"name": "123"}, {"name": "456"}]] * 2
 
 
 @pytest.mark.parametrize("registry", ["mirror.example.com", "mirror.example.com:5000/docker/"])
@@ -53,8 +45,7 @@ def test_pull_secrets_of_both_places_are_used_once_each() -> None:
 )
 def test_global_registry_is_for_names_without_a_registry(registry: str, repository: str, expected: str) -> None:
     documents = made(global_imageRegistry=registry, image_repository=repository, image_tag="1")
-    image = expected.format(registry.rstrip("/"))
-    assert [pod["containers"][0]["image"] for pod in pods(documents)] == [image] * 2
+    assert images(documents) == [expected.format(registry.rstrip("/"))] * 2
 
 
 @pytest.mark.parametrize("role", ROLES)
@@ -66,7 +57,7 @@ def test_service_account_can_have_another_name_everywhere(role: str) -> None:
 
     def accounts(documents: list[Document]) -> list[str]:
         subjects = [s["name"] for d in documents for s in d.get("subjects", ())]
-        used = [pod["serviceAccountName"] for pod in pods(documents)]
+        used = [pod["serviceAccountName"] for pod in pods(documents).values()]
         own = [d["metadata"]["name"] for d in documents if d["kind"] == "ServiceAccount"]
         limited = re.findall(rf"system:serviceaccount:{NAMESPACE}:([\w-]+)'", json.dumps(documents))
         within = re.findall(r"request\.namespace \+ ':([\w-]+)'", json.dumps(documents))
@@ -82,16 +73,8 @@ def test_service_account_can_have_annotations_or_be_the_users_own(role: str) -> 
     account = named(made(**{f"{role}_serviceAccount_annotations": cloud}), "ServiceAccount", name)
     assert account["metadata"]["annotations"] == cloud
     without = made(**{f"{role}_serviceAccount_create": False})
-    assert [d["metadata"]["name"] for d in without if d["kind"] == "ServiceAccount"] == [
-        other for other in reversed(ROLES.values()) if other != name
-    ]
-    assert named(without, "Deployment", name)["spec"]["template"]["spec"]["serviceAccountName"] == name
-
-
-def test_two_roles_cannot_share_an_account() -> None:
-    """The controller's permissions are many, and the admission policies know it by its account."""
-    with pytest.raises(HelmError, match="the same ServiceAccount, habitat-webhook: "):
-        made(controller_serviceAccount_name="habitat-webhook")
+    assert {d["metadata"]["name"] for d in without if d["kind"] == "ServiceAccount"} == {SERVE, CONTROLLER} - {name}
+    assert pods(without)[name]["serviceAccountName"] == name
 
 
 CASES = [{}, *(yaml.safe_load(case.values.read_text()) for case in cases())]
@@ -103,34 +86,25 @@ EVERYWHERE = {"commonAnnotations": COMMON, "fullnameOverride": "hab", "namespace
 @pytest.mark.parametrize("values", CASES)
 def test_common_annotations_are_on_every_object_and_on_pods(values: dict[str, Any]) -> None:
     documents = made(**values, **EVERYWHERE)
-    for metadata in [d["metadata"] for d in documents] + [
-        d["spec"]["template"]["metadata"] for d in documents if d["kind"] == "Deployment"
-    ]:
+    templates = [d["spec"]["template"] for d in documents if d["kind"] == "Deployment"]
+    for metadata in (d["metadata"] for d in documents + templates):
         assert COMMON.items() <= metadata["annotations"].items(), metadata
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_annotations_of_a_deployment_are_on_it_alone_and_override_common_ones(role: str) -> None:
-    documents = made(**{f"{role}_deploymentAnnotations": {"a": "own"}}, commonAnnotations={"a": "common"})
-    found = {d["metadata"]["name"] for d in documents if d["metadata"]["annotations"] == {"a": "own"}}
-    assert found == {ROLES[role]}
-    assert len([d for d in documents if d["metadata"]["annotations"] == {"a": "own"}]) == 1
-
-
-MAPS_AND_LISTS = [
-    "global_imagePullSecrets",
-    "image_pullSecrets",
-    "commonLabels",
-    "commonAnnotations",
-    "admission_annotations",
-    "admission_labels",
-    *(f"{role}_{name}" for role in ROLES for name in ("podLabels", "podAnnotations", "deploymentAnnotations", "env")),
-]
+def test_role_takes_variables_and_annotations_that_override_common_ones(role: str) -> None:
+    own = {f"{role}_deploymentAnnotations": {"a": "own"}, f"{role}_env": {"HTTPS_PROXY": "http://proxy:3128"}}
+    documents = made(**own, commonAnnotations={"a": "common"})
+    assert [d["metadata"]["name"] for d in documents if d["metadata"]["annotations"] == {"a": "own"}] == [ROLES[role]]
+    assert container(documents, ROLES[role])["env"] == [{"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
 
 
 def test_null_is_as_good_as_empty() -> None:
     """Helm passes it on, for example from a file with `podAnnotations:` and nothing behind it."""
-    assert made(**dict.fromkeys(MAPS_AND_LISTS)) == made()
+    names = ["global_imagePullSecrets", "image_pullSecrets", "commonLabels", "commonAnnotations"]
+    names += ["admission_annotations", "admission_labels"]
+    names += [f"{r}_{name}" for r in ROLES for name in ("podLabels", "podAnnotations", "deploymentAnnotations", "env")]
+    assert made(**dict.fromkeys(names)) == made()
 
 
 @pytest.mark.parametrize("role", ROLES)
@@ -152,18 +126,6 @@ def test_disruption_budget_can_be_changed(role: str, budget: dict[str, Any], exp
         if (d["kind"], d["metadata"]["name"]) == ("PodDisruptionBudget", ROLES[role])
     ]
     assert found == ([] if expected is None else [expected])
-
-
-def test_disruption_budget_with_both_limits_is_refused() -> None:
-    with pytest.raises(HelmError, match="Kubernetes allows one of them"):
-        made(serve_podDisruptionBudget={"minAvailable": 1, "maxUnavailable": 1})
-
-
-@pytest.mark.parametrize("role", ROLES)
-def test_both_roles_take_variables(role: str) -> None:
-    documents = made(**{f"{role}_env": {"HTTPS_PROXY": "http://proxy:3128"}})
-    [container] = named(documents, "Deployment", ROLES[role])["spec"]["template"]["spec"]["containers"]
-    assert container["env"] == [{"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
 
 
 KEPT = {"habitat-webhook-ca", "habitat-webhook-tls", "habitat-webhook-ring-keys", "habitat-webhook-controller"}
@@ -205,34 +167,22 @@ def test_names_can_begin_otherwise_and_still_fit_together(values: dict[str, Any]
 
 
 def test_extra_objects_can_be_maps_or_text_with_templates() -> None:
-    name = '{{ include "habitat-webhook.fullname" . }}-extra'
-    extra = {
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": {"name": name},
-        "data": {"in": "{{ .Release.Namespace }}"},
-    }
+    metadata = {"name": '{{ include "habitat-webhook.fullname" . }}-extra'}
+    extra = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"in": "{{ .Release.Namespace }}"}}
     found = made(extraObjects=[extra, yaml.safe_dump({**extra, "kind": "Secret"})])
     for kind in ("ConfigMap", "Secret"):
         assert named(found, kind, "habitat-webhook-extra")["data"] == {"in": NAMESPACE}
 
 
-@pytest.fixture
-def parent(tmp_path: Path) -> Iterator[Path]:
-    """A chart that has this one as a dependency, as platform teams install it."""
+@pytest.mark.parametrize("own", [{}, {"enabled": True}, {"enabled": False}])
+def test_parent_chart_can_turn_it_on_and_off(tmp_path: Path, own: dict[str, bool]) -> None:
+    """As a dependency, as platform teams install it."""
     dependency = {"name": "habitat-webhook", "version": "*-0", "condition": "habitat-webhook.enabled"}
     chart = {"apiVersion": "v2", "name": "platform", "version": "1.0.0", "dependencies": [dependency]}
+    values = {"global": {"imageRegistry": "mirror.example.com", "region": "north"}, "habitat-webhook": own}
     (tmp_path / "Chart.yaml").write_text(yaml.safe_dump(chart))
+    (tmp_path / "values.yaml").write_text(yaml.safe_dump(values))
     shutil.copytree(CHART, tmp_path / "charts" / "habitat-webhook")
-    return tmp_path
-
-
-@pytest.mark.parametrize("enabled", [None, True, False])
-def test_parent_chart_can_turn_it_on_and_off(parent: Path, enabled: bool | None) -> None:
-    values = {"global": {"imageRegistry": "mirror.example.com", "region": "north"}, "habitat-webhook": {}}
-    if enabled is not None:
-        values["habitat-webhook"]["enabled"] = enabled
-    (parent / "values.yaml").write_text(yaml.safe_dump(values))
-    documents = parse(helm("template", "platform", str(parent), "-n", NAMESPACE))
-    images = {pod["containers"][0]["image"].partition(":")[0] for pod in pods(documents)}
-    assert images == (set() if enabled is False else {"mirror.example.com/habitat-webhook"})
+    documents = parse(helm("template", "platform", str(tmp_path), "-n", NAMESPACE))
+    names = {image.partition(":")[0] for image in images(documents)}
+    assert names == ({"mirror.example.com/habitat-webhook"} if own.get("enabled", True) else set())

@@ -10,12 +10,11 @@ import zipfile
 from pathlib import Path
 
 import pytest
-import yaml
 
 from deploy import release
 from tests.controlplane.programs import ensure_program
-from tests.deploy.chart import helm
-from tests.support.manifests import Document, install
+from tests.deploy.chart import helm, images, pods
+from tests.support.manifests import install, parse
 from webhook import REPOSITORY, __version__
 
 IMAGE = "ghcr.io/acme/habitat-webhook@sha256:" + "0123456789abcdef" * 4
@@ -105,11 +104,10 @@ CHANGES = """\
 
 
 def test_install_yaml_has_the_released_image(released: Path) -> None:
-    documents = list(yaml.safe_load_all((released / "install.yaml").read_text()))
+    documents = parse((released / "install.yaml").read_text())
     assert images(documents) == [IMAGE, IMAGE]
-    for document in documents:
-        if document["kind"] == "Deployment":
-            document["spec"]["template"]["spec"]["containers"][0]["image"] = f"habitat-webhook:{VERSION}"
+    for pod in pods(documents).values():
+        pod["containers"][0]["image"] = f"habitat-webhook:{VERSION}"
     assert documents == install()
 
 
@@ -132,12 +130,9 @@ DIGEST = "sha256:" + "f" * 64
         (f"global.imageRegistry=mirror.example.com,image.repository={OWN}", f"{OWN}:{VERSION}"),
     ],
 )
-def test_released_chart_has_the_released_image_unless_the_user_names_another(
-    released: Path, values: str, image: str
-) -> None:
+def test_released_chart_has_the_released_image_by_default(released: Path, values: str, image: str) -> None:
     chart = str(released / f"habitat-webhook-{VERSION}.tgz")
-    documents = list(yaml.safe_load_all(helm("template", "habitat-webhook", chart, "--set", values)))
-    assert images(documents) == [image, image]
+    assert images(parse(helm("template", "habitat-webhook", chart, "--set", values))) == [image, image]
 
 
 def test_released_chart_has_a_readme_that_works_outside_of_the_repository(released: Path) -> None:
@@ -152,9 +147,8 @@ def test_notes_suit_new_and_existing_installations(released: Path) -> None:
     notes = (released / "notes.md").read_text()
     assert f"helm install habitat-webhook oci://ghcr.io/acme/charts/habitat-webhook --version {VERSION} " in notes
     assert "kubectl apply" not in notes
-    assert (
-        f"To upgrade, follow [Upgrade, roll back, or uninstall]({SOURCE}/blob/main/docs/upgrade-uninstall.md)" in notes
-    )
+    page = f"{SOURCE}/blob/main/docs/upgrade-uninstall.md"
+    assert f"To upgrade, follow [Upgrade, roll back, or uninstall]({page})" in notes
     assert "[cosign](https://docs.sigstore.dev/) 3 or newer" in notes
     [wheel] = released.glob("*.whl")
     assert f"$ pipx install {SOURCE}/releases/download/v{VERSION}/{wheel.name}\n" in notes
@@ -179,37 +173,19 @@ def test_wheel_installs_the_command_line_alone(released: Path, tmp_path: Path) -
     with zipfile.ZipFile(wheel) as archive:
         names = archive.namelist()
         [metadata] = [archive.read(name).decode() for name in names if name.endswith("/METADATA")]
-    assert {name.partition("/")[0] for name in names} == {
-        "webhook",
-        "certs",
-        f"{wheel.name.rsplit('-', 3)[0]}.dist-info",
-    }
+    folders = {name.partition("/")[0] for name in names}
+    assert folders == {"webhook", "certs", f"{wheel.name.rsplit('-', 3)[0]}.dist-info"}
     header, _, readme = metadata.partition("\n\n")
-    for field in (
-        "Project-URL: Documentation, ",
-        "Classifier: ",
-        "License-Expression: ",
-        "Description-Content-Type: text/m",
-    ):
-        assert field in header
+    fields = ("Project-URL: Documentation, ", "Classifier: ", "License-Expression: ", "Content-Type: text/m")
+    assert [field for field in fields if field not in header] == []
     assert readme.startswith("# habitat-webhook\n")
     assert "mermaid" not in readme
     assert relative_links(readme) == []
     subprocess.run([sys.executable, "-m", "pip", "install", "-q", "--no-deps", "--target", tmp_path, wheel], check=True)
-    said = subprocess.run(
-        [sys.executable, "-P", tmp_path / "bin" / "habitat-webhook", "version", "--client"],
-        capture_output=True,
-        text=True,
-        cwd=tmp_path,
-        env={"PYTHONPATH": str(tmp_path)},
-    )
+    command = [sys.executable, "-P", tmp_path / "bin" / "habitat-webhook", "version", "--client"]
+    said = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path, env={"PYTHONPATH": str(tmp_path)})
     assert said.stdout.startswith(f"client: {__version__}\ncommit: "), said.stderr
 
 
 def relative_links(markdown: str) -> list[str]:
     return [target for target in re.findall(r"\]\(([^)]+)\)", markdown) if not target.startswith(("https://", "#"))]
-
-
-def images(documents: list[Document]) -> list[str]:
-    pods = [d["spec"]["template"]["spec"] for d in documents if d["kind"] == "Deployment"]
-    return [container["image"] for pod in pods for container in pod["containers"]]
