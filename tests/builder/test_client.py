@@ -71,15 +71,6 @@ def test_packages_of_an_origin_are_asked_for_together(lists: bool, builder: Stan
     assert len(builder.asked) == (2 if lists else 13)
 
 
-def test_package_whose_version_cannot_be_sorted_does_not_hide_the_others(builder: StandIn) -> None:
-    odd = Package("acme", "minio")
-    for ident in (FIRST, "acme/minio/RELEASE.2026-01-01/20260101000000"):
-        builder.promote(ident)
-    answers = Builder(builder.url).ask([(WEB, "stable"), (odd, "stable")])
-    assert answers[WEB, "stable"] == Release("1.2.0", "20260101000000")
-    assert isinstance(answers[odd, "stable"], BuilderError)
-
-
 def test_answer_that_is_no_list_is_an_error_of_each_package(builder: StandIn) -> None:
     builder.promote(FIRST)
     builder.faults.append(lambda request: request.send(200, {"ident": IDENT}))

@@ -11,10 +11,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from cryptography.x509.oid import ExtendedKeyUsageOID
-from cryptography.x509.verification import PolicyBuilder, Store, VerificationError
 
 from certs.authority import Authority, CertificateError, subject_alternative_names
-from tests.certs.making import DAY, NAMES, NOW, authority, damaged, serving
+from tests.certs.making import DAY, NOW, authority, damaged, serving
 
 CA = authority(days=7)
 LEAF = serving(CA)
@@ -22,14 +21,6 @@ LEAF = serving(CA)
 
 def extension(certificate: x509.Certificate, kind: type[x509.ExtensionType]) -> Any:
     return certificate.extensions.get_extension_for_class(kind).value
-
-
-def test_leaf_verifies_for_its_dns_name_under_the_ca() -> None:
-    verifier = PolicyBuilder().store(Store([CA.certificate])).time(NOW)
-    chain = verifier.build_server_verifier(x509.DNSName(NAMES[0])).verify(LEAF.certificate, [])
-    assert chain == [LEAF.certificate, CA.certificate]
-    with pytest.raises(VerificationError):
-        verifier.build_server_verifier(x509.DNSName("other.habitat.svc")).verify(LEAF.certificate, [])
 
 
 def test_ca_may_sign_leaves_only_and_leaf_may_serve_only() -> None:

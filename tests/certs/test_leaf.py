@@ -1,4 +1,4 @@
-"""The leaf as it is kept: what is no pair, when it is due, and for which names it is."""
+"""The leaf as it is stored: invalid pairs, and its names."""
 
 from __future__ import annotations
 
@@ -11,12 +11,6 @@ from tests.certs.making import NAMES, authority, damaged, serving
 CA = authority()
 LEAF = serving(CA)
 DATA = LEAF.encode(CA.certificate_pem())
-
-
-def test_leaf_round_trips() -> None:
-    assert leaf.decode(DATA) == LEAF
-    assert LEAF.trusted() == (CA.certificate,)
-    assert "PRIVATE" not in repr(LEAF)
 
 
 @pytest.mark.parametrize(

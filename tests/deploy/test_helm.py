@@ -1,4 +1,4 @@
-"""The chart by Helm on a real API server: installed, upgraded, rolled back, and gone without a trace."""
+"""The chart by Helm on a real API server: installed, upgraded, rolled back, and removed completely."""
 
 from __future__ import annotations
 

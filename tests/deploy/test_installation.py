@@ -1,4 +1,4 @@
-"""The installation on a real API server: by kubectl and by kustomize, again over itself, and gone without a trace.
+"""The installation on a real API server: by kubectl and by kustomize, again over itself, and removed completely.
 
 Kubelets are simulated, so that no container runs: that the image starts under this security context is seen on a real
 node (tests/node).
@@ -92,7 +92,7 @@ AGAIN = {
 def as_it_is(place: Installed) -> list[Document]:
     """Every object of deploy/install.yaml, without what the API server and controllers keep in it.
 
-    kubectl's own words do not tell: it says "configured" of a list that it sends again as it was.
+    kubectl's output does not show changes: it says "configured" of a list that it sends again as it was.
     """
     found = place.cluster.get("-f", str(INSTALL))["items"]
     kept = ("name", "namespace", "labels")

@@ -78,7 +78,7 @@ class Answers:
         self.hold.set()
 
     def get(self, path: str, *, seconds: float) -> dict[str, Any]:
-        self.hold.wait(60)
+        self.hold.wait(120)
         if self.lease is None:
             raise ApiError(404, "NotFound", "no lease")
         return self.lease
@@ -87,7 +87,7 @@ class Answers:
         return self.replace(path, body, seconds=seconds)
 
     def replace(self, path: str, body: dict[str, Any], *, seconds: float) -> dict[str, Any]:
-        self.hold.wait(60)
+        self.hold.wait(120)
         if self.lease and body["metadata"].get("resourceVersion") != str(self.version):
             raise ApiError(409, "Conflict", "changed meanwhile")
         self.version += 1

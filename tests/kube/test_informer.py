@@ -256,6 +256,10 @@ def test_store_can_be_read_while_it_changes(log: KeptLog) -> None:
     assert "shop/n1" not in informer.store
 
 
+def test_informer_can_be_stopped_without_a_start(log: KeptLog) -> None:
+    Informer(Scripted([], []), "/api/v1/pods", project, print, name="x", log=log).stop()
+
+
 # on the real API server
 
 

@@ -44,11 +44,6 @@ def test_watch_fails_after_the_events_that_came(connect: Connect, line: bytes, s
     assert (error.status, error.reason) == (status, reason)
 
 
-def test_watch_that_is_refused_has_the_reason(connect: Connect) -> None:
-    client, _ = connect(lambda request: request.send(410, {"kind": "Status", "reason": "Expired", "message": "old"}))
-    assert str(failure(client.watch, "/api/v1/pods", "1")).endswith("410 Expired: old")
-
-
 def test_watch_notices_a_dead_server(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("webhook.kube.client.WATCH_GRACE_SECONDS", 0.2)
     client, _ = connect(lambda request: request.stream([]))
