@@ -12,9 +12,11 @@ from tests.standin.nodes import SupervisorNodes
 from tests.support.controller_rights import FENCE, shipped, with_loopback
 from tests.support.manifests import as_text
 
+Simulated = tuple[Installation, SupervisorNodes]
+
 
 @contextlib.contextmanager
-def simulated(directory: Path) -> Iterator[tuple[Installation, SupervisorNodes]]:
+def simulated(directory: Path) -> Iterator[Simulated]:
     """directory: an empty folder."""
     with installed(directory, nodes=0) as rings:
         rings.cluster.apply(as_text(with_loopback(shipped(FENCE))))

@@ -1,32 +1,26 @@
-"""The network between stand-ins: they are in one process, so that a message from one to another is a call."""
+"""The network, the addresses and the clock of stand-ins. Linux lets any user bind all of 127.0.0.0/8."""
 
 from __future__ import annotations
 
 import asyncio
+import random
+import socket
 from collections.abc import Callable
+from itertools import count
 from random import Random
 from typing import Any
 
 from tests.kubelet.loop import Loop
 from tests.supervisor.running.clock import Clock
-from tests.supervisor.running.cuts import Cuts
-from tests.supervisor.running.supervisor import Supervisor
+from tests.supervisor.running.network import Network
 
 
-class Network:
-    """Who hears whom (tests.supervisor.running.gossip.Network). To use on the loop's thread."""
+class LoopNetwork(Network):
+    """To use on the loop's thread."""
 
     def __init__(self, loop: Loop) -> None:
+        super().__init__()
         self.loop, self.clock, self.random = loop, WallClock(loop.loop), Random()
-        self.cuts = Cuts()
-        self._there: dict[str, Supervisor] = {}
-
-    def attach(self, supervisor: Supervisor) -> None:
-        self._there[supervisor.address] = supervisor
-
-    def reach(self, sender: str, address: str) -> Supervisor | None:
-        found = self._there.get(address)
-        return found if found is not None and found.running and not self.cuts.between(sender, address) else None
 
 
 class WallClock(Clock):
@@ -52,5 +46,40 @@ class WallClock(Clock):
     def after(self, seconds: float, call: Callable[..., None], *arguments: Any) -> None:
         self._loop.call_later(seconds, call, *arguments)
 
-    def run_until(self, time: float) -> None:
-        raise RuntimeError("real time passes by itself")
+
+_LAST = "255.254"
+
+
+class LoopbackAddresses:
+    """A block 127.N.0.0/16 that no other test run on this machine has.
+
+    Addresses are handed out in turn, as a CNI plug-in does, so that one is not used again soon.
+    """
+
+    def __init__(self) -> None:
+        self._claim, self.block = _claimed()
+        self._next = count(1)
+
+    def take(self) -> str:
+        """An address that has never been used."""
+        number = next(self._next)
+        return f"{self.block}.{number // 250}.{number % 250 + 1}"
+
+    def release(self, address: str) -> None:
+        """Nothing to do: there are more than a run needs."""
+
+    def close(self) -> None:
+        self._claim.close()
+
+
+def _claimed() -> tuple[socket.socket, str]:
+    """A bound port of the block's last address says that it is taken, until the process ends."""
+    for number in random.sample(range(1, 255), 254):
+        claim = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        try:
+            claim.bind((f"127.{number}.{_LAST}", 9638))
+        except OSError:
+            claim.close()
+        else:
+            return claim, f"127.{number}"
+    raise AssertionError("every block of loopback addresses is in use: some test runs have not ended")

@@ -18,8 +18,7 @@ from tests.controller.rings.model.kubelet import FILE_SECONDS
 from tests.kubelet.api import KubeletClient
 from tests.kubelet.nodes import Nodes
 from tests.kubelet.pod import now
-from tests.standin.addresses import LoopbackAddresses
-from tests.standin.network import Network
+from tests.standin.network import LoopbackAddresses, LoopNetwork
 from tests.standin.pod import SupervisorPod
 from tests.standin.process import Process
 from tests.supervisor.startup import Exit, Foreign, Image, Running, World, probe_passes, start
@@ -49,7 +48,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
 
     def __init__(self, client: KubeletClient, count: int) -> None:
         super().__init__(client, count, addresses=LoopbackAddresses(), make=SupervisorPod)
-        self.network = Network(self._loop)
+        self.network = LoopNetwork(self._loop)
 
     # -- what a user sees and does ------------------------------------------------------------------------------------
     def pods(self, namespace: str, service: str = "") -> list[SupervisorPod]:
@@ -64,7 +63,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
     def cut(self, pods: Iterable[SupervisorPod], others: Iterable[SupervisorPod]) -> Iterator[None]:
         """Part two sets of pods from each other, in both directions. The controller still reaches all of them."""
         sides = ([pod.address for pod in side] for side in (pods, others))
-        join = self.call(self.network.cuts.cut, *sides)
+        join = self.call(self.network.cut, *sides)
         try:
             yield
         finally:

@@ -6,24 +6,17 @@ import asyncio
 import json
 from base64 import b64decode
 from collections.abc import Callable
-from typing import Any
+from http import HTTPStatus
 from uuid import uuid4
 
-from tests.standin.network import Network
-from tests.standin.ports import DroppedPort, Port
-from tests.standin.zmtp import frames
+from tests.standin.network import LoopNetwork
+from tests.standin.ports import DroppedPort, Port, frames
 from tests.supervisor.running.supervisor import START_SECONDS, Supervisor
 from tests.supervisor.startup import Request, Running, answer
 from tests.supervisor.startup.gateway import State
 
 GATEWAY, GOSSIP = 9631, 9638
 KILLED = 137
-REASONS = {200: "OK", 401: "Unauthorized", 404: "Not Found", 500: "Internal Server Error", 503: "Service Unavailable"}
-
-
-def material(key: str) -> bytes:
-    """Return the 32 bytes in the text of a ring key (docs/notes/supervisor.md#ring-keys)."""
-    return b64decode(key.split("\n")[3])
 
 
 class Process:
@@ -34,7 +27,14 @@ class Process:
     """
 
     def __init__(
-        self, network: Network, address: str, line: Running, *, hostname: str, file: Callable[[], str], blocked: bool
+        self,
+        network: LoopNetwork,
+        address: str,
+        line: Running,
+        *,
+        hostname: str,
+        file: Callable[[], str],
+        blocked: bool,
     ) -> None:
         loop = asyncio.get_running_loop()
         self.ended: asyncio.Future[int] = loop.create_future()
@@ -50,14 +50,14 @@ class Process:
             hostname=hostname,
             file=file if line.flags["peer-watch-file"] else None,
             peers=[host for host, _ in line.flags["peer"]] or None,
-            key=material(key) if key else None,
+            key=b64decode(key.split("\n")[3]) if key else None,
             group=f"{line.package}.{line.group}",
             leads=line.flags["topology"] == "leader",
             exited=self._end,
         )
         gateway = DroppedPort(address, GATEWAY) if blocked else Port(network.loop, address, GATEWAY, self._gateway)
         self._ports = [gateway, Port(network.loop, address, GOSSIP, self._gossip)]
-        network.attach(self.supervisor)
+        network.listening[address] = self.supervisor
         network.clock.after(START_SECONDS, self._open)
 
     def _open(self) -> None:
@@ -102,20 +102,13 @@ class Process:
         status = answer(self._line, Request(path, GATEWAY, method=method, headers=headers), self.state)
         if status is None:  # it does not listen yet
             return
-        body = json.dumps(self._content(path) if status not in (401, 404) else "").encode()
+        content = {"status": "OK" if self.state == "ok" else "UNKNOWN", "stdout": "", "stderr": ""}
+        if path in ("/butterfly", "/census", "/services"):
+            content = getattr(self.supervisor, path[1:])()
+        body = json.dumps(content if status not in (401, 404) else "").encode()
         writer.write(
-            f"HTTP/1.1 {status} {REASONS[status]}\r\nContent-Type: application/json\r\n"
+            f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nContent-Type: application/json\r\n"
             f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n".encode()
         )
         writer.write(body)
         await writer.drain()
-
-    def _content(self, path: str) -> Any:
-        contents: dict[str, Callable[[], Any]] = {
-            "/butterfly": self.supervisor.butterfly,
-            "/census": self.supervisor.census,
-            "/services": self.supervisor.services,
-        }
-        if path in contents:
-            return contents[path]()
-        return {"status": "OK" if self.state == "ok" else "UNKNOWN", "stdout": "", "stderr": ""}

@@ -6,6 +6,7 @@ import os
 import signal
 
 from tests.standin import trials
+from tests.standin.installation import Simulated
 from tests.standin.trials import Ring
 from tests.support.controller import ControllerProcess
 from webhook.inject.membership import LEADER_LABEL
@@ -16,10 +17,11 @@ def messages(controller: ControllerProcess) -> float:
 
 
 def test_leader_that_dies_while_its_controller_is_suspended_is_replaced_by_the_next_controller(
-    ring: Ring, healer: ControllerProcess
+    installation: Simulated, healer: ControllerProcess
 ) -> None:
-    rings = ring.rings
-    with rings.controller("second", "--gossip=managed") as second:
+    rings, nodes = installation
+    with rings.namespace() as namespace, rings.controller("second", "--gossip=managed") as second:
+        ring = Ring(rings, nodes, namespace, "redis")
         second.wait_ready()
         assert ring.start(3, topology="leader").well
         assert messages(second) == 0, "the one that stands by says nothing"

@@ -16,10 +16,11 @@ from typing import Any
 import pytest
 
 from tests.cli.running import run
-from tests.controller.rings.live.installation import Installation, deployment
+from tests.controller.rings.live.installation import deployment
 from tests.controller.rings.live.observing import ask, changes, heard, requests, version
 from tests.standin import trials
-from tests.standin.nodes import BLOCKED, SupervisorNodes
+from tests.standin.installation import Simulated
+from tests.standin.nodes import BLOCKED
 from tests.standin.trials import Ring
 from tests.support.controller import ControllerProcess
 from webhook.controller.rings.leaders import LEADER_COST, LEADS
@@ -164,8 +165,9 @@ Runs = Mapping[Trial, tuple[Ring, Future[None]]]
 
 
 @pytest.fixture(scope="module")
-def runs(rings: Installation, nodes: SupervisorNodes, healer: ControllerProcess) -> Iterator[Runs]:
+def runs(installation: Simulated, healer: ControllerProcess) -> Iterator[Runs]:
     """The ring and the outcome of each trial, once all have ended."""
+    rings, nodes = installation
     with contextlib.ExitStack() as stack:
         own = {trial: Ring(rings, nodes, stack.enter_context(rings.namespace()), "redis") for trial in TRIALS}
         with ThreadPoolExecutor(len(TRIALS)) as pool:

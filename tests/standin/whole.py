@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from tests.standin.pod import SupervisorPod
+from tests.supervisor.lab import leader
 from tests.supervisor.running.supervisor import Supervisor
 
 
@@ -22,8 +23,8 @@ def leaderless(members: Collection[Supervisor], *others: Supervisor) -> list[str
     """Return what is wrong when members do not follow one of them or of others. A group without leader has no
     elections.
     """
-    elections = [e["election"] for s in members for e in s.butterfly()["election"]["list"].values()]
-    leaders = {e["member_id"] if e["status"] == "Finished" else "nobody" for e in elections}
+    elections = [election for s in members for election in s.shown[1].values()]
+    leaders = {e.leader if e.finished else "nobody" for e in elections}
     if len(leaders) > 1 or not leaders <= {s.identity for s in (*members, *others)}:
         return [f"they do not follow one leader that lives, but {', '.join(sorted(leaders))}"]
     return []
@@ -32,11 +33,6 @@ def leaderless(members: Collection[Supervisor], *others: Supervisor) -> list[str
 def elected(pods: Sequence[SupervisorPod]) -> SupervisorPod | None:
     """Return the pod that a group has elected, by its own word."""
     for pod in pods:
-        if pod.process is None or pod.process.ended.done():
-            continue
-        supervisor = pod.process.supervisor
-        elections = supervisor.butterfly()["election"]["list"]  # without its group until it hears of the election
-        election = elections.get(supervisor.group, {}).get("election", {})
-        if election.get("member_id") == supervisor.identity and election["status"] == "Finished":
+        if pod.process and (supervisor := pod.process.supervisor).running and leader(supervisor) == supervisor.identity:
             return pod
     return None

@@ -5,12 +5,12 @@ See docs/notes/supervisor.md#peers.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from random import Random
 
 from tests.supervisor.running.clock import Clock
-from tests.supervisor.running.cuts import Cuts
 from tests.supervisor.running.gossip import ALIVE, ROUND_SECONDS
+from tests.supervisor.running.network import Network
 from tests.supervisor.running.supervisor import Supervisor
 from webhook.controller.rings.gossip.message import ElectionRumor, Health, MemberRumor, Rumor, frame
 
@@ -23,20 +23,15 @@ LOOK_SECONDS = 0.5
 """The same of whoever observed real ones, on a busy machine."""
 
 
-class Lab:
+class Lab(Network):
     """seed: of the phases of every loop, and of the moment at which the test goes on after `wait`."""
 
     def __init__(self, seed: int) -> None:
+        super().__init__()
         self.clock, self.random = Clock(), Random(seed)
         self.files: dict[str, str | None] = {}
         self.exits: dict[str, int] = {}
-        self.listening: dict[str, Supervisor] = {}
-        self.cuts = Cuts()
         self.starts = 0
-
-    def reach(self, sender: str, address: str) -> Supervisor | None:
-        found = self.listening.get(address)
-        return found if found is not None and found.running and not self.cuts.between(sender, address) else None
 
     def start(
         self, address: str, text: str | None = None, *, key: bytes | None = None, leads: bool = False
@@ -64,19 +59,19 @@ class Lab:
         self.wait(20)
         return ring
 
-    def write(self, address: str, text: str | None) -> None:
-        self.files[address] = text
+    def run(self, seconds: float) -> None:
+        self.clock.run_until(self.clock.now + seconds)
 
     def wait(self, seconds: float) -> None:
         """And a little, so that no two loops are in step with the test."""
-        self.clock.run_until(self.clock.now + seconds + self.random.uniform(0, 4))
+        self.run(seconds + self.random.uniform(0, 4))
 
     def when(self, holds: Callable[[], bool], within: float) -> float:
         """Seconds until it holds. Fails when it does not within that many."""
         began = self.clock.now
         while not holds():
             assert self.clock.now - began <= within, f"not within {within} s"
-            self.clock.run_until(self.clock.now + STEP)
+            self.run(STEP)
         return self.clock.now - began
 
     def tell(self, told: Supervisor, rumor: Rumor) -> None:
@@ -128,15 +123,11 @@ def whole(*ring: Supervisor) -> bool:
 
 
 def alive(member: Supervisor, incarnation: int = 0) -> MemberRumor:
-    return _rumor(member, Health.ALIVE, incarnation)
+    return MemberRumor(member.identity, member.address, incarnation, Health.ALIVE)
 
 
 def departed(member: Supervisor, incarnation: int = 0) -> MemberRumor:
-    return _rumor(member, Health.DEPARTED, incarnation)
-
-
-def _rumor(member: Supervisor, health: Health, incarnation: int) -> MemberRumor:
-    return MemberRumor(member.identity, member.address, incarnation, health)
+    return MemberRumor(member.identity, member.address, incarnation, Health.DEPARTED)
 
 
 def elected(leader: str, told: Supervisor, votes: Iterable[Supervisor], *, terms_ahead: int = 0) -> ElectionRumor:
@@ -145,7 +136,7 @@ def elected(leader: str, told: Supervisor, votes: Iterable[Supervisor], *, terms
     return ElectionRumor(leader, told.group, term, tuple(s.identity for s in votes))
 
 
-def agree(times: list[float], *observed: float, slack: float = ROUND_SECONDS) -> None:
+def agree(times: Sequence[float], *observed: float, slack: float = ROUND_SECONDS) -> None:
     """Check the model's times against those of a few real runs, which are exact to LOOK_SECONDS.
 
     Those must be possible in the model, and it must not leave them by more than `slack`.

@@ -7,26 +7,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.supervisor.lab import (
-    DEAD,
-    A,
-    B,
-    C,
-    D,
-    Lab,
-    health,
-    joined,
-    labs,
-    strangers,
-)
-from tests.supervisor.running.gossip import (
-    CONFIRM_SECONDS,
-    CONFIRMED,
-    DEPARTED,
-    EXPIRE_SECONDS,
-    ROUND_SECONDS,
-    SUSPECT,
-)
+from tests.supervisor.lab import DEAD, A, B, C, D, Lab, health, joined, labs, strangers
+from tests.supervisor.running.gossip import CONFIRM_SECONDS, CONFIRMED, DEPARTED, EXPIRE_SECONDS, ROUND_SECONDS, SUSPECT
 
 WORST_JOIN = 5.2
 """1 s poll, 1 s loop, 3.1 s round, and a look of the test."""
@@ -34,116 +16,118 @@ WORST_JOIN = 5.2
 ONE, OTHER = b"1" * 32, b"2" * 32
 
 
-class TestDeparture:
-    def test_after_sigterm_the_others_see_departed_within_two_seconds(self) -> None:
-        for lab in labs():
-            a, b, c = lab.ring(A, B, C, leads=False)
-            a.terminate()
-            lab.when(lambda a=a, b=b, c=c: health(a, b) == health(a, c) == DEPARTED, 2)
-
-    def test_after_sigkill_suspect_may_come_at_4_and_confirmed_at_13_seconds(self) -> None:
-        """Members are probed one after the other, 3.1 s each: how soon depends on whose turn it is."""
-        suspected, confirmed = [], []
-        for lab in labs(40):
-            a, b, c = lab.ring(A, B, C, leads=False)
-            a.kill()
-            suspected.append(lab.when(lambda a=a, b=b: health(a, b) == SUSPECT, 4 * ROUND_SECONDS))
-            confirmed.append(
-                suspected[-1] + lab.when(lambda a=a, b=b: health(a, b) == CONFIRMED, CONFIRM_SECONDS + EXPIRE_SECONDS)
-            )
-            assert b.sees(c)
-        assert ROUND_SECONDS <= min(suspected) < 4 < max(suspected)
-        assert min(confirmed) < 13 < max(confirmed)
-
-    def test_one_that_crashed_and_is_back_at_once_is_found_at_its_old_address(self) -> None:
-        """Nobody needs its list: until the old one is confirmed, the others go on pinging the address."""
-        for lab in labs():
-            _, b, c = lab.ring(A, B, C, leads=False)
-            lab.listening[A].kill()
-            a = lab.start(A, "")
-            lab.when(lambda ring=(a, b, c): joined(*ring), 12)
-
-    def test_the_oldest_with_an_empty_list_is_stranded_when_its_container_restarts_after_sigterm(self) -> None:
-        for lab in labs():
-            a, b, c = lab.start(A, ""), lab.start(B, A), lab.start(C, f"{A}\n{B}")
-            lab.when(lambda ring=(a, b, c): joined(*ring), 10)
-            a.terminate()
-            lab.wait(3)
-            again = lab.start(A, "")
-            lab.wait(60)
-            assert strangers(again, b)
-            assert strangers(again, c)
+def test_member_has_departed_within_two_seconds_after_sigterm() -> None:
+    for lab in labs():
+        a, b, c = lab.ring(A, B, C, leads=False)
+        a.terminate()
+        lab.when(lambda a=a, b=b, c=c: health(a, b) == health(a, c) == DEPARTED, 2)
 
 
-class TestRingKeys:
-    @pytest.mark.parametrize(("one", "other"), [(ONE, OTHER), (ONE, None), (None, ONE)])
-    def test_different_and_one_sided_keys_never_join_and_nothing_shows_it(
-        self, one: bytes | None, other: bytes | None
-    ) -> None:
-        for lab in labs():
-            a, b = lab.start(A, B, key=one), lab.start(B, A, key=other)
-            lab.wait(60)
-            assert strangers(a, b)
-            assert a.healthy
-            assert b.healthy
+def test_member_is_suspect_about_4_and_confirmed_13_seconds_after_sigkill() -> None:
+    """Members are probed one after the other, 3.1 s each: how soon depends on whose turn it is."""
+    suspected, confirmed = [], []
+    for lab in labs(40):
+        a, b, c = lab.ring(A, B, C, leads=False)
+        a.kill()
+        suspected.append(lab.when(lambda a=a, b=b: health(a, b) == SUSPECT, 4 * ROUND_SECONDS))
+        later = lab.when(lambda a=a, b=b: health(a, b) == CONFIRMED, CONFIRM_SECONDS + EXPIRE_SECONDS)
+        confirmed.append(suspected[-1] + later)
+        assert b.sees(c)
+    assert ROUND_SECONDS <= min(suspected) < 4 < max(suspected)
+    assert min(confirmed) < 13 < max(confirmed)
 
 
-class TestPeersFile:
-    @pytest.mark.parametrize("text", [None, "", DEAD])
-    def test_without_peers_it_runs_and_picks_the_file_up_when_it_appears(self, text: str | None) -> None:
-        for lab in labs():
-            a, b = lab.start(A), lab.start(B, text)
-            lab.wait(30)
-            assert b.running
-            assert not b.members
-            lab.write(B, A)
-            lab.when(lambda a=a, b=b: joined(a, b), WORST_JOIN)
+def test_member_that_crashed_and_is_back_at_once_is_found_at_its_old_address() -> None:
+    """Nobody needs its list: until the old one is confirmed, the others go on pinging the address."""
+    for lab in labs():
+        _, b, c = lab.ring(A, B, C, leads=False)
+        lab.listening[A].kill()
+        a = lab.start(A, "")
+        lab.when(lambda ring=(a, b, c): joined(*ring), 12)
 
-    def test_a_live_peer_there_at_the_start_is_pinged_in_the_second_round(self) -> None:
-        for lab in labs():
-            a = lab.start(A)
-            lab.wait(10)
-            b = lab.start(B, A)
-            seen = lab.when(lambda a=a, b=b: b.sees(a), 10)
-            assert 4.05 <= seen <= 4.2
-            lab.when(lambda a=a, b=b: joined(a, b), 1)
 
-    @pytest.mark.parametrize("text", [A, f"{A}\n{DEAD}"])
-    def test_its_own_address_alone_or_with_dead_ones_makes_it_an_island_for_ever(self, text: str) -> None:
-        for lab in labs():
-            a, b = lab.start(A, text), lab.start(B)
-            lab.wait(15)
-            assert set(a.members) == {a.identity}
-            lab.write(A, B)
-            lab.wait(60)
-            assert strangers(a, b)
-            c = lab.start(C, f"{A}\n{B}")  # only a later one that lists it can join them
-            lab.when(lambda ring=(a, b, c): joined(*ring), 10)
+def test_member_with_an_empty_list_is_stranded_when_its_container_restarts_after_sigterm() -> None:
+    for lab in labs():
+        a, b, c = lab.start(A, ""), lab.start(B, A), lab.start(C, f"{A}\n{B}")
+        lab.when(lambda ring=(a, b, c): joined(*ring), 10)
+        a.terminate()
+        lab.wait(3)
+        again = lab.start(A, "")
+        lab.wait(60)
+        assert strangers(again, b)
+        assert strangers(again, c)
 
-    def test_anything_is_ignored_once_a_member_is_known(self) -> None:
-        for lab in labs():
-            a, b, c = lab.start(A), lab.start(B, A), lab.start(C)
-            lab.wait(10)
-            lab.write(B, C)
-            lab.write(A, C)
-            lab.wait(60)
-            assert joined(a, b)
-            assert strangers(a, c)
 
-    def test_one_peer_is_enough_of_three_since_it_tells_the_pod_of_itself(self) -> None:
-        """So two pods with the same list can be two rings: each knew one of its entries that then died."""
-        for lab in labs():
-            a = lab.start(A, f"{B}\n{C}\n{D}")
-            b = lab.start(B)
-            lab.when(lambda a=a, b=b: joined(a, b), 10)
-            lab.wait(10)
-            assert a.seeding_over
-            c = lab.start(C)
-            lab.wait(60)
-            assert strangers(a, c)
+@pytest.mark.parametrize(("one", "other"), [(ONE, OTHER), (ONE, None), (None, ONE)])
+def test_members_with_different_keys_never_join_and_nothing_shows_it(one: bytes | None, other: bytes | None) -> None:
+    for lab in labs():
+        a, b = lab.start(A, B, key=one), lab.start(B, A, key=other)
+        lab.wait(60)
+        assert strangers(a, b)
+        assert a.healthy
+        assert b.healthy
 
-    @pytest.mark.parametrize("text", [f"{B}\n\n", "\n", f"# peers\n{B}", f" {B}", f"{B},{C}", f"{B}:99999", "fd00::1"])
-    def test_line_that_is_no_address_ends_the_supervisor_with_86(self, text: str) -> None:
-        lab = Lab(0)
-        lab.start(A, text)
-        lab.when(lambda: lab.exits == {A: 86}, 1.2)
+
+@pytest.mark.parametrize("text", [None, "", DEAD])
+def test_peers_file_without_peers_is_read_again_when_it_changes(text: str | None) -> None:
+    for lab in labs():
+        a, b = lab.start(A), lab.start(B, text)
+        lab.wait(30)
+        assert b.running
+        assert not b.members
+        lab.files[B] = A
+        lab.when(lambda a=a, b=b: joined(a, b), WORST_JOIN)
+
+
+def test_peers_file_at_the_start_leads_to_a_ping_in_the_second_round() -> None:
+    for lab in labs():
+        a = lab.start(A)
+        lab.wait(10)
+        b = lab.start(B, A)
+        seen = lab.when(lambda a=a, b=b: b.sees(a), 10)
+        assert 4.05 <= seen <= 4.2
+        lab.when(lambda a=a, b=b: joined(a, b), 1)
+
+
+@pytest.mark.parametrize("text", [A, f"{A}\n{DEAD}"])
+def test_peers_file_with_no_live_address_but_its_own_makes_an_island_for_ever(text: str) -> None:
+    for lab in labs():
+        a, b = lab.start(A, text), lab.start(B)
+        lab.wait(15)
+        assert set(a.members) == {a.identity}
+        lab.files[A] = B
+        lab.wait(60)
+        assert strangers(a, b)
+        c = lab.start(C, f"{A}\n{B}")  # only a later one that lists it can join them
+        lab.when(lambda ring=(a, b, c): joined(*ring), 10)
+
+
+def test_peers_file_is_ignored_once_a_member_is_known() -> None:
+    for lab in labs():
+        a, b, c = lab.start(A), lab.start(B, A), lab.start(C)
+        lab.wait(10)
+        lab.files[B] = C
+        lab.files[A] = C
+        lab.wait(60)
+        assert joined(a, b)
+        assert strangers(a, c)
+
+
+def test_peers_file_of_three_is_done_with_after_one_peer_has_answered() -> None:
+    """So two pods with the same list can be two rings: each knew one of its entries that then died."""
+    for lab in labs():
+        a = lab.start(A, f"{B}\n{C}\n{D}")
+        b = lab.start(B)
+        lab.when(lambda a=a, b=b: joined(a, b), 10)
+        lab.wait(10)
+        assert a.seeding_over
+        c = lab.start(C)
+        lab.wait(60)
+        assert strangers(a, c)
+
+
+@pytest.mark.parametrize("text", [f"{B}\n\n", "\n", f"# peers\n{B}", f" {B}", f"{B},{C}", f"{B}:99999", "fd00::1"])
+def test_peers_file_line_that_is_no_address_ends_the_supervisor_with_86(text: str) -> None:
+    lab = Lab(0)
+    lab.start(A, text)
+    lab.when(lambda: lab.exits == {A: 86}, 1.2)

@@ -40,21 +40,16 @@ def incarnation(of: Supervisor, seen_by: Supervisor) -> int:
     return seen_by.members[of.identity].incarnation
 
 
-def run(lab: Lab, seconds: float) -> None:
-    lab.clock.run_until(lab.clock.now + seconds)
-
-
-class TestFrames:
-    @pytest.mark.parametrize("key", [None, KEY], ids=["plain", "sealed"])
-    def test_two_that_know_nobody_meet_when_one_is_told_of_the_other(self, key: bytes | None) -> None:
-        times = []
-        for lab in labs():
-            a, b = lab.start(A, key=key), lab.start(B, key=key)
-            lab.wait(10)
-            assert strangers(a, b)
-            lab.tell(a, alive(b))
-            times.append(lab.when(lambda a=a, b=b: whole(a, b), 20))
-        agree(times, 2.9, 4.0)
+@pytest.mark.parametrize("key", [None, KEY], ids=["plain", "sealed"])
+def test_two_that_know_nobody_meet_when_one_is_told_of_the_other(key: bytes | None) -> None:
+    times = []
+    for lab in labs():
+        a, b = lab.start(A, key=key), lab.start(B, key=key)
+        lab.wait(10)
+        assert strangers(a, b)
+        lab.tell(a, alive(b))
+        times.append(lab.when(lambda a=a, b=b: whole(a, b), 20))
+    agree(times, 2.9, 4.0)
 
 
 def test_controller_can_read_what_the_gateway_answers() -> None:
@@ -65,120 +60,127 @@ def test_controller_can_read_what_the_gateway_answers() -> None:
     assert speaker(a.services()) == speaker_alone(a.census()) == Speaker(a.identity)
 
 
-class TestIntroducing:
-    def test_one_message_makes_one_of_two_finished_rings(self) -> None:
-        times = []
-        for lab in labs():
-            one, other = lab.ring(A, B, C), lab.ring(D, E, F)
-            assert leader(*one) != leader(*other)
-            lab.tell(one[0], alive(other[0]))
-            times.append(lab.when(lambda ring=(*one, *other): whole(*ring), 20))
-        agree(times, 2.3, slack=2)
-
-    def test_a_member_held_for_dead_needs_a_higher_incarnation(self) -> None:
-        for lab in labs():
-            a, b, _ = lab.ring(A, B, C)
-            b.kill()
-            lab.wait(30)
-            dead = health(b, a)
-            lab.tell(a, alive(b, incarnation(b, a)))
-            assert health(b, a) == dead
-            lab.tell(a, alive(b, incarnation(b, a) + 1))
-            assert health(b, a) == ALIVE
+def test_one_message_makes_one_of_two_finished_rings() -> None:
+    times = []
+    for lab in labs():
+        one, other = lab.ring(A, B, C), lab.ring(D, E, F)
+        assert leader(*one) != leader(*other)
+        lab.tell(one[0], alive(other[0]))
+        times.append(lab.when(lambda ring=(*one, *other): whole(*ring), 20))
+    agree(times, 2.3, slack=2)
 
 
-class TestAPartition:
-    """A ring of six, cut through its middle."""
+def test_a_member_held_for_dead_needs_a_higher_incarnation() -> None:
+    for lab in labs():
+        a, b, _ = lab.ring(A, B, C)
+        b.kill()
+        lab.wait(30)
+        dead = health(b, a)
+        lab.tell(a, alive(b, incarnation(b, a)))
+        assert health(b, a) == dead
+        lab.tell(a, alive(b, incarnation(b, a) + 1))
+        assert health(b, a) == ALIVE
 
-    def cut(self, lab: Lab, seconds: float) -> list[Supervisor]:
-        ring = lab.ring(*ADDRESSES)
-        mend = lab.cuts.cut((A, B, C), (D, E, F))
-        run(lab, seconds)
-        mend()
-        return ring
 
-    def heals(self, seconds: float) -> list[bool]:
-        found = []
-        for lab in labs(30):
-            ring = self.cut(lab, seconds)
-            run(lab, 60)
-            found.append(whole(*ring))
-        return found
+# A ring of six, cut through its middle.
 
-    def test_of_ten_seconds_heals_by_itself(self) -> None:
-        assert all(self.heals(10))
 
-    def test_of_thirty_seconds_may_heal_while_members_are_still_being_verified(self) -> None:
-        """Seen on real ones: in one trial of four, after 14.6 s."""
-        assert 3 <= sum(self.heals(30)) <= 25
+def cut(lab: Lab, seconds: float) -> list[Supervisor]:
+    ring = lab.ring(*ADDRESSES)
+    mend = lab.cut((A, B, C), (D, E, F))
+    lab.run(seconds)
+    mend()
+    return ring
 
-    def test_of_sixty_seconds_never_heals_and_the_pods_stay_ready(self) -> None:
-        for lab in labs():
-            ring = self.cut(lab, 60)
-            run(lab, 120)
-            assert not any(one.sees(other) for one in ring[:3] for other in ring[3:])
-            assert leader(*ring[:3]) is leader(*ring[3:]) is None
-            assert all(supervisor.healthy for supervisor in ring)
 
-    def test_of_sixty_seconds_is_healed_by_one_message(self) -> None:
-        times = []
-        for lab in labs():
-            ring = self.cut(lab, 60)
-            lab.wait(10)
-            told, other = ring[0], ring[3]
+def heals(seconds: float) -> list[bool]:
+    found = []
+    for lab in labs(30):
+        ring = cut(lab, seconds)
+        lab.run(60)
+        found.append(whole(*ring))
+    return found
+
+
+def test_partition_of_ten_seconds_heals_by_itself() -> None:
+    assert all(heals(10))
+
+
+def test_partition_of_thirty_seconds_may_heal_while_members_are_still_being_verified() -> None:
+    """Seen on real ones: in one trial of four, after 14.6 s."""
+    assert 3 <= sum(heals(30)) <= 25
+
+
+def test_partition_of_sixty_seconds_never_heals_and_the_pods_stay_ready() -> None:
+    for lab in labs():
+        ring = cut(lab, 60)
+        lab.run(120)
+        assert not any(one.sees(other) for one in ring[:3] for other in ring[3:])
+        assert leader(*ring[:3]) is leader(*ring[3:]) is None
+        assert all(supervisor.healthy for supervisor in ring)
+
+
+def test_partition_of_sixty_seconds_is_healed_by_one_message() -> None:
+    times = []
+    for lab in labs():
+        ring = cut(lab, 60)
+        lab.wait(10)
+        told, other = ring[0], ring[3]
+        lab.tell(told, alive(other, incarnation(other, told) + 1))
+        times.append(lab.when(lambda ring=ring: whole(*ring), 30))
+    agree(times, 11.4, 13.1, 13.9, 14.0, slack=10)
+
+
+def test_partition_members_are_not_suspected_while_others_reach_them() -> None:
+    for lab in labs():
+        ring = lab.ring(A, B, C)
+        lab.cut([A], [B])
+        lab.run(120)
+        assert joined(*ring)
+
+
+def test_wrong_departure_of_one_member_heals_by_itself() -> None:
+    times = []
+    for lab in labs():
+        ring = lab.ring(A, B, C)
+        wrong, told = (s for s in ring if s.identity != leader(*ring))
+        lab.tell(told, departed(wrong))
+        times.append(lab.when(lambda ring=ring, wrong=wrong: refuted(wrong, ring), 15))
+    agree(times, 4.0, 5.0, slack=4)
+
+
+def refuted(wrong: Supervisor, ring: list[Supervisor]) -> bool:
+    return whole(*ring) and all(incarnation(wrong, other) > 0 for other in ring if other is not wrong)
+
+
+def test_wrong_departure_of_everybody_at_once_takes_a_ring_apart_until_all_are_introduced_again() -> None:
+    times = []
+    for lab in labs():
+        ring = lab.ring(A, B, C, D, E)
+        pairs = [(told, other) for told in ring for other in ring if told is not other]
+        for told, other in pairs:
+            lab.tell(told, departed(other, incarnation(other, told)))
+        lab.run(120)
+        assert all(health(other, told) == DEPARTED for told, other in pairs)
+        assert leader(*ring) is None
+        for told, other in pairs:
             lab.tell(told, alive(other, incarnation(other, told) + 1))
-            times.append(lab.when(lambda ring=ring: whole(*ring), 30))
-        agree(times, 11.4, 13.1, 13.9, 14.0, slack=10)
-
-    def test_members_are_not_suspected_while_others_reach_them(self) -> None:
-        for lab in labs():
-            ring = lab.ring(A, B, C)
-            lab.cuts.cut([A], [B])
-            run(lab, 120)
-            assert joined(*ring)
+        times.append(lab.when(lambda ring=ring: whole(*ring), 20))
+    agree(times, 2.6)
 
 
-class TestAWrongDeparted:
-    def test_of_one_member_heals_by_itself(self) -> None:
-        times = []
-        for lab in labs():
-            ring = lab.ring(A, B, C)
-            wrong, told = (s for s in ring if s.identity != leader(*ring))
-            lab.tell(told, departed(wrong))
-            times.append(lab.when(lambda ring=ring, wrong=wrong: self.refuted(wrong, ring), 15))
-        agree(times, 4.0, 5.0, slack=4)
-
-    def refuted(self, wrong: Supervisor, ring: list[Supervisor]) -> bool:
-        return whole(*ring) and all(incarnation(wrong, other) > 0 for other in ring if other is not wrong)
-
-    def test_of_everybody_at_once_takes_a_ring_apart_until_all_are_introduced_again(self) -> None:
-        times = []
-        for lab in labs():
-            ring = lab.ring(A, B, C, D, E)
-            pairs = [(told, other) for told in ring for other in ring if told is not other]
-            for told, other in pairs:
-                lab.tell(told, departed(other, incarnation(other, told)))
-            run(lab, 120)
-            assert all(health(other, told) == DEPARTED for told, other in pairs)
-            assert leader(*ring) is None
-            for told, other in pairs:
-                lab.tell(told, alive(other, incarnation(other, told) + 1))
-            times.append(lab.when(lambda ring=ring: whole(*ring), 20))
-        agree(times, 2.6)
+# Seen on real Supervisors in network namespaces.
 
 
-class TestAddressesWithNewOwners:
-    """Seen on real Supervisors in network namespaces."""
-
-    def test_one_that_stops_tells_the_new_owner_of_a_dead_members_address_who_lives(self) -> None:
-        """A ring that has had nothing to do with that address for a minute swallows another one."""
-        for lab in labs():
-            a, b, c = lab.ring(A, B, C)
-            c.kill()
-            lab.wait(60)
-            d = lab.start(D, others(D, (A, B)), leads=True)
-            foreign = [lab.start(E, leads=True), lab.start(C, E, leads=True)]
-            lab.wait(30)
-            assert all(strangers(a, f) for f in foreign)
-            a.terminate()
-            lab.when(lambda ring=(b, d, *foreign): joined(*ring), 30)
+def test_one_that_stops_tells_the_new_owner_of_a_dead_members_address_who_lives() -> None:
+    """A ring that has had nothing to do with that address for a minute swallows another one."""
+    for lab in labs():
+        a, b, c = lab.ring(A, B, C)
+        c.kill()
+        lab.wait(60)
+        d = lab.start(D, others(D, (A, B)), leads=True)
+        foreign = [lab.start(E, leads=True), lab.start(C, E, leads=True)]
+        lab.wait(30)
+        assert all(strangers(a, f) for f in foreign)
+        a.terminate()
+        lab.when(lambda ring=(b, d, *foreign): joined(*ring), 30)

@@ -9,8 +9,9 @@ import uuid
 from webhook import __version__
 from webhook.controller.certificates.component import Certificates
 from webhook.controller.process import Component, Context, Process, raise_file_limit
-from webhook.controller.rings.controller import LOOKERS, Controller
+from webhook.controller.rings.controller import Controller
 from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.rings.reconcile.writes import WORKERS
 from webhook.controller.settings import ControllerSettings
 from webhook.controller.uninjected import UninjectedPods
 from webhook.kube.client import Client
@@ -34,17 +35,15 @@ def run(settings: ControllerSettings) -> None:
     client = Client.connect(
         kubeconfig,
         user_agent=f"habitat-webhook-controller/{__version__}",
-        connections=settings.workers * LOOKERS + 8,
+        connections=settings.workers * WORKERS + 8,
         page_bytes=SMALL_PAGE_BYTES,
     )
     identity = f"{socket.gethostname()}_{uuid.uuid4()}"
     metrics = ControllerMetrics()
     client.on_call = metrics.called
     process = Process(client, settings, identity=identity, leader=metrics.leader.set, log=log)
-    parts: list[Component] = [
-        Controller(client, settings, leading=process.leading, identity=identity, metrics=metrics, log=log)
-    ]
     context = Context(client, settings, process.namespace, process.leading, identity, metrics.exposition, log)
+    parts: list[Component] = [Controller(context, metrics)]
     if settings.certificates == "managed":
         parts.append(Certificates(context))
     if settings.injection_check:
@@ -54,7 +53,9 @@ def run(settings: ControllerSettings) -> None:
         from webhook.controller.follow.component import Following
 
         parts.append(Following(context))
-    health = health_server(settings.metrics_listen, live=process.live, ready=process.ready, metrics=metrics.text)
+    health = health_server(
+        settings.metrics_listen, live=process.live, ready=process.ready, metrics=metrics.exposition.text
+    )
     health.start()
     announce(
         "info",

@@ -1,35 +1,94 @@
-"""The settings of `habitat-webhook controller`: those of the rings and the Lease, and those of the certificates."""
+"""The settings of `habitat-webhook controller`. Each field is also a flag and a variable."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import timedelta
+from pathlib import Path
 
 from certs.authority import CertificateError, subject_alternative_names
 from certs.rotation import RotationPolicy
 from webhook.annotations.kinds import URL
+from webhook.annotations.rings import shared_rings
 from webhook.builder.defaults import PUBLIC_URL, TARGETS, builder_url, registry_list
-from webhook.controller.rings.settings import RingSettings
+from webhook.controller.rings.rollout import Pace
 from webhook.runtime.settings import (
+    LOG_LEVELS,
     Bounds,
     SettingError,
+    address,
     check_bounds,
     check_cluster_domain,
+    check_log_level,
     check_namespace,
     check_object_name,
 )
 from webhook.runtime.settings import setting as _setting
 
-CERTIFICATES = ("managed", "none")
+_MODES = ("managed", "none")
 
 
 @dataclass(frozen=True, slots=True)
-class ControllerSettings(RingSettings):
+class ControllerSettings:
+    kubeconfig: Path = _setting(Path(), "Kubeconfig file. Default: the pod's ServiceAccount, or else $KUBECONFIG.")
+    namespace: str = _setting("", "Namespace of the Lease. Default: that of the ServiceAccount, or of the context.")
+    lease: str = _setting("habitat-webhook-controller", "Name of the Lease for leader election.")
+    lease_duration: float = _setting(15.0, "Seconds without a renewal after which another controller takes over.")
+    lease_renew: float = _setting(
+        10.0, "Seconds that a leader may act after a renewal. Must be less than --lease-duration."
+    )
+    lease_retry: float = _setting(2.0, "Seconds between two attempts to acquire or renew the Lease.")
+    metrics_listen: str = _setting(
+        "0.0.0.0:8080",
+        "Address for /livez, /readyz and /metrics in plain HTTP, as host:port. Port 0 selects a free port.",
+    )
+    shared_rings: str = _setting(
+        "", "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace."
+    )
+    watch_secrets: bool = _setting(
+        default=False, doc="Also deliver changed Secrets to running Supervisors. Requires permission to read Secrets."
+    )
+    gossip: str = _setting(
+        "managed",
+        "managed: contact Supervisors, to repair split rings and to replace leaders. none: never contact them, so that "
+        "split rings stay split.",
+        choices=_MODES,
+    )
+    ring_keys_secret: str = _setting(
+        "habitat-webhook-ring-keys",
+        "Secret from which all ring keys are derived, in the namespace of the Lease. Created if it does not exist.",
+    )
+    adopt_keys: str = _setting(
+        "default",
+        "Names of rings whose keys may be read, if they are not derived from that Secret, as a comma-separated list. "
+        "Requires permission to read the Secrets habitat-ring-NAME-key.",
+    )
+    keyless_rings: str = _setting(
+        "habitat-webhook-keyless-rings",
+        "ConfigMap in the namespace of the Lease in which the rings that run without a key are listed. It must exist.",
+    )
+    ring_linger: float = _setting(
+        300.0, "Seconds after which the Service of an empty ring without a managed key is deleted."
+    )
+    wave_parts: int = _setting(4, "Number of waves in which a ring gets a changed configuration.")
+    wave_seconds: float = _setting(3.0, "Minimum number of seconds between two waves.")
+    wave_patience: float = _setting(30.0, "Seconds that a wave waits until the pods of the last one are Ready again.")
+    resync: float = _setting(600.0, "Seconds after which every ring is reconciled, even if nothing has changed.")
+    key_check: float = _setting(
+        60.0,
+        "Seconds between two checks that a ring's managed key still exists. Less often with hundreds of rings.",
+    )
+    injection_check: float = _setting(
+        300.0, "Seconds between two searches for pods that should have a Supervisor but do not. 0: never."
+    )
+    workers: int = _setting(16, "Maximum number of concurrent writes to the pods of one ring.")
+    log_level: str = _setting("info", f"Lowest level that is logged: {', '.join(LOG_LEVELS)}.", choices=LOG_LEVELS)
+
     certificates: str = _setting(
         "managed",
         "managed: issue the CA and the webhook's certificate, and update the caBundle of webhook configurations "
         "labeled habitat.sh/ca-bundle=managed. none: another tool does this, such as cert-manager.",
-        choices=CERTIFICATES,
+        choices=_MODES,
     )
     service: str = _setting("habitat-webhook", "Name of the webhook's Service, for which the certificate is issued.")
     cluster_domain: str = _setting("cluster.local", "DNS domain of the cluster, for the full name of the Service.")
@@ -75,7 +134,21 @@ class ControllerSettings(RingSettings):
 
     def validate(self) -> None:
         """Raise SettingError for the first invalid setting."""
-        RingSettings.validate(self)
+        address(self.metrics_listen, "--metrics-listen")
+        check_bounds(self, _BOUNDS)
+        check_log_level(self.log_level)
+        if self.namespace:
+            check_namespace(self.namespace, "--namespace")
+        if not self.lease_retry < self.lease_renew < self.lease_duration:
+            raise SettingError(
+                f"--lease-retry {self.lease_retry:g}, --lease-renew {self.lease_renew:g} and --lease-duration "
+                f"{self.lease_duration:g}: each has to be less than the next"
+            )
+        self.shared()
+        try:
+            self.pace()
+        except ValueError as error:
+            raise SettingError(f"--wave-parts, --wave-seconds, --wave-patience: {error}") from None
         try:
             builder_url(self.follow_builder)
         except ValueError as error:
@@ -86,9 +159,8 @@ class ControllerSettings(RingSettings):
             except ValueError as error:
                 raise SettingError(f"--follow-image-builder: {error}; {URL.allowed}") from None
         self.registries()
-        check_bounds(self, _BOUNDS)
         check_cluster_domain(self.cluster_domain)
-        for name in ("service", "ca_secret", "tls_secret"):
+        for name in ("ring_keys_secret", "keyless_rings", "service", "ca_secret", "tls_secret"):
             check_object_name(getattr(self, name), name)
         if self.ca_secret == self.tls_secret:
             raise SettingError(f"--ca-secret and --tls-secret are both {self.ca_secret!r}; use two different Secrets")
@@ -103,6 +175,21 @@ class ControllerSettings(RingSettings):
             subject_alternative_names(self.names("namespace"))
         except CertificateError as error:
             raise SettingError(f"--service, --tls-names: {error}") from None
+
+    def shared(self) -> frozenset[str]:
+        """Return the shared rings. Raises SettingError."""
+        try:
+            return shared_rings(self.shared_rings)
+        except ValueError as error:
+            raise SettingError(f"--shared-rings: {error}") from None
+
+    def adopted(self) -> frozenset[str]:
+        """Return the names of the rings whose keys may be read."""
+        return frozenset(self.adopt_keys.replace(",", " ").split())
+
+    def pace(self) -> Pace:
+        """Return how fast a ring gets a changed configuration. Raises ValueError."""
+        return Pace(self.wave_parts, self.wave_seconds, self.wave_patience)
 
     def names(self, namespace: str) -> list[str]:
         """Return the names in the webhook's certificate if it runs in that namespace."""
@@ -128,6 +215,17 @@ class ControllerSettings(RingSettings):
 
 
 _BOUNDS: Bounds = {
+    "lease_duration": (1, 3600),
+    "lease_renew": (0.5, 3600),
+    "lease_retry": (0.1, 3600),
+    "ring_linger": (0, 86_400),
+    "wave_parts": (1, 100),
+    "wave_seconds": (0.1, 3600),
+    "wave_patience": (0.1, 3600),
+    "resync": (1, 86_400),
+    "key_check": (1, 86_400),
+    "injection_check": (0, 86_400),
+    "workers": (1, 64),
     "ca_days": (3, 3650),
     "leaf_days": (1, 90),
     "ca_settle": (1, 3600),

@@ -1,16 +1,15 @@
-"""Members of a ring as they are needed: by number, and generated."""
+"""Members of a ring, by number."""
 
 from __future__ import annotations
 
 from dataclasses import replace
-
-from hypothesis import strategies as st
+from datetime import UTC, datetime
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.pods import Member, Owner
 
 NOW = 1_800_000_000.0
-RING = Ring("shop", "default")
+RING, SHARED = Ring("shop", "default"), Ring("infra", "shared")
 _PLAIN = Member(
     namespace="shop",
     name="web",
@@ -50,22 +49,8 @@ def member(number: int, **fields: object) -> Member:
     return replace(_PLAIN, **(said | fields))  # type: ignore[arg-type]
 
 
-@st.composite
-def peered(draw: st.DrawFn) -> list[Member]:
-    """A ring in any state: some without address, some going, lists with anybody and nobody in them."""
-    size = draw(st.integers(1, 24))
-    addresses = [f"10.0.0.{n}" for n in range(size + 3)]
-    lists = st.none() | st.lists(st.sampled_from(addresses), max_size=9).map(tuple)
-    times = st.sampled_from((0.0, NOW - 5, NOW - 60, NOW - 500))
-    members = []
-    for number in range(size):
-        fields = {
-            "address": draw(st.sampled_from(("", f"10.0.0.{number}", f"10.0.0.{number}", f"10.0.0.{number}"))),
-            "gone": draw(st.sampled_from((False, False, False, True))),
-            "peers": draw(lists),
-            "since": draw(times),
-            "running_since": draw(st.none() | st.sampled_from((NOW - 1, NOW - 300))),
-            "ready": draw(st.booleans()),
-        }
-        members.append(member(number, **fields))
-    return members
+def key_user(namespace: str = "infra", ring: Ring = SHARED, **fields: object) -> Member:
+    """A pod that uses the ring's managed key, and has just started: the age of a master key is real time."""
+    said = {"namespace": namespace, "ring": ring, "key_secret": ring.key_secret_in(namespace), "keyed": True}
+    usual = {"uid": f"{namespace} {ring} {fields}", "managed": False, "running_since": datetime.now(UTC).timestamp()}
+    return member(1, **(said | usual | fields))

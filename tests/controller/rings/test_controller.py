@@ -1,258 +1,171 @@
-"""The controller and its Services with a scripted API server and a virtual clock."""
+"""The controller as a whole: its queue, and how it writes Services, peers and configuration."""
 
 from __future__ import annotations
 
-import io
-from dataclasses import dataclass, field, replace
-from typing import Any, cast
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from unittest.mock import Mock
 
 import pytest
 
-from tests.controller.rings.members import member
-from tests.controller.rings.secret_store import Secrets, keeper, user
+from tests.controller.rings.harness import Harness
+from tests.controller.rings.members import RING, SHARED, key_user, member
+from tests.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
-from webhook.controller.rings import masterkey, service
-from webhook.controller.rings.controller import Controller
-from webhook.controller.rings.metrics import ControllerMetrics
-from webhook.controller.rings.pods import Member
-from webhook.controller.rings.reconcile import services as services_module
+from webhook.controller.rings import service
+from webhook.controller.rings.pods import UNKNOWN
 from webhook.controller.rings.reconcile.configs import Version
-from webhook.controller.rings.reconcile.services import Services
-from webhook.controller.rings.reconcile.steps import Steps
+from webhook.controller.rings.reconcile.services import FOREIGN_SECONDS
+from webhook.controller.rings.reconcile.writes import Change
 from webhook.controller.rings.rollout import generation
-from webhook.controller.rings.settings import RingSettings
-from webhook.kube.client import Client
-from webhook.kube.errors import ApiError
-from webhook.kube.queue import WorkQueue
-from webhook.runtime.log import Log
+from webhook.kube.client import ApiError
 
-RING = Ring("shop", "payments")
-SETTINGS = {"metadata": {"name": "settings", "resourceVersion": "1"}}
+POD = member(1)
+QUOTA = ApiError(403, "Forbidden", "exceeded quota")
 
 
-@dataclass(slots=True)
-class Server:
-    """An API server that refuses what is made, and has what is listed.
-
-    asked: what it was asked, in that order. allowed: the resource that can be made, "" for none.
-    """
-
-    refusal: ApiError = field(default_factory=lambda: ApiError(403, "Forbidden", "exceeded quota"))
-    listed: list[dict[str, Any]] = field(default_factory=list)
-    asked: list[str] = field(default_factory=list)
-    allowed: str = ""
-    namespace: str = "habitat-webhook"
-    patched: list[str] = field(default_factory=list)
-
-    def get(self, path: str, **_options: Any) -> dict[str, Any]:
-        master = masterkey.secret("", "", masterkey.MasterKey("20260301120000", bytes(32)))
-        return SETTINGS if "/configmaps/" in path else master
-
-    def patch(self, path: str, _operations: object, **_options: Any) -> dict[str, Any]:
-        self.patched.append(path.rpartition("/")[2])
-        return {}
-
-    def create(self, path: str, body: dict[str, Any], **_options: Any) -> dict[str, Any]:
-        self.asked.append(f"create {path}")
-        if self.allowed and path.endswith(self.allowed):
-            return body | {"metadata": body["metadata"] | {"uid": "1"}}
-        raise self.refusal
-
-    def list(self, path: str, **_options: Any) -> list[tuple[list[dict[str, Any]], str]]:
-        self.asked.append(f"list {path}")
-        return [(self.listed, "1")]
-
-    def replace(self, path: str, _body: dict[str, Any], **_options: Any) -> dict[str, Any]:
-        self.asked.append(f"replace {path}")
-        raise self.refusal
-
-    def delete(self, _path: str, *, uid: str) -> None:
-        self.asked.append(f"delete {uid}")
-
-
-@dataclass(slots=True)
-class Clock:
-    now: float = 1000.0
-
-    def __call__(self) -> float:
-        return self.now
-
-
-@pytest.fixture
-def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
-    monkeypatch.setattr("time.monotonic", made := Clock())
-    return made
-
-
-def services(server: Server, metrics: ControllerMetrics, store: dict[str, dict[str, Any]]) -> Services:
-    return Services(cast("Client", server), store, linger=300.0, allowed=lambda: True, metrics=metrics, events=Mock())
-
-
-def gauge(metrics: ControllerMetrics, name: str) -> float | None:
-    return metrics.exposition.registry.get_sample_value(f"habitat_webhook_{name}")
-
-
-def foreign() -> dict[str, Any]:
-    return {"metadata": {"namespace": "shop", "name": RING.service, "uid": "1", "labels": {}}}
-
-
-def test_taken_service_name_is_looked_at_once_a_minute_however_many_pods_come(clock: Clock) -> None:
-    server = Server(ApiError(409, "AlreadyExists", "taken"), [foreign()])
-    metrics = ControllerMetrics()
-    looked = services(server, metrics, {})
-    for _ in range(50):
-        again = looked.needed(RING, [], None)
-        assert again is not None
-        assert 0 < again <= services_module.FOREIGN_SECONDS
-        clock.now += 0.5
-    assert len(server.asked) == 2  # the create and the list
-    clock.now += services_module.FOREIGN_SECONDS
-    looked.needed(RING, [], None)
-    assert len(server.asked) == 4
-    assert gauge(metrics, "foreign_services") == 1
-
-
-def test_service_that_has_changed_since_it_was_read_is_looked_at_again() -> None:
-    """The watch does not report a change of what the controller does not keep, and new pods wait for the key."""
-    found = service.desired(RING) | {"metadata": service.desired(RING)["metadata"] | {"uid": "1"}}
-    server = Server(ApiError(409, "Conflict", "changed"), [found])
-    looked = services(server, ControllerMetrics(), {f"shop/{RING.service}": found})
-    assert looked.needed(RING, [], "payments.shop-20260301120000") == services_module.LAG_SECONDS
-
-
-def test_missing_namespace_is_told_and_no_silence() -> None:
-    missing = ApiError(404, "NotFound", 'namespaces "shop" not found')
-    with pytest.raises(ApiError, match="namespaces"):
-        services(Server(missing), ControllerMetrics(), {}).needed(RING, [], None)
-
-
-def test_key_is_not_missed_in_a_namespace_that_has_left_the_ring() -> None:
-    looked, metrics = keeper(Secrets({f"shop/{RING.key_secret_in('shop')}": {}}), check=60.0)
-    own, guest = user(RING), user(RING, "lab")
-    found = service.with_key_revision(service.desired(RING), f"{RING}-20250101000000")
-    looked.reconcile(RING, [own, guest], found, Steps())
-    assert gauge(metrics, "ring_keys_missing") == 1
-    looked.reconcile(RING, [own], found, Steps())
-    assert gauge(metrics, "ring_keys_missing") == 0
-
-
-def controller(server: Server, clock: Clock, *, leading: bool) -> Controller:
-    """A controller that acts, with one pod that waits for its key."""
-    made = Controller(
-        cast("Client", server),
-        RingSettings(),
-        leading=lambda: leading,
-        identity="one",
-        metrics=ControllerMetrics(),
-        log=Log("error", io.BytesIO()),
-    )
-    made._queue = WorkQueue(clock=clock)
-    made._index.put(user(RING, started=False, running_since=None))
-    made._acting.set()
-    return made
-
-
-def test_secret_that_is_refused_for_ten_minutes_is_tried_later_each_time(clock: Clock) -> None:
-    """However many other looks at the ring there are: its other steps succeed, and pods come and go."""
-    server = Server(allowed="services")
-    looked = controller(server, clock, leading=True)
-    looked._queue.add(RING)
-    end = clock.now + 600
-    while clock.now < end:
-        if ring := looked._queue.get(0):
-            looked._reconcile(ring)
-            looked._queue.done(ring)
+def test_controller_backs_off_from_a_refused_secret_although_the_ring_changes(harness: Harness, clock: Clock) -> None:
+    harness.api.refusals["probe secrets"] = QUOTA
+    harness.watch(key_user(), ring=SHARED)
+    for step in range(2400):  # ten minutes
         clock.now += 0.25
-        if clock.now % 10 < 0.25:
-            looked._queue.add(RING)
-    assert 10 <= sum("secrets" in asked for asked in server.asked) <= 20
+        if step % 40 == 0:
+            harness.queue.add(SHARED)
+        if ring := harness.queue.get(0):
+            harness.controller._reconcile(ring)
+            harness.queue.done(ring)
+    assert 10 <= sum("probe secrets" in call for call in harness.api.calls) <= 20
 
 
-def test_controller_that_stands_by_keeps_no_rings_to_ask(clock: Clock) -> None:
-    """Every ring that ever existed would stay in its queue, since it never looks at one."""
-    standby = controller(Server(), clock, leading=False)
-    standby._acting.clear()
-    standby._heal({RING})
-    assert not standby._rounds._queue._timers
-    standby._acting.set()
-    standby._heal({RING})
-    assert standby._rounds._queue._timers
+def test_standby_queues_no_rings_to_heal(harness: Harness) -> None:
+    """It never takes one, so every ring that ever existed would stay in its queue."""
+    harness.controller._acting.clear()
+    harness.watch(POD)
+    assert not harness.controller._healing._queue._timers
+    harness.controller.begin()
+    assert harness.controller._healing._queue._timers
 
 
-def test_ring_is_looked_at_again_when_a_lease_was_renewed_late(clock: Clock) -> None:
-    """Leadership has not ended then, so it does not begin anew with a look at every ring."""
-    looked = controller(Server(), clock, leading=False)
-    looked._reconcile(RING)
+def test_controller_retries_a_ring_after_a_late_renewal_of_the_lease(harness: Harness, clock: Clock) -> None:
+    """Leadership has not ended, so `begin` does not queue all rings again."""
+    harness.controller._index.put(POD)
+    harness.leading = False
+    harness.controller._reconcile(RING)
     clock.now += 0.5
-    assert looked._queue.get(0) == RING
+    assert (harness.queue.get(0), harness.api.calls) == (RING, [])
 
 
-def test_leader_that_leads_again_gives_an_empty_ring_all_its_time(clock: Clock) -> None:
-    """Meanwhile another may have led, and the ring may have had members."""
-    server = Server()
-    found = service.desired(RING) | {"metadata": service.desired(RING)["metadata"] | {"uid": "1"}}
-    looked = services(server, ControllerMetrics(), {f"shop/{RING.service}": found})
-    assert looked.empty(RING) == 300.0
+def test_new_leader_reconciles_all_rings_also_those_with_only_a_service(harness: Harness) -> None:
+    harness.api.add_service(SHARED)
+    harness.watch()
+    harness.controller._index.put(POD)
+    harness.controller.begin()
+    assert {harness.queue.get(0), harness.queue.get(0)} == {RING, SHARED}
+
+
+def test_service_name_that_is_taken_is_checked_once_a_minute(harness: Harness, clock: Clock) -> None:
+    harness.api.add_service(RING)["metadata"]["labels"] = {}
+    for _ in range(50):
+        assert 0 < harness.reconcile(POD).again <= FOREIGN_SECONDS
+        clock.now += 0.5
+    assert len(harness.api.calls) == 2  # create and list
+    clock.now += FOREIGN_SECONDS
+    harness.reconcile(POD)
+    assert (len(harness.api.calls), harness.metric("foreign_services")) == (4, 1)
+    harness.controller.pause()
+    assert harness.metric("foreign_services") == 0
+
+
+def test_service_error_about_a_missing_namespace_is_raised(harness: Harness) -> None:
+    harness.api.refusals["create"] = ApiError(404, "NotFound", 'namespaces "shop" not found')
+    with pytest.raises(ApiError, match="namespaces"):
+        harness.parts.services.needed(RING, [], None)
+
+
+def test_service_of_an_empty_ring_is_deleted_after_the_whole_linger(harness: Harness, clock: Clock) -> None:
+    harness.api.add_service(RING)
+    assert harness.reconcile().again == 300
     clock.now += 3600
-    looked.clear()
-    assert looked.empty(RING) == 300.0
+    harness.controller.pause()
+    harness.controller.begin()
+    assert harness.reconcile().again == 300, "another controller may have led, and the ring may have had pods"
     clock.now += 200
-    looked.needed(RING, [], None)
-    assert looked.empty(RING) == 300.0, "a pod has come back in time"
-    assert server.asked == []
+    harness.reconcile(POD)
+    assert (harness.reconcile().again, harness.api.calls) == (300, [])
     clock.now += 301
-    assert looked.empty(RING) is None
-    assert server.asked == ["delete 1"]
+    assert (harness.reconcile().again, harness.api.objects["services"]) == (None, {})
 
 
-@pytest.mark.parametrize("name", ["ring_keys_missing", "foreign_services"])
-def test_former_leader_claims_nothing(clock: Clock, name: str) -> None:
-    missed, metrics = keeper(Secrets())
-    missed.reconcile(RING, [user(RING)], service.with_key_revision(service.desired(RING), "payments-1"), Steps())
-    looked = services(Server(ApiError(409, "AlreadyExists", "taken"), [foreign()]), metrics, {})
-    looked.needed(RING, [], None)
-    assert gauge(metrics, name) == 1
-    missed.clear()
-    looked.clear()
-    assert gauge(metrics, name) == 0
+def test_service_of_an_empty_ring_stays_while_it_names_a_key() -> None:
+    harness = Harness(ring_linger=0)
+    harness.api.add_service(RING, {service.KEY_REVISION: "default.shop-1"})
+    assert (harness.reconcile().again, harness.api.calls) == (None, [])
 
 
 @pytest.mark.parametrize("ring", [RING, None])
-def test_configuration_rolls_out_in_waves_although_other_steps_fail(clock: Clock, ring: Ring | None) -> None:
-    server = Server()
-    made = controller(server, clock, leading=True)
-    made._configs.versions = {"ConfigMap": {"shop/settings": Version("shop", "settings", "1")}}
-    pods = [member(n, ring=ring, managed=False, config_map="settings", generation="old") for n in (2, 3)]
-    updated = replace(pods[1], generation=generation("ConfigMap", SETTINGS))
-
-    def patched(after: float, *changed: Member) -> list[str]:
-        clock.now += after
-        for pod in changed:
-            made._pod(None, pod)
-        made._reconcile(ring or Ring("shop", ""))
-        return server.patched
-
-    assert patched(0, *pods) == ["web-3"]
-    assert patched(1, updated) == ["web-3"]
-    assert patched(5, replace(updated, ready=False)) == ["web-3"]
-    assert patched(1, updated) == ["web-3", "web-2"]
+def test_configuration_rolls_out_in_waves_although_other_steps_fail(
+    harness: Harness, clock: Clock, ring: Ring | None
+) -> None:
+    source = harness.api.objects["configmaps"]["shop/settings"] = {
+        "metadata": {"name": "settings", "resourceVersion": "1"}
+    }
+    harness.api.refusals["create"] = QUOTA
+    harness.parts.configs.versions = {"ConfigMap": {"shop/settings": Version("shop", "settings", "1")}}
+    old, young = (member(n, ring=ring, managed=False, config_map="settings", generation="old") for n in (2, 3))
+    updated = replace(young, generation=generation("ConfigMap", source))
+    for seconds, pod, waves in ((0, young, 1), (1, updated, 1), (5, replace(updated, ready=False), 1), (1, updated, 2)):
+        clock.now += seconds
+        harness.reconcile(old, pod)
+        assert [name for name, _ in harness.api.patches] == ["web-3", "web-2"][:waves]
 
 
-def test_pods_of_a_ring_that_is_not_shared_get_an_event_and_no_peers(clock: Clock) -> None:
-    server = Server()
-    made = controller(server, clock, leading=True)
-    made._reconciler.events = events = Mock()
-    for number in (2, 3):
-        made._pod(None, member(number, ring=Ring("infra", "hidden"), label="hidden.infra"))
-    clock.now += 1
-    made._reconcile(made._queue.get(0))
-    assert server.patched == server.asked == []
-    assert events.event.call_args.args[1:3] == ("Warning", "RingNotShared")
+def test_ring_that_is_not_shared_gets_an_event_and_no_peers(harness: Harness) -> None:
+    harness.reconcile(*(member(n, ring=Ring("infra", "hidden"), label="hidden.infra") for n in (2, 3)))
+    assert (harness.api.calls, [event[1:3] for event in harness.events]) == ([], [("Warning", "RingNotShared")])
 
 
-def test_new_leader_reconciles_all_rings_also_those_with_only_a_service(clock: Clock) -> None:
-    made, empty = controller(Server(), clock, leading=True), Ring("shop", "empty")
-    made._services.store = {f"shop/{empty.service}": service.desired(empty)}
-    made.begin()
-    assert {made._queue.get(0), made._queue.get(0)} == {RING, empty}
+PODS = [member(n, peers=tuple(f"10.0.0.{seed}" for seed in (1, 2, 3) if seed != n)) for n in range(2, 22)] + [
+    member(22)
+]
+"""Twenty pods whose lists name a dead pod, and a young one without a list."""
+CHANGES = [Change(pod, peers=("10.0.0.99",)) for pod in PODS]
+
+
+def test_peers_are_written_first_to_a_pod_without_any_unless_its_last_write_has_failed(clock: Clock) -> None:
+    harness = Harness(workers=1)
+    harness.api.refusals["web-22"] = QUOTA
+    for place, well in ((0, False), (-1, True), (0, True)):
+        batch = harness.parts.peers.reconcile(PODS, {})
+        assert harness.api.calls[place] == "patch pods shop/web-22"
+        assert (batch.well, batch.more, len(batch.results)) == (well, False, 21)
+        harness.api.calls, harness.api.refusals = [], {}
+
+
+def test_peers_seconds_counts_only_first_lists(harness: Harness) -> None:
+    """A former standby has seen the addresses of pods whose first peers another controller has written."""
+    harness.watch(*(replace(pod, peers=None) for pod in PODS))
+    harness.reconcile(*PODS)
+    assert harness.metric("peers_written_seconds_count") == 1
+
+
+@pytest.mark.parametrize("refusals", [{}, {"web-2": QUOTA}])
+def test_writer_stops_when_time_is_up_and_continues_only_after_a_success(refusals: dict[str, ApiError]) -> None:
+    harness = Harness(workers=1)
+    harness.api.refusals = refusals
+    batch = harness.parts.writer.write(CHANGES, seconds=0)
+    assert (len(batch.results), batch.left, batch.well, batch.more) == (1, 20, not refusals, not refusals)
+
+
+def test_writer_keeps_no_ring_waiting_for_the_slow_writes_of_another() -> None:
+    """No write ends before two of each ring are in progress."""
+    started = threading.Barrier(4, timeout=60)
+    writer = Harness(Mock(patch=lambda *_, **__: {"number": started.wait()}), workers=2).parts.writer
+    with ThreadPoolExecutor(2) as rings:
+        assert all(batch.well for batch in rings.map(writer.write, (CHANGES[:2], CHANGES[2:4])))
+    writer.stop()
+
+
+def test_change_replaces_a_list_that_was_too_long_to_keep_whatever_it_is() -> None:
+    operations = Change(member(1, peers=(UNKNOWN,)), peers=()).operations()
+    assert [o["path"] for o in operations if o["op"] == "test"] == ["/metadata/uid"]

@@ -8,7 +8,7 @@ from typing import Any, cast
 
 import pytest
 
-from tests.controller.rings.secret_store import user
+from tests.controller.rings.members import key_user
 from tests.controlplane.client import wait_for
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
@@ -23,7 +23,7 @@ BARE: dict[str, Any] = {"key_secret": "", "keyed": False}
 NEW: dict[str, Any] = {"started": False, "running_since": None}
 GOING = {"gone": True}
 ENDED = {"gone": True, "ended": True}
-KEYED = service.with_key_revision(service.desired(RING), "shared.infra-20250101000000")
+KEYED = service.annotated(service.desired(RING), service.KEY_REVISION, "shared.infra-20250101000000")
 
 RINGS: dict[str, tuple[list[dict[str, Any]], dict[str, Any] | None, bool]] = {
     "since 0.1.0": ([BARE, BARE], service.desired(RING), True),
@@ -45,9 +45,9 @@ RINGS: dict[str, tuple[list[dict[str, Any]], dict[str, Any] | None, bool]] = {
 
 
 @pytest.mark.parametrize("which", RINGS)
-def test_which_rings_run_without_a_key(which: str) -> None:
+def test_runs_without_key_only_if_new_pods_could_not_join(which: str) -> None:
     pods, found, expected = RINGS[which]
-    assert runs_without_key(RING, [user(RING, **pod) for pod in pods], found) == expected
+    assert runs_without_key(RING, [key_user(**pod) for pod in pods], found) == expected
 
 
 def test_list_always_fits_into_a_config_map() -> None:

@@ -1,4 +1,4 @@
-"""The label of a leader: who may keep it, and the steps by which a pod gets it. tests/.../test_model.py runs them."""
+"""The label habitat.sh/leader: which pod gets it and when, and never two. test_model.py has whole rings."""
 
 from __future__ import annotations
 
@@ -11,53 +11,173 @@ from typing import Any
 import jsonpatch
 import pytest
 
-from tests.controller.rings.members import member
+from tests.controller.rings.harness import Harness
+from tests.controller.rings.members import RING, member
+from tests.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.standing import Standing
+from webhook.controller.rings import service
+from webhook.controller.rings.gossip.leadership import Leadership
 from webhook.controller.rings.leaders import (
     LEADER_COST,
+    LEADS,
     Claim,
     Mark,
     Read,
     Step,
     Write,
+    claims_text,
     label,
+    labels_to_remove,
     read_claims,
-    unlabelled,
     waits,
-    withdrawn,
 )
 from webhook.controller.rings.pods import DELETION_COST, LEADER_MANAGER, Member
 from webhook.controller.rings.pods import member as projected
+from webhook.controller.rings.reconcile import Outcome
+from webhook.controller.rings.reconcile.leaders import FRESH_SECONDS
 from webhook.inject.membership import LEADER_LABEL
+from webhook.kube.client import ApiError
+from webhook.kube.election import NotLeadingError
+
+GROUP = "web.default"
+ONE, TWO, THREE = (member(n, leader=True, managed=False, version=n) for n in (1, 2, 3))
 
 
-def leading(number: int, **fields: object) -> Member:
-    return member(number, **({"leader": True, "mark": "true", "costs": True, "costs_for_us": True} | fields))
+def led(pod: Member, **fields: Any) -> Member:
+    return replace(pod, mark=LEADS, **fields)
 
 
-def taken_from(*pods: Member, said: Standing | None = None) -> list[str]:
-    return [mark.name for mark in withdrawn(pods, said or Standing())]
+@pytest.fixture
+def harness(harness: Harness) -> Harness:
+    harness.api.add_service(RING)
+    return harness
 
 
-@pytest.mark.parametrize("state", [{"gone": True}, {"running_since": None}], ids=["deleted", "killed"])
-def test_pod_that_ends_loses_the_label_before_anybody_is_asked(state: dict[str, object]) -> None:
-    assert taken_from(leading(1, **state), member(2)) == ["web-1"]
-    assert unlabelled([leading(1, mark="", **state)], Standing(leader=member(1).uid)) is None
+def report(harness: Harness, *pods: Member, leader: Member | None = None, **known: Any) -> Outcome:
+    """Have the Supervisors of these pods report who leads, and reconcile their ring."""
+    harness.parts.leaders.observed(pods[0].ring, {GROUP: Leadership(leader.uid if leader else "", **known)}, pods)
+    return harness.reconcile(*pods)
 
 
-def test_of_two_labels_that_somebody_has_written_the_leader_keeps_its_own() -> None:
-    """Such as in the template of a Deployment."""
-    assert taken_from(leading(1), leading(2)) == ["web-1", "web-2"]
-    assert taken_from(leading(1), leading(2), said=Standing(leader=member(2).uid)) == ["web-1"]
+def marks(harness: Harness) -> list[tuple[str, str]]:
+    """Return the pod and the value of each write of the label since the last call."""
+    patches, harness.api.patches = harness.api.patches, []
+    return [(name, next(o["value"] for o in operations if "/labels/" in o["path"])) for name, operations in patches]
 
 
-def test_older_pods_of_a_workload_have_their_leader_labeled_though_another_ring_has_one() -> None:
-    old, old_too, new, newer = member(1), member(2), member(3), member(4)
-    assert waits(new, [new, newer], [old, replace(old_too, gone=True)])
-    assert not waits(old_too, [old_too], [new]), "the last old pod"
-    assert not waits(new, [new], [replace(old, gone=True)])
-    assert waits(new, [new], [leading(4)]), "the rollout was undone, and the old ring had its turn"
+def test_label_goes_to_the_first_leader_and_is_removed_before_the_next_gets_it(harness: Harness) -> None:
+    harness.api.objects["pods"]["shop/web-1"] = {"metadata": {"resourceVersion": "17"}}  # an update that rings ignore
+    assert (report(harness, ONE, TWO).again, marks(harness), harness.metric("leaderless_groups")) == (None, [], 1)
+    report(harness, ONE, TWO, leader=ONE)
+    assert (marks(harness), harness.metric("leaderless_groups")) == ([("web-1", LEADS)], 0)
+    report(harness, led(ONE), TWO, leader=TWO)
+    assert marks(harness) == [("web-1", ""), ("web-1", "false"), ("web-2", LEADS), ("web-1", "")]
+    assert [event[2:] for event in harness.on_service()] == [
+        ("LeaderElected", "web-1 leads web.default."),
+        ("LeaderHandedOver", "web-2 leads web.default after web-1. The group had no leader for 0.0 seconds."),
+    ]
+    harness.parts.leaders.observed(RING, {}, [])
+    assert not harness.parts.leaders._reported
+
+
+@pytest.mark.parametrize(
+    ("pods", "leader", "removed"),
+    [
+        ([led(ONE, gone=True), TWO], None, ["web-1"]),
+        ([led(ONE, running_since=None), TWO], None, ["web-1"]),
+        ([replace(ONE, gone=True), TWO], ONE, []),
+        ([replace(ONE, running_since=None), TWO], ONE, []),
+        ([led(ONE), led(TWO)], None, ["web-1", "web-2"]),  # such as from the template of a Deployment
+        ([led(ONE), led(TWO)], TWO, ["web-1"]),
+    ],
+)
+def test_label_is_not_on_a_pod_that_ends_nor_on_two(
+    harness: Harness, pods: list[Member], leader: Member | None, removed: list[str]
+) -> None:
+    report(harness, *pods, leader=leader)
+    assert marks(harness) == [(name, "") for name in removed]
+
+
+@pytest.mark.parametrize(
+    ("state", "ended", "reason", "why"),
+    [
+        ({"gone": True}, (), "LeaderHandedOver", "whose pod is being deleted."),
+        ({"running_since": None}, (), "LeaderElected", "whose container has ended."),
+        ({}, [ONE.uid], "LeaderElected", "whose container has ended."),  # it restarted before its end was known
+        ({"ready": False}, (), "LeaderHandedOver", "which was not Ready."),
+    ],
+)
+def test_event_says_why_the_leader_has_changed(harness: Harness, state: Any, ended: Any, reason: str, why: str) -> None:
+    report(harness, led(ONE, **state), TWO, refuted={ONE.uid})
+    report(harness, replace(ONE, **state), TWO, leader=TWO, ended=ended)
+    [event] = harness.on_service()
+    assert (event.reason, f"after web-1, {why}" in event.note) == (reason, True)
+
+
+def test_leader_of_a_new_ring_waits_until_the_last_old_pod_is_deleted(harness: Harness) -> None:
+    """A user's Service selects the pods of both rings."""
+    new, probed = replace(THREE, ring=Ring("shop", "renamed")), list[Ring]()
+    harness.api.add_service(new.ring)
+    harness.parts.leaders.probe = probed.append
+    report(harness, ONE, TWO, leader=ONE)
+    report(harness, new, leader=new)
+    report(harness, led(ONE, gone=True), TWO)
+    report(harness, new, leader=new)
+    assert (marks(harness), harness.metric("leaderless_groups")) == ([("web-1", LEADS), ("web-1", "")], 1)
+    report(harness, led(TWO, gone=True))
+    assert probed == [new.ring] * 2
+    harness.watch(replace(TWO, gone=True))
+    report(harness, new, leader=new)
+    assert marks(harness) == [("web-2", ""), ("web-3", LEADS)]
+
+
+def test_leader_of_the_old_ring_waits_only_while_the_new_ring_has_the_label() -> None:
+    assert not waits(TWO, [TWO], [THREE])
+    assert waits(TWO, [TWO], [led(THREE)]), "the rollout was undone"
+
+
+def test_label_that_cannot_be_removed_holds_up_only_its_own_group(harness: Harness) -> None:
+    """In a shared ring, the other group may belong to another tenant."""
+    other = replace(THREE, service="db.default", owner=replace(THREE.owner, name="db-1"))
+    pods = [led(ONE, gone=True), TWO, other]
+    harness.api.refusals["web-1"] = error = ApiError(500, "", "no")
+    harness.parts.leaders.observed(RING, {GROUP: Leadership(TWO.uid), other.service: Leadership(other.uid)}, pods)
+    assert (harness.reconcile(*pods).error, marks(harness)) == (error, [("web-3", LEADS)])
+
+
+def test_label_needs_the_lease_a_service_and_a_fresh_report(harness: Harness, clock: Clock) -> None:
+    harness.leading = False
+    with pytest.raises(NotLeadingError):
+        report(harness, led(ONE, gone=True), TWO, leader=TWO)
+    harness.leading, probed = True, list[Ring]()
+    harness.parts.leaders.probe = probed.append
+    clock.now += FRESH_SECONDS + 1
+    harness.reconcile(TWO)
+    assert probed == [RING]
+    harness.api.objects["services"].clear()
+    assert (report(harness, TWO, leader=TWO).again, marks(harness)) == (10, [])
+
+
+def test_label_is_removed_if_gossip_is_off() -> None:
+    harness = Harness(gossip="none")
+    harness.reconcile(led(ONE), TWO)
+    assert marks(harness) == [("web-1", "")]
+
+
+def test_claims_are_forgotten_with_their_pods_and_never_reach_other_namespaces(harness: Harness) -> None:
+    """Anyone who may change Services could otherwise take the label from the leaders of others."""
+    old = {"gone.default": Claim("shop", "gone-1", "u8", "1"), "late.default": Claim("shop", "late-1", "u9", "1")}
+    harness.api.add_service(RING, {service.LEADER_CLAIMS: claims_text(old | {GROUP: Claim("bank", "db-1", "u7", "1")})})
+    harness.api.refusals["gone-1"] = ApiError(404, "NotFound", "")
+    report(harness, ONE, TWO, leader=ONE)
+    assert read_claims(harness.api.annotation(RING, service.LEADER_CLAIMS)).keys() == {GROUP, "late.default"}
+    assert marks(harness) == [("late-1", ""), ("web-1", LEADS)], "a late write may have labeled it"
+
+
+@pytest.mark.parametrize(("costs", "cost"), [(False, LEADER_COST), (True, None)])
+def test_label_comes_with_a_deletion_cost_unless_the_pod_has_one(costs: bool, cost: str | None) -> None:
+    *_, mark = map(label(member(1, costs=costs), "1", [GROUP]).send, (None, {}, True))
+    assert mark.cost == cost
 
 
 def test_writes_can_be_repeated_and_leave_a_cost_of_the_user_alone() -> None:
@@ -72,29 +192,13 @@ def test_writes_can_be_repeated_and_leave_a_cost_of_the_user_alone() -> None:
         jsonpatch.apply_patch(marked, Mark(*named, "true", version=6).operations())
 
 
-def test_cost_that_the_user_has_set_stays_though_it_is_the_controllers_own_value() -> None:
-    cost = {DELETION_COST: LEADER_COST}
-    theirs = read({"annotations": cost, "managedFields": [wrote("kubectl")]})
-    assert taken_from(theirs) == []
-    (mark,) = withdrawn([read({"annotations": cost, "labels": {LEADER_LABEL: "true"}})], Standing())
-    assert mark.cost is None
-    (mark,) = withdrawn([read({"annotations": cost, "managedFields": [wrote(LEADER_MANAGER)]})], Standing())
-    assert mark.cost == ""
-
-
-@pytest.mark.parametrize(("costs", "cost"), [(False, LEADER_COST), (True, None)])
-def test_label_comes_with_a_deletion_cost_unless_the_pod_has_one(costs: bool, cost: str | None) -> None:
-    steps = label(member(1, costs=costs), "1", GROUPS)
-    *_, mark = map(steps.send, (None, {}, True))
-    assert mark.cost == cost
-
-
-def read(metadata: dict[str, Any]) -> Member:
-    return projected({"metadata": {"name": "web-1", "uid": "u1"} | metadata})
-
-
-def wrote(manager: str) -> dict[str, Any]:
-    return {"manager": manager, "fieldsV1": {"f:metadata": {"f:annotations": {f"f:{DELETION_COST}": {}}}}}
+@pytest.mark.parametrize(
+    ("manager", "mark", "costs"), [("kubectl", "", []), ("kubectl", LEADS, [None]), (LEADER_MANAGER, "", [""])]
+)
+def test_cost_is_removed_only_if_the_controller_has_set_it(manager: str, mark: str, costs: list[str | None]) -> None:
+    wrote = {"manager": manager, "fieldsV1": {"f:metadata": {"f:annotations": {f"f:{DELETION_COST}": {}}}}}
+    metadata = {"annotations": {DELETION_COST: LEADER_COST}, "labels": {LEADER_LABEL: mark}, "managedFields": [wrote]}
+    assert [one.cost for one in labels_to_remove([projected({"metadata": metadata})], Leadership())] == costs
 
 
 ELSEWHERE = '{"web.default": {"namespace": "shop", "name": "../../other/pods/db", "uid": "u", "number": "1"}}'
@@ -134,7 +238,7 @@ class Server:
 
 def labelled(server: Server, pod: Member, *apart: Member) -> Iterator[None]:
     """Stop after each step has been asked for, before the server has it: so long a write can be under way."""
-    steps = label(pod, pod.uid, GROUPS, apart)
+    steps = label(pod, pod.uid, [GROUP], apart)
     answer, read_at = None, [0]
     while True:
         try:
@@ -146,26 +250,17 @@ def labelled(server: Server, pod: Member, *apart: Member) -> Iterator[None]:
 
 
 MOST_STEPS = 7
-GROUPS = ("web.default",)
 
 
-@pytest.mark.parametrize("earlier", ["", "web-1", "web-2"], ids=["first", "one again", "two again"])
-def test_two_controllers_never_label_two_pods_however_their_writes_mix(earlier: str) -> None:
-    """One has lost its leadership without knowing it. Every order of their steps is tried."""
+@pytest.mark.parametrize("earlier", [0, 1, 2, None], ids=["first", "one again", "two again", "two rings"])
+def test_label_is_never_on_two_pods_however_the_writes_of_two_controllers_mix(earlier: int | None) -> None:
+    """One has lost its leadership without knowing it. Two rings: a rollout that changes the ring was undone."""
     for of_one in combinations(range(2 * MOST_STEPS), MOST_STEPS):
         server = Server()
         if earlier:
-            list(labelled(server, member(int(earlier[-1]), version=1)))
-        runs = [labelled(server, member(n, version=server.versions[f"web-{n}"])) for n in (1, 2)]
-        for turn in range(2 * MOST_STEPS):
-            next(runs[turn not in of_one], None)
-
-
-def test_two_rings_of_one_workload_never_label_two_pods_however_their_writes_mix() -> None:
-    """A rollout that changes the ring was undone, and both rings have had their turn."""
-    for of_one in combinations(range(2 * MOST_STEPS), MOST_STEPS):
-        server = Server()
-        one, two = member(1, version=1), member(2, version=1, ring=Ring("shop", "new"))
-        runs = [labelled(server, one, two), labelled(server, two, one)]
+            list(labelled(server, member(earlier, version=1)))
+        one = replace(ONE, version=server.versions["web-1"])
+        two = replace(TWO, version=server.versions["web-2"], ring=Ring("shop", "new") if earlier is None else RING)
+        runs = [labelled(server, a, *[b] * a.is_apart_from(b)) for a, b in ((one, two), (two, one))]
         for turn in range(2 * MOST_STEPS):
             next(runs[turn not in of_one], None)

@@ -9,7 +9,7 @@ from itertools import count
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.controller.rings.members import NOW, member, peered
+from tests.controller.rings.members import NOW, member
 from webhook.controller.rings.membership import RUNNING_SECONDS, SETTLED_SECONDS, WHOLE, K, plan, seeded, settled
 from webhook.controller.rings.pods import UNKNOWN, Member
 
@@ -104,6 +104,27 @@ def test_seeded_means_a_live_peer_that_is_somebody_else() -> None:
     assert not seeded(one, {"10.0.0.3"})
     assert not seeded(replace(one, peers=(one.address,)), {one.address})
     assert not seeded(replace(one, peers=None), {"10.0.0.2"})
+
+
+@st.composite
+def peered(draw: st.DrawFn) -> list[Member]:
+    """A ring in any state: some without address, some going, lists with anybody and nobody in them."""
+    size = draw(st.integers(1, 24))
+    addresses = [f"10.0.0.{n}" for n in range(size + 3)]
+    lists = st.none() | st.lists(st.sampled_from(addresses), max_size=9).map(tuple)
+    times = st.sampled_from((0.0, NOW - 5, NOW - 60, NOW - 500))
+    members = []
+    for number in range(size):
+        fields = {
+            "address": draw(st.sampled_from(("", f"10.0.0.{number}", f"10.0.0.{number}", f"10.0.0.{number}"))),
+            "gone": draw(st.sampled_from((False, False, False, True))),
+            "peers": draw(lists),
+            "since": draw(times),
+            "running_since": draw(st.none() | st.sampled_from((NOW - 1, NOW - 300))),
+            "ready": draw(st.booleans()),
+        }
+        members.append(member(number, **fields))
+    return members
 
 
 @given(peered(), st.integers(0, 400))

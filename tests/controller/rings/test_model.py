@@ -17,64 +17,84 @@ Lists alone carry a ring where the controller cannot reach it. They need one ass
 
 from __future__ import annotations
 
+import math
 import os
-import random
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
+from functools import partial
+from operator import methodcaller
+from typing import Any
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.controller.rings.model import labels
-from tests.controller.rings.model.schedule import (
-    ALL_STEPS,
-    STEPS,
-    Arrive,
-    CutOff,
-    Delete,
-    HandOver,
-    Move,
-    Restart,
-    RestartNode,
-    RollOut,
-    Step,
-    Wait,
-    play,
-)
-from tests.controller.rings.model.world import Design, World
+from tests.controller.rings.model.world import World
 from webhook.controller.rings.leaders import LEADS, Mark
 from webhook.controller.rings.pods import Member
 
-QUIET_SECONDS = 400
 WRITES_PER_CHANGE = 9
 """The first nine pods of a ring are in all lists of it: the ninth arrival writes nine."""
 
 SEEDS = range(3 if os.environ.get("HYPOTHESIS_PROFILE", "quick") == "quick" else 20)
 """As many fewer as `quick` tries of everything else (tests/conftest.py)."""
 
-LISTS_ALONE = Design(gossip=False)
-Lists = dict[str, tuple[str, ...]]
+NODES = 3
+
+Step = methodcaller
+"""A call of a method of `World`, which Hypothesis can make and shrink."""
+
+Wait = partial(Step, "run")
+Arrive = partial(Step, "arrive")
+Delete = partial(Step, "delete")
+RollOut = partial(Step, "roll_out")
+Move = partial(Step, "move")
+Restart = partial(Step, "restart")
+RestartNode = partial(Step, "restart_node")
+CutOff = partial(Step, "cut_off")
+Down = partial(Step, "controller_goes_down")
+HandOver = partial(Step, "hand_over")
+Relist = partial(Step, "relist")
+
+POD = st.integers(0, 11)
+NODE = st.integers(0, NODES - 1)
+WAIT = st.integers(0, 40) | st.integers(0, 200)
+DELAYS = st.just(0) | st.integers(0, 90)
+STEPS = st.one_of(
+    st.builds(Arrive, st.integers(0, 1), st.integers(1, 4), NODE, DELAYS, DELAYS),
+    st.builds(Wait, WAIT),
+    st.builds(Delete, POD, st.booleans()),
+    st.builds(Restart, POD, st.booleans(), st.integers(0, 5)),
+    st.builds(RestartNode, NODE, st.integers(0, 30)),
+    st.builds(Down, st.integers(1, 150)),
+    st.builds(HandOver, st.integers(0, 20)),
+    st.builds(Relist, st.integers(0, 20)),
+)
+
+ROLL_OUTS = st.builds(RollOut, st.integers(0, 1), st.integers(1, 30))
+MOVES = st.builds(Move, st.integers(0, 1), st.integers(0, 1), st.integers(1, 30), st.integers(1, 4))
+ALL_STEPS = STEPS | st.builds(CutOff, NODE, st.integers(1, 150)) | st.just(Relist(math.inf)) | ROLL_OUTS | MOVES
+"""With those after which a ring heals only by gossip."""
+
+SEED = st.integers(0, 2**16)
 
 
-def histories(steps: st.SearchStrategy[Step]) -> st.SearchStrategy[list[Step]]:
-    return st.lists(steps, min_size=1, max_size=14)
+def play(steps: Sequence[Step], seed: int, **options: Any) -> World:
+    world = World(seed, **({"keyed": True, "leads": True} | options))
+    for step in steps:
+        step(world)
+    return world
 
 
-def outcome(steps: Sequence[Step], seed: int, *, keyed: bool = False, design: Design | None = None) -> list[str]:
-    """What is wrong once nothing has happened for a while."""
-    return play(World(seed, keyed=keyed, design=design), steps).settle(QUIET_SECONDS)
-
-
-@given(steps=histories(ALL_STEPS), seed=st.integers(0, 2**16), keyed=st.booleans())
+@given(st.lists(ALL_STEPS, min_size=1, max_size=14), SEED, st.booleans())
 def test_once_changes_stop_every_ring_is_one_and_has_one_leader(steps: list[Step], seed: int, keyed: bool) -> None:
-    world = play(World(seed, keyed=keyed, leads=True, careful=False), steps)
-    assert world.settle(QUIET_SECONDS) == []
+    assert play(steps, seed, keyed=keyed).settle() == []
 
 
-@given(steps=histories(STEPS), seed=st.integers(0, 2**16), keyed=st.booleans())
-def test_where_nobody_can_be_told_lists_alone_bring_a_ring_together(steps: list[Step], seed: int, keyed: bool) -> None:
-    world = play(World(seed, keyed=keyed, design=LISTS_ALONE), steps)
-    assert world.settle(QUIET_SECONDS) == []
+@given(st.lists(STEPS, min_size=1, max_size=14), SEED, st.booleans())
+def test_lists_alone_bring_a_ring_together(steps: list[Step], seed: int, keyed: bool) -> None:
+    world = play(steps, seed, keyed=keyed, leads=False, gossip=False, careful=True)
+    assert world.settle() == []
     assert world.writes <= WRITES_PER_CHANGE * world.churn
 
 
@@ -83,16 +103,16 @@ def test_where_nobody_can_be_told_lists_alone_bring_a_ring_together(steps: list[
 
 def test_rollout_costs_one_hand_over() -> None:
     for seed in SEEDS:
-        world = play(World(seed, leads=True, keyed=True), [Arrive(ring=1, count=4), Wait(60), RollOut(ring=1)])
-        assert world.settle(QUIET_SECONDS) == []
+        world = play([Arrive(ring=1, count=4), Wait(60), RollOut(ring=1)], seed)
+        assert world.settle() == []
         first, *later = dict.fromkeys(world.server.led)
         assert later == ["u005"], f"{first} should hand over to the first pod of the new template"
 
 
 def test_rollout_that_changes_the_ring_moves_the_label_to_the_new_ring_once() -> None:
     for seed in SEEDS:
-        world = play(World(seed, leads=True, keyed=True), [Arrive(ring=1, count=3), Wait(60), Move(1, ring=0)])
-        assert world.settle(QUIET_SECONDS) == []
+        world = play([Arrive(ring=1, count=3), Wait(60), Move(1, ring=0)], seed)
+        assert world.settle() == []
         old = [pod in {"u001", "u002", "u003"} for pod in world.server.led]
         assert old == sorted(old, reverse=True)
         assert not old[-1]
@@ -109,12 +129,8 @@ def without_claims(pod: Member, number: str, groups: object, apart: object) -> I
 def test_model_sees_two_labels_where_no_claims_keep_late_writes_away(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(labels, "label", without_claims)
     monkeypatch.setattr(labels, "SUSPENDED", 0.3)
-    steps = [
-        Arrive(ring=1, count=3),
-        *[step for _ in range(6) for step in (Wait(30), HandOver(0), Delete(0), Arrive(1))],
-    ]
-    worlds = (play(World(seed, leads=True, keyed=True, careful=False), steps) for seed in range(48, 148))
-    assert any(world.server.doubles for world in worlds)
+    steps = [Arrive(ring=1, count=3), *[Wait(30), HandOver(0), Delete(0), Arrive(1)] * 6]
+    assert any(play(steps, seed).server.doubles for seed in range(48, 148))
 
 
 # -- what lists cannot do, however good they are -------------------------------------------------------------------
@@ -134,84 +150,25 @@ BEYOND_LISTS = {
 
 
 @pytest.mark.parametrize("name", BEYOND_LISTS)
-def test_lists_alone_do_not_mend(name: str) -> None:
+def test_gossip_and_keys_repair_what_lists_alone_do_not(name: str) -> None:
     steps, expected = BEYOND_LISTS[name]
-    design = Design(reused_after=0, gossip=False)
-    worlds = (World(seed, leads=True, careful=False, design=design) for seed in range(60))
-    assert any(expected in problem for world in worlds for problem in play(world, steps).settle(QUIET_SECONDS))
+    by_lists = (play(steps, seed, keyed=False, gossip=False, reused=0) for seed in range(60))
+    assert any(expected in problem for world in by_lists for problem in world.settle())
+    assert not any(play(steps, seed, reused=0).settle() for seed in SEEDS)
 
 
-@pytest.mark.parametrize("name", BEYOND_LISTS)
-def test_gossip_and_keys_mend(name: str) -> None:
-    steps, _ = BEYOND_LISTS[name]
-    for seed in SEEDS:
-        world = World(seed, leads=True, keyed=True, careful=False, design=Design(reused_after=0))
-        assert play(world, steps).settle(QUIET_SECONDS) == []
+# -- what lists by other rules have failed in ------------------------------------------------------------------------
+
+DEATHS = [Arrive(0, count=5), Arrive(1, count=3), Wait(100), *[Delete(0, graceful=False)] * 2, Wait(150)]
+RESTARTS = [Arrive(1, count=3), Wait(60), *[step for pod in range(3) for step in (Restart(pod), Wait(40))]]
 
 
-# -- designs that are known to fail --------------------------------------------------------------------------------
-
-
-def live(members: Iterable[Member]) -> list[Member]:
-    return sorted((m for m in members if m.live), key=lambda m: (m.created, m.uid))
-
-
-def changed(members: Sequence[Member], lists: Mapping[str, Sequence[str]]) -> Lists:
-    return {m.uid: tuple(lists[m.uid]) for m in members if tuple(lists[m.uid]) != (m.peers or ())}
-
-
-def dead_ones_stay(members: Iterable[Member], now: float) -> Lists:
-    """Older pods, and what has been listed once stays listed."""
-    ours = live(members)
-    lists = {}
-    for number, m in enumerate(ours):
-        others = ours[:number] or ours[1:]
-        more = [o.address for o in others if o.address not in (m.peers or ())]
-        lists[m.uid] = (*(m.peers or ()), *more)[: max(3, len(m.peers or ()))]
-    return changed(ours, lists)
-
-
-def older_by_hash(members: Iterable[Member], now: float) -> Lists:
-    """The first design: three pods created before, by rendezvous hash; entries that live are kept."""
-    ours = live(members)
-    addresses = {m.address for m in ours}
-    lists = {}
-    for number, m in enumerate(ours):
-        others = ours[:number] or ours[1:]
-        kept = [a for a in m.peers or () if a in addresses and a != m.address]
-        ranked = sorted(others, key=lambda o: random.Random(f"{m.uid} {o.uid}").random())
-        lists[m.uid] = (*kept, *(o.address for o in ranked if o.address not in kept))[: max(3, len(kept))]
-    return changed(ours, lists)
-
-
-REUSED = 120.0
-"""Seconds after which an address goes to the next pod: time enough to withdraw it."""
-CHURN = [
-    *(Arrive(ring=0, count=5), Arrive(ring=1, count=3), Wait(100)),
-    *(Delete(0, graceful=False), Delete(0, graceful=False), Wait(150)),
-    *(Arrive(ring=1, count=3), Wait(60)),
-    *[step for pod in range(3) for step in (Restart(pod), Wait(40))],
-]
-LATE_BIRTH = [Arrive(ring=1, count=20, late=90), Wait(200)]
-
-BAD = {
-    # A pod of the other ring gets the address, and a restarted one calls it.
-    "dead addresses stay": (Design(dead_ones_stay, gossip=False, reused_after=REUSED), CHURN, "has met"),
-    # A pod that is contacted before its file arrives never reads it; those that contact it may list nobody else.
-    "older pods by hash": (Design(older_by_hash, gossip=False), LATE_BIRTH, "does not see"),
-}
-
-
-@pytest.mark.parametrize("name", BAD)
-def test_model_fails_what_is_known_to_fail(name: str) -> None:
-    design, steps, expected = BAD[name]
-    wrong = (outcome(steps, seed, design=design) for seed in range(15, 215))
-    assert any(expected in problem for problems in wrong for problem in problems)
-
-
-@pytest.mark.parametrize("name", BAD)
-def test_shipped_policy_passes_the_same_schedules(name: str) -> None:
-    """Every ring has a key, unless the user says otherwise."""
-    design, steps, _ = BAD[name]
-    shipped = Design(gossip=False, reused_after=design.reused_after)
-    assert [outcome(steps, seed, keyed=True, design=shipped) for seed in SEEDS] == [[]] * len(SEEDS)
+@pytest.mark.parametrize(
+    ("steps", "reused"),
+    [
+        ([*DEATHS, *RESTARTS], 120),  # if dead addresses stay listed, a restarted pod calls another ring
+        ([Arrive(1, count=20, late=90), Wait(200)], None),  # a pod that is contacted first never reads its file
+    ],
+)
+def test_lists_survive_reused_addresses_and_late_files(steps: list[Step], reused: float | None) -> None:
+    assert not any(play(steps, seed, leads=False, gossip=False, careful=True, reused=reused).settle() for seed in SEEDS)

@@ -4,59 +4,35 @@ from __future__ import annotations
 
 import copy
 import json
-from collections.abc import Callable
-from functools import partial
+from collections.abc import Iterator
 from typing import Any
 
 import jsonpatch
 import pytest
 
 from tests.support.allocations import allocated
+from tests.support.ring_pods import NOW, stored
 from webhook.annotations.rings import Ring
-from webhook.annotations.situation import EngineSettings
 from webhook.controller.rings.pods import PEERS_MANAGER, Member, Owner, member
 from webhook.inject import Situation, apply, inject
 
-STATUS = {
-    "phase": "Running",
-    "podIP": "10.1.2.3",
-    "podIPs": [{"ip": "10.1.2.3"}],
-    "conditions": [{"type": "Ready", "status": "True"}],
-    "containerStatuses": [
-        {"name": "log", "state": {"running": {"startedAt": "2026-03-01T11:00:00Z"}}},
-        {"name": "main", "restartCount": 0, "state": {"running": {"startedAt": "2026-03-01T12:00:10Z"}}},
-    ],
-}
-NOON = 1772366400.0
+NOON = NOW.timestamp()
+RECORD = "habitat.sh/injected"
 
 
-def injected(namespace: str = "shop", main: dict[str, Any] | None = None, **annotations: str) -> dict[str, Any]:
-    """A pod after the webhook, as the API server would show it. main: what its container sets itself."""
-    said = {"habitat.sh/service": "web", "habitat.sh/license": "accept-no-persist", "habitat.sh/container": "main"}
-    pod: dict[str, Any] = {
-        "metadata": {
-            "name": "web-0",
-            "namespace": namespace,
-            "uid": "u1",
-            "resourceVersion": "17",
-            "creationTimestamp": "2026-03-01T12:00:00Z",
-            "annotations": said | {f"habitat.sh/{k.replace('_', '-')}": v for k, v in annotations.items()},
-            "ownerReferences": [
-                {"apiVersion": "v1", "kind": "Other", "name": "x", "uid": "u0"},
-                {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-5d", "uid": "u2", "controller": True},
-            ],
-        },
-        "spec": {
-            "nodeName": "n1",
-            "containers": [{"name": "log", "image": "l"}, {"name": "main", "image": "m"} | (main or {})],
-        },
-        "status": copy.deepcopy(STATUS),
+def injected(main: dict[str, Any] | None = None, **annotations: str) -> dict[str, Any]:
+    """A pod after the webhook, as the API server would show it. main: what its second container sets itself."""
+    said = {"service": "web", "license": "accept-no-persist", "container": "web"} | annotations
+    annotated = {f"habitat.sh/{name.replace('_', '-')}": value for name, value in said.items()}
+    pod = {
+        "metadata": {"name": "web-0", "namespace": "shop", "annotations": annotated},
+        "spec": {"containers": [{"name": "log", "image": "l"}, {"name": "web", "image": "m"} | (main or {})]},
     }
-    enabled = {"habitat.sh/injection": "enabled"}
-    settings = EngineSettings(shared_rings=frozenset({"shared.infra"}))
-    outcome = inject(pod, Situation(namespace=namespace, namespace_labels=enabled, settings=settings))
-    assert not outcome.problems, outcome.message()
-    made: dict[str, Any] = jsonpatch.apply_patch(pod, outcome.operations)
+    outcome = inject(pod, Situation(namespace="shop"))
+    assert outcome.operations, outcome.message()
+    made = stored(apply(pod, outcome.operations), "10.1.2.3", owner="web-5d")
+    made["metadata"]["ownerReferences"].insert(0, {"apiVersion": "v1", "kind": "Other", "name": "x", "uid": "u0"})
+    made["status"]["containerStatuses"].insert(0, {"name": "log", "state": {"running": {"startedAt": "2026-01-01"}}})
     return made
 
 
@@ -64,15 +40,15 @@ def variables(**values: str) -> list[dict[str, str]]:
     return [{"name": name, "value": value} for name, value in values.items()]
 
 
-def test_injected_pod_that_runs() -> None:
+def test_member_has_the_fields_of_a_running_pod() -> None:
     seen = member(injected(ring="payments", topology="leader"))
-    assert (seen.namespace, seen.name, seen.uid, seen.version) == ("shop", "web-0", "u1", 17)
+    assert (seen.namespace, seen.name, seen.uid, seen.version) == ("shop", "web-0", "uid-shop-web-0", 7)
     assert (seen.ring, seen.label) == (Ring("shop", "payments"), "payments")
     assert (seen.managed, seen.injected, seen.leader, seen.service) == (True, True, True, "web.default")
-    assert (seen.address, seen.node, seen.ready, seen.gone, seen.live) == ("10.1.2.3", "n1", True, False, True)
-    assert (seen.created, seen.running_since, seen.started) == (NOON, NOON + 10, True)
+    assert (seen.address, seen.node, seen.ready, seen.gone, seen.live) == ("10.1.2.3", "node-1", True, False, True)
+    assert (seen.created, seen.running_since, seen.started) == (NOON - 300, NOON, True)
     assert (seen.peers, seen.since, seen.generation) == (None, 0.0, None)
-    assert seen.owner == Owner("apps/v1", "ReplicaSet", "web-5d", "u2")
+    assert seen.owner == Owner("apps/v1", "ReplicaSet", "web-5d", "u")
     assert seen.path == "/api/v1/namespaces/shop/pods/web-0"
 
 
@@ -138,18 +114,18 @@ def test_port_that_was_changed_in_a_copy_of_a_pod_is_the_new_one() -> None:
 def test_forged_port_is_ignored(port: Any) -> None:
     """Other pods get the address, and their Supervisors exit if its port is invalid."""
     pod = injected()
-    said = json.loads(pod["metadata"]["annotations"]["habitat.sh/injected"])
+    said = json.loads(pod["metadata"]["annotations"][RECORD])
     for ports in (port, {"gossip_port": port, "http_port": port}):
-        pod["metadata"]["annotations"]["habitat.sh/injected"] = json.dumps(said | {"ports": ports})
+        pod["metadata"]["annotations"][RECORD] = json.dumps(said | {"ports": ports})
         seen = member(pod)
         assert (seen.injected, seen.address, seen.http_port) == (True, "10.1.2.3", 9631)
 
 
 def unrecorded(pod: dict[str, Any]) -> dict[str, Any]:
     """The pod as version 0.1.0 injected it."""
-    said = json.loads(pod["metadata"]["annotations"]["habitat.sh/injected"])
+    said = json.loads(pod["metadata"]["annotations"][RECORD])
     said.pop("ports", None)
-    pod["metadata"]["annotations"]["habitat.sh/injected"] = json.dumps(said)
+    pod["metadata"]["annotations"][RECORD] = json.dumps(said)
     return pod
 
 
@@ -165,7 +141,7 @@ def test_port_that_is_not_recorded_is_the_declared_one_or_that_of_the_variable()
 def test_variable_without_a_port_is_ignored(port: str) -> None:
     pod = unrecorded(injected())
     env = variables(HAB_LISTEN_GOSSIP=f"0.0.0.0:{port}", HAB_LISTEN_HTTP=f"0.0.0.0:{port}")
-    pod["spec"]["containers"][1] = {"name": "main", "env": env}
+    pod["spec"]["containers"][1] = {"name": "web", "env": env}
     assert (member(pod).address, member(pod).http_port) == ("10.1.2.3", 9631)
 
 
@@ -177,7 +153,7 @@ def test_ipv4_is_taken_wherever_it_stands_and_ipv6_never() -> None:
     assert (member(pod).address, member(pod).live) == ("", False)
 
 
-def test_lists_and_the_time_of_their_writing() -> None:
+def test_member_has_its_peers_and_when_they_were_written() -> None:
     pod = injected()
     pod["metadata"]["annotations"]["habitat.sh/peers"] = "10.0.0.1\n10.0.0.2"
     pod["metadata"]["managedFields"] = [
@@ -198,9 +174,11 @@ def test_lists_and_the_time_of_their_writing() -> None:
         ({"state": {"running": {"startedAt": "2026-03-01T12:00:00Z"}}, "restartCount": 1}, NOON, True),
     ],
 )
-def test_whether_its_supervisor_runs_and_ever_has(state: dict[str, Any], since: float | None, started: bool) -> None:
+def test_member_says_whether_its_supervisor_runs_and_ever_has(
+    state: dict[str, Any], since: float | None, started: bool
+) -> None:
     pod = injected()
-    pod["status"]["containerStatuses"][1] = {"name": "main"} | state
+    pod["status"]["containerStatuses"][1] = {"name": "web"} | state
     assert (member(pod).running_since, member(pod).started) == (since, started)
 
 
@@ -257,51 +235,20 @@ def test_ten_thousand_members_are_small() -> None:
     assert size / len(kept) < 3000  # bytes: 30 MB for ten thousand
 
 
-LARGE = 60_000
+def texts(value: Any, path: str = "") -> Iterator[str]:
+    """Yield the JSON pointer of each text."""
+    if isinstance(value, str):
+        yield path
+    for key, part in value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ():
+        yield from texts(part, f"{path}/{str(key).replace('/', '~1')}")
 
 
-def lines() -> str:
-    return "\n".join(str(number) for number in range(LARGE // 6))
-
-
-def annotated(name: str) -> dict[str, Any]:
-    pod = injected()
-    pod["metadata"]["annotations"][name] = lines()
-    return pod
-
-
-def owned(field: str) -> dict[str, Any]:
-    pod = injected()
-    pod["metadata"]["ownerReferences"][1][field] = lines()
-    return pod
-
-
-def mounting(kind: str, field: str) -> dict[str, Any]:
-    pod = injected(config_map="web-config")
-    volume = next(v for v in pod["spec"]["volumes"] if "configMap" in v)
-    del volume["configMap"]
-    volume[kind] = {field: lines()}
-    return pod
-
-
-def keyed() -> dict[str, Any]:
-    pod = injected(ring_key="managed")
-    variable = next(v for v in pod["spec"]["containers"][1]["env"] if v["name"] == "HAB_RING_KEY")
-    variable["valueFrom"]["secretKeyRef"]["name"] = lines()
-    return pod
-
-
-@pytest.mark.parametrize(
-    "make",
-    [
-        *(partial(annotated, f"habitat.sh/{name}") for name in ("peers", "config-generation", "service", "injected")),
-        *(partial(owned, field) for field in ("apiVersion", "kind", "name", "uid")),
-        partial(mounting, "configMap", "name"),
-        partial(mounting, "secret", "secretName"),
-        keyed,
-    ],
-)
-def test_member_keeps_little_however_much_a_tenant_writes(make: Callable[[], dict[str, Any]]) -> None:
+@pytest.mark.parametrize("source", ["config_map", "config_secret"])
+def test_member_keeps_little_however_much_a_tenant_writes(source: str) -> None:
     """The API server bounds names and labels, and all annotations together to 256 KiB; most other texts it does not."""
-    _, size, _ = allocated(lambda: member(make()))
-    assert size < 20_000
+    pod = injected(**{source: "web-config"})
+    pod["metadata"]["annotations"] |= {"habitat.sh/peers": "", "habitat.sh/config-generation": ""}
+    for path in texts(pod):
+        if path.startswith(("/metadata/annotations", "/metadata/ownerReferences", "/spec")):
+            large = jsonpatch.apply_patch(pod, [{"op": "replace", "path": path, "value": "1\n" * 30_000}])
+            assert len(repr(member(large))) < 3000, path

@@ -1,144 +1,297 @@
-"""What `status` says of a ring: one that is well, labels, configuration, and several rings together."""
+"""What `status` finds in the pods, the Services and the keys of rings."""
 
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 import pytest
 
-from tests.controller.rings.reporting import DEFAULT, A, B, C, D, codes, couple, finding, only, report
+from tests.controller.rings.members import RING, SHARED
 from tests.support.ring_pods import a_member, injected_pod, labelled_pod, stored
+from webhook.controller.rings import service
 from webhook.controller.rings.findings import Code
+from webhook.controller.rings.gossip.registry import ProbeError
+from webhook.controller.rings.gossip.view import Names, View, to_text
 from webhook.controller.rings.pods import Member, member
-from webhook.diagnosis.findings import has_errors
-from webhook.diagnosis.rings.report import Presence, Scope, Seeded, State
-from webhook.runtime.findings import listed
+from webhook.diagnosis.rings.diagnosis import build, doubtful, managed_keys
+from webhook.diagnosis.rings.report import Presence, RingReport, RingStatus, Scope, Seeded, State
+from webhook.runtime.findings import Severity, listed
+
+HERE, EVERYWHERE = Scope("shop"), Scope()
+KEY = ("shop", "habitat-ring-default-key")
 
 
-def test_ring_without_a_key_is_noted_unless_its_pods_want_none() -> None:
-    kept = [replace(m, declines_key=False) for m in couple(ring_key="none")]
-    found = report(*kept)
-    assert codes(found) == ["NoRingKey"]
-    assert not has_errors(found.every_finding)
+def address(name: str) -> str:
+    return f"10.0.0.{ord(name) - ord('a') + 1}"
 
 
-def test_ring_whose_pods_name_each_other_has_no_findings() -> None:
-    found = report(*couple(ring_key="none"))
-    status = only(found)
-    assert codes(found) == []
-    assert (status.ring, status.in_part, status.keys) == (DEFAULT, False, ())
-    assert status.service.presence is Presence.PRESENT
-    assert [(p.member.name, p.state, p.seeded) for p in status.pods] == [
-        ("a", State.RUNNING, Seeded.YES),
-        ("b", State.RUNNING, Seeded.YES),
+def pod(name: str, lists: str = "", namespace: str = "shop", **facts: Any) -> Member:
+    """Pod "a" has 10.0.0.1, and so on. lists: the names of its peers."""
+    return a_member(name, address(name), namespace, **({"peers": [*map(address, lists)] or None} | facts))
+
+
+def couple(**facts: Any) -> tuple[Member, Member]:
+    return pod("a", "b", **facts), pod("b", "a", **facts)
+
+
+def report(*pods: Member, secrets: Any = None, scope: Scope = HERE, **given: Any) -> RingReport:
+    """Each ring that a pod names has its Service, unless `services` are given."""
+    services = given.get("services", [service.desired(ring) for ring in {m.ring for m in pods if m.ring}])
+    return build(pods, services, secrets or {}, scope)
+
+
+def finds(found: RingReport, *expected: str) -> RingStatus | None:
+    """Check how each finding begins, as "Code [pods] message". Return the first ring."""
+    said = [f"{f.kind.code} [{' '.join(f.pods)}] {f.message}" for f in found.every_finding]
+    assert [text[: len(start)] for text, start in zip(said, expected, strict=False)] + said[len(expected) :] == [
+        *expected
     ]
-    assert [[(p.address, p.pod.name if p.pod else "") for p in pod.peers] for pod in status.pods] == [
-        [(B, "b")],
-        [(A, "a")],
+    return next(iter(found.rings), None)
+
+
+A, B = COUPLE = couple()
+BY_HAND = member(stored(labelled_pod("c"), address("c")))
+GUESTS = pod("a", "b", ring="shared.infra"), pod("c", "ab", ring="shared.infra")
+"""Pods of shop in the ring shared.infra, whose member b is in another namespace."""
+
+
+def test_report_of_a_healthy_ring_has_its_pods_and_no_findings() -> None:
+    ring = finds(report(*couple(ring_key="none")))
+    assert (ring.ring, ring.in_part, ring.keys, ring.service.presence) == (RING, False, (), Presence.PRESENT)
+    assert [(p.member.name, p.state, p.seeded) for p in ring.pods] == [
+        (name, State.RUNNING, Seeded.YES) for name in "ab"
     ]
+    assert [(peer.address, peer.pod.name) for p in ring.pods for peer in p.peers] == [(address(n), n) for n in "ba"]
 
 
-@pytest.mark.parametrize("list_of_b", [[A], []], ids=["listed", "not listed"])
-def test_pod_that_only_lists_others_connects_as_well_as_one_that_is_listed(list_of_b: list[str]) -> None:
-    """Whoever is asked knows who asks; so C, which names A, is connected with both."""
-    members = [a_member("a", A, peers=[B]), a_member("b", B, peers=list_of_b), a_member("c", C, peers=[A])]
-    assert Code.ISLANDS.code not in codes(report(*members))
+def test_report_has_rings_in_order_and_other_pods_last() -> None:
+    in_rings = pod("a", ring="b"), pod("b", ring="a"), pod("c", "", "cart")
+    found = report(*in_rings, pod("d", discovery="none"), pod("e", peer="192.0.2.1"), scope=EVERYWHERE)
+    finds(found)
+    assert [str(status.ring) for status in found.rings] == ["default.cart", "a.shop", "b.shop"]
+    assert [p.member.name for p in found.outside] == ["d", "e"]
 
 
 @pytest.mark.parametrize(
     ("pods", "state", "seeded"),
     [
-        ([a_member("a", A)], State.RUNNING, Seeded.FIRST),
-        ([a_member("a", A, running=False, started=True)], State.RESTARTING, Seeded.FIRST),
-        ([*couple(), a_member("c", running=False)], State.STARTING, Seeded.NONE),
-        ([*couple(), a_member("c", C, peers=[D], going=True)], State.GOING, Seeded.NONE),
-        ([*couple(), a_member("c", C, discovery="dns")], State.RUNNING, Seeded.NONE),
+        ([pod("a")], State.RUNNING, Seeded.FIRST),
+        ([pod("a", running=False, started=True)], State.RESTARTING, Seeded.FIRST),
+        ([*COUPLE, a_member("c", running=False)], State.STARTING, Seeded.NONE),
+        ([*COUPLE, pod("c", "d", going=True)], State.GOING, Seeded.NONE),
+        ([*COUPLE, pod("c", discovery="dns")], State.RUNNING, Seeded.NONE),
+        ([*COUPLE, pod("c", "a")], State.RUNNING, Seeded.YES),  # no list names it, but its peer learns of it
     ],
 )
-def test_report_has_no_finding_for_a_pod_that_needs_no_list(pods: list[Member], state: State, seeded: Seeded) -> None:
-    found = report(*pods)
-    assert (codes(found), only(found).pods[-1].state, only(found).pods[-1].seeded) == ([], state, seeded)
+def test_report_has_no_finding_for_a_pod_that_has_what_it_needs(
+    pods: list[Member], state: State, seeded: Seeded
+) -> None:
+    last = finds(report(*pods)).pods[-1]
+    assert (last.state, last.seeded) == (state, seeded)
 
 
-def test_pods_with_discovery_dns_are_stranded_until_a_managed_one_is_ready() -> None:
-    lost = a_member("c", C, discovery="dns", running=False, started=True)
-    waits = a_member("a", A, ready=False)
-    assert finding(report(waits, lost), Code.NOTHING_TO_JOIN).pods == ("shop/c",)
-    elsewhere = a_member("b", B, "other", ring="default.shop", peers=[A])
-    assert Code.NOTHING_TO_JOIN.code in codes(report(lost, elsewhere, scope=Scope()))
-    assert codes(report(a_member("a", A), lost)) == []
-    assert codes(report(waits, a_member("c", C, discovery="dns"))) == [], "it runs, so it has found somebody"
+def test_report_finds_pods_without_a_live_peer() -> None:
+    """Also the oldest: if its container restarts now, it is stranded (docs/notes/supervisor.md#peers)."""
+    no_peer = "NoPeer [shop/c] c: no live peer in the list, though 2 other pods live in the ring"
+    for age in (10, 900):
+        seeded = {p.member.name: p.seeded for p in finds(report(*COUPLE, pod("c", age=age)), no_peer).pods}
+        assert seeded == {"a": Seeded.YES, "b": Seeded.YES, "c": Seeded.NO}
+    ring = finds(report(pod("a", age=900), B, pod("c", "a")), "NoPeer [shop/a]")
+    assert [p.seeded for p in ring.pods] == [Seeded.FIRST, Seeded.YES, Seeded.YES]
+    shared = pod("a", ring="shared.infra"), pod("b", ring="shared.infra"), pod("c", "", "infra", ring="shared")
+    finds(report(*shared, scope=EVERYWHERE), "NoPeer [infra/c shop/a shop/b] c, shop/a and shop/b: ")
 
 
-@pytest.mark.parametrize("discovery", [{"discovery": "none"}, {"peer": "192.0.2.1"}], ids=["none", "external"])
-def test_pod_of_another_discovery_is_in_no_ring(discovery: dict[str, str]) -> None:
-    found = report(a_member("a", A, **discovery))
-    assert (codes(found), found.rings) == ([], ())
-    assert [p.member.name for p in found.outside] == ["a"]
+def test_report_finds_groups_that_do_not_name_each_other() -> None:
+    found = report(*COUPLE, pod("c", "d"), pod("d", "c"), pod("e", "d"))
+    finds(found, "Islands [shop/a shop/b] 2 groups that do not name each other: c, d and e | a and b")
 
 
-def test_pod_labelled_by_hand_is_found_and_is_no_member() -> None:
-    hand = member(stored(labelled_pod("hand"), C))
-    found = report(*couple(), hand)
-    assert finding(found, Code.NOT_INJECTED).pods == ("shop/hand",)
-    pod = only(found).pods[2]
-    assert (pod.state, pod.seeded) == (State.NOT_INJECTED, Seeded.NONE)
+@pytest.mark.parametrize(
+    ("other", "expected"),
+    [
+        (pod("c", going=True), ["DeadPeer [shop/a] 10.0.0.3, which is c, a pod that is going, is named by a"]),
+        (BY_HAND, ["NotInjected", "DeadPeer [shop/a] 10.0.0.3, which is c, not a member, is named by a"]),
+        (pod("c", ring="x"), ["ForeignPeer [shop/a] 10.0.0.3, which is shop/c of the ring x.shop, is named by a"]),
+    ],
+)
+def test_report_says_whose_address_a_wrong_peer_is(other: Member, expected: list[str]) -> None:
+    finds(report(pod("a", "bc"), B, other), *expected)
 
 
-def test_pods_labelled_by_hand_alone_need_no_service() -> None:
-    found = report(member(stored(labelled_pod("hand"), A)), services=[])
-    assert codes(found) == [Code.NOT_INJECTED.code]
+def test_report_has_one_finding_for_many_dead_addresses() -> None:
+    found = report(pod("a", "bcdefg"), pod("b", "ac"))
+    finds(found, "DeadPeer [shop/a shop/b] 10.0.0.3, which no live pod of the ring has, is named by a and b; ")
+    assert found.every_finding[0].message.endswith(
+        "; 10.0.0.5, which no live pod of the ring has, is named by a; and 2 more"
+    )
 
 
-@pytest.mark.parametrize("label", ["habitat.sh/ring", "habitat.sh/service"])
-def test_member_that_has_lost_a_label_is_found(label: str) -> None:
-    found = report(*couple(), member(stored(injected_pod("c"), C, labels={label: None})))
-    one = finding(found, Code.LABEL_REMOVED)
-    assert one.pods == ("shop/c",)
-    assert label in one.message
+def test_report_finds_wrong_addresses() -> None:
+    finds(report(pod("a", "ab"), B), "OwnAddress [shop/a]")
+    finds(report(pod("a", "a")), "OwnAddress")
+    finds(report(*COUPLE, a_member("c", "fd00::3")), "NoIPv4 [shop/c]")
+    finds(report(pod("a", peers=["10.0.0.2:9639"]), pod("b", "a", gossip_port="9639")))
+    finds(report(A, pod("b", "a", gossip_port="9639")), "NoPeer", "DeadPeer")
 
 
-def test_label_that_is_no_ring_s_name_is_found() -> None:
-    for pod in (injected_pod("odd"), labelled_pod("odd")):
-        found = report(member(stored(pod, A, labels={"habitat.sh/ring": "Default_Ring"})))
-        one = finding(found, Code.NOT_A_RING)
-        assert one.message == "no ring's name: shop/odd has habitat.sh/ring=Default_Ring"
-        assert found.rings == ()
+def test_report_finds_pods_with_discovery_dns_until_a_managed_one_is_ready() -> None:
+    stranded, unready = pod("c", discovery="dns", running=False, started=True), pod("a", ready=False)
+    finds(report(unready, stranded), "NothingToJoin [shop/c]")
+    finds(report(stranded, pod("b", "", "other", ring="default.shop"), scope=EVERYWHERE), "NothingToJoin")
+    finds(report(pod("a"), stranded))
+    finds(report(unready, pod("c", discovery="dns")))  # it runs, so it has found a peer
+
+
+def test_report_finds_wrong_labels() -> None:
+    last = finds(report(*COUPLE, BY_HAND), "NotInjected [shop/c]").pods[-1]
+    assert (last.state, last.seeded) == (State.NOT_INJECTED, Seeded.NONE)
+    finds(report(BY_HAND, services=[]), "NotInjected")
+    for label in ("habitat.sh/ring", "habitat.sh/service"):
+        found = report(*COUPLE, pod("c", labels={label: None}))
+        finds(found, "LabelRemoved [shop/c]")
+        assert label in found.every_finding[0].message
+    for raw in (injected_pod("c"), labelled_pod("c")):
+        found = report(member(stored(raw, address("c"), labels={"habitat.sh/ring": "A_Ring"})))
+        assert finds(found, "NotARing [shop/c] no ring's name: shop/c has habitat.sh/ring=A_Ring") is None
 
 
 def test_report_notes_different_generations_of_the_same_configuration_only() -> None:
     a, b = couple(config_map="web", generation="aaaa")
     found = report(a, replace(b, generation="bbbb"))
-    assert finding(found, Code.ROLLOUT).message == "2 versions of the ConfigMap web (aaaa: a, bbbb: b)"
-    assert not has_errors(found.every_finding)
-    assert codes(report(a, replace(b, config_map="other", generation="bbbb"))) == []
-    assert codes(report(a, replace(b, generation=None))) == []
+    assert [(f.kind, f.message) for f in found.every_finding] == [
+        (Code.ROLLOUT, "2 versions of the ConfigMap web (aaaa: a, bbbb: b)")
+    ]
+    finds(report(a, replace(b, config_map="other", generation="bbbb")))
+    finds(report(a, replace(b, generation=None)))
 
 
-def test_rings_are_in_order_and_what_is_in_none_comes_last() -> None:
-    found = report(
-        a_member("z", A, "shop", ring="b"),
-        a_member("y", B, "shop", ring="a"),
-        a_member("x", C, "cart"),
-        a_member("w", D, "shop", discovery="none"),
-        scope=Scope(),
-    )
-    assert [str(status.ring) for status in found.rings] == ["default.cart", "a.shop", "b.shop"]
-    assert [p.member.name for p in found.outside] == ["w"]
-    assert codes(found) == []
+def test_notes_are_no_errors() -> None:
+    assert {code.severity for code in (Code.ROLLOUT, Code.NO_KEY, Code.RING_EMPTY)} == {Severity.NOTE}
 
 
 def test_names_in_a_sentence_are_three_and_a_number() -> None:
-    assert [listed(list("abcde")[:n]) for n in range(1, 6)] == [
-        "a",
-        "a and b",
-        "a, b and c",
-        "a, b, c and 1 more",
-        "a, b, c and 2 more",
+    expected = ["a", "a and b", "a, b and c", "a, b, c and 1 more", "a, b, c and 2 more"]
+    assert [listed(list("abcde")[:n]) for n in range(1, 6)] == expected
+
+
+# -- rings of several namespaces --------------------------------------------------------------------------------------
+
+
+def test_report_refuses_a_ring_that_is_known_not_to_be_shared() -> None:
+    found = report(*GUESTS, services=[], scope=Scope("shop", shared=frozenset({"logs.platform"})))
+    message = "not shared: shop/a names the ring shared.infra; shop/c names the ring shared.infra"
+    assert finds(found, f"RingNotShared [shop/a shop/c] {message}") is None
+
+
+@pytest.mark.parametrize("shared", [None, frozenset({"shared.infra"})], ids=["not said", "listed"])
+def test_report_does_not_judge_the_addresses_of_a_ring_that_it_sees_in_part(shared: frozenset[str] | None) -> None:
+    ring = finds(report(*GUESTS, services=[], scope=Scope("shop", shared=shared)), "SeenInPart")
+    assert (ring.ring, ring.in_part, ring.service.presence) == (SHARED, True, Presence.UNCHECKED)
+    assert [p.seeded for p in ring.pods] == [Seeded.UNKNOWN, Seeded.YES]
+    assert finds(report(pod("d", ring="shared.infra"), services=[]), "SeenInPart").pods[0].seeded is Seeded.UNKNOWN
+    finds(report(*GUESTS, pod("d", ring="shared.infra"), services=[]), "NoPeer [shop/d]", "SeenInPart")
+
+
+def test_report_of_all_namespaces_judges_a_shared_ring() -> None:
+    ring = finds(
+        report(pod("b", "a", "infra", ring="shared"), *GUESTS, scope=Scope(shared=frozenset({"shared.infra"})))
+    )
+    assert (ring.in_part, [p.member.namespace for p in ring.pods]) == (False, ["infra", "shop", "shop"])
+    finds(report(*GUESTS, scope=EVERYWHERE), "NoPeer", "DeadPeer")
+
+
+def test_ring_may_have_pods_elsewhere_only_while_a_list_names_an_unknown_address() -> None:
+    pods = [*COUPLE, pod("c", "az")]
+    assert [doubtful(pods, s) for s in (HERE, EVERYWHERE, Scope("shop", shared=frozenset()))] == [{RING}, set(), set()]
+    assert doubtful(COUPLE, HERE) == doubtful(GUESTS, HERE) == set()
+    finds(report(*pods, scope=Scope("shop", elsewhere=frozenset({RING}))), "SeenInPart")
+
+
+# -- Services and keys ------------------------------------------------------------------------------------------------
+
+
+def test_report_misses_a_service_only_if_pods_need_it_and_it_may_be_listed() -> None:
+    missing = finds(report(*COUPLE, services=[]), "ServiceMissing [] there is no Service shop/habitat-ring-default")
+    assert missing.service.presence is Presence.MISSING
+    assert finds(report(pod("a", going=True), services=[])).service.presence is Presence.UNNEEDED
+    assert finds(report(*COUPLE, services=None)).service.presence is Presence.UNCHECKED
+
+
+def test_report_finds_a_service_that_is_unused_has_drifted_or_is_foreign() -> None:
+    found = service.desired(RING)
+    finds(report(services=[found]), "RingEmpty [] no pod of this namespace is in this ring")
+    found["spec"]["selector"] = {"app": "web"}
+    drifted = 'ServiceDrifted [] the Service shop/habitat-ring-default: spec.selector is "app=web"'
+    assert [*finds(report(*COUPLE, services=[found]), drifted).service.drift] == service.drift(found)
+    del found["metadata"]["labels"]
+    assert finds(report(*COUPLE, services=[found]), "ForeignService").service.presence is Presence.FOREIGN
+    other = {"metadata": {"name": "web", "namespace": "shop", "labels": service.labels("web")}, "spec": {}}
+    assert report(services=[found, other]).rings == ()
+
+
+@pytest.mark.parametrize(
+    ("key", "exists", "presence"),
+    [("managed", True, Presence.PRESENT), ("managed", None, Presence.UNCHECKED), ("my-key", False, Presence.UNCHECKED)],
+)
+def test_report_judges_only_managed_keys_that_it_may_check(key: str, exists: bool | None, presence: Presence) -> None:
+    secret = KEY[1] if key == "managed" else key
+    ring = finds(report(*couple(ring_key=key, running=False), secrets={("shop", secret): exists}))
+    assert [(k.namespace, k.secret, k.managed, k.presence) for k in ring.keys] == [
+        ("shop", secret, key != secret, presence)
     ]
+    assert ring.pods[0].state is State.STARTING
 
 
-def test_pods_of_other_namespaces_are_named_in_full() -> None:
-    members = [a_member(f"g{n}", f"10.0.1.{n}", ring="shared.infra") for n in range(2)]
-    found = report(*members, a_member("h", A, "infra", ring="shared"), scope=Scope())
-    assert finding(found, Code.NO_PEER).message.startswith("h, shop/g0 and shop/g1: ")
+def test_report_finds_missing_keys() -> None:
+    ring = finds(report(*couple(running=False), secrets={KEY: False}), "RingKeyNotMade", "WaitsForKey [shop/a shop/b]")
+    assert {p.state for p in ring.pods} == {State.WAITS_FOR_KEY}
+    differ = "KeysDiffer [shop/b] b: without a ring key, though other pods of the ring have one"
+    finds(report(A, pod("b", "a", ring_key="none"), secrets={KEY: True}), differ)
+    finds(report(*(replace(m, declines_key=False) for m in couple(ring_key="none"))), "NoRingKey")
+
+
+def test_secrets_to_check_are_the_managed_keys_of_present_pods() -> None:
+    others = pod("c", ring_key="my-key"), pod("d", ring="late", going=True), pod("e", "", "web", ring="shared.infra")
+    assert managed_keys([*COUPLE, *others]) == {KEY, ("web", "habitat-ring-shared.infra-key")}
+
+
+# -- the state that the controller has noted on the Service -----------------------------------------------------------
+
+ONE = Names(1, ("a",))
+
+
+def noted(seen: View | str, *pods: Member) -> RingReport:
+    text = seen if isinstance(seen, str) else to_text(seen)
+    return report(*(pods or COUPLE), services=[service.with_ring_state(service.desired(RING), text)])
+
+
+@pytest.mark.parametrize(
+    ("seen", "expected"),
+    [
+        (View(1, lost=ONE), "RingSplit [shop/a]"),
+        (View(3, merged=Names(1, ("10.0.0.9",))), "RingsMerged []"),
+        (View(2, {"web.default": ""}), "ElectionOpen []"),
+        (View(silent={ProbeError.UNREACHABLE: ONE}), "ControllerBlocked [shop/a]"),
+        (View(silent={ProbeError.CLOSED: ONE}), "GatewayClosed [shop/a]"),
+        (View(silent={ProbeError.INVALID_RESPONSE: ONE}), "GatewayClosed [shop/a]"),
+        (View(silent={ProbeError.TOKEN: ONE}), "GatewayGuarded [shop/a]"),
+        (View(2, silent={ProbeError.KEY: ONE}), "RingKeyUnknown [shop/a]"),
+    ],
+)
+def test_state_is_turned_into_a_finding(seen: View, expected: str) -> None:
+    assert finds(noted(seen), expected).seen == seen
+
+
+@pytest.mark.parametrize("seen", [View(2, {"web.default": "a"}), View(2, lost=Names(1, ("gone",))), "{", '{"lost": 3}'])
+def test_state_that_is_healthy_stale_or_foreign_causes_no_finding(seen: View | str) -> None:
+    finds(noted(seen))
+
+
+def test_wrong_lists_are_no_finding_in_a_ring_that_is_whole() -> None:
+    islands = [*COUPLE, pod("c", "d"), pod("d", "c")]
+    finds(noted(View(4), *islands))
+    finds(noted(View(3, lost=ONE), *islands), "Islands", "RingSplit")
+    finds(noted(View(2), *islands), "Islands")  # two pods have come since
+    finds(noted(View(3), pod("a"), B, pod("c")))

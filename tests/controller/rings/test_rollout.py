@@ -131,17 +131,16 @@ def test_pods_that_do_not_become_ready_hold_the_next_wave_and_then_it_goes_on_an
     assert play.told(29.9) == []
     after = play.ask(30.0)
     assert [p.name for p in after.patch] == ["web-5", "web-4"]
-    broken = "not ready, 30 s or more after their configuration changed: web-6, web-7"
-    assert after.notes == (f"{broken}; the change goes on to the other pods of the ring",)
+    broken = "Not ready, 30 s or more after their configuration changed: web-6, web-7"
+    assert after.note == f"{broken}; the change goes on to the other pods of the ring."
     last = play.ask(60.0)
-    assert "changed: web-4, web-5;" in last.notes[0], "those of the first wave have been named"
+    assert "changed: web-4, web-5;" in last.note, "those of the first wave have been named"
 
 
 def test_note_names_three_pods_at_most() -> None:
     play = changed(40, unready=True)
     play.ask(0)
-    [note] = play.ask(30.0).notes
-    assert "web-30, web-31, web-32 and 7 more;" in note
+    assert "web-30, web-31, web-32 and 7 more;" in play.ask(30.0).note
 
 
 def test_wave_goes_on_as_soon_as_the_last_one_is_ready() -> None:
@@ -152,7 +151,7 @@ def test_wave_goes_on_as_soon_as_the_last_one_is_ready() -> None:
     play.become("web-6", ready=True)
     made = play.ask(6.0)
     assert len(made.patch) == 2
-    assert made.notes == ()
+    assert not made.note
 
 
 def test_next_look_is_when_the_first_thing_can_change_by_time_alone() -> None:
@@ -189,7 +188,7 @@ def test_correction_goes_first_to_the_pods_that_are_broken() -> None:
     play.ask(0)
     play.change("better")
     made = play.ask(10.0)
-    assert ([p.name for p in made.patch], made.notes) == (["web-7", "web-6"], ())
+    assert ([p.name for p in made.patch], made.note) == (["web-7", "web-6"], "")
 
 
 def test_last_wave_holds_nobody() -> None:

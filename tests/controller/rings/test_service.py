@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import re
 from typing import Any
 
 import pytest
@@ -36,11 +37,6 @@ def changed(**spec: Any) -> Service:
     return found
 
 
-def without(found: Service, *fields: str) -> Service:
-    found["spec"] = {k: v for k, v in found["spec"].items() if k not in fields}
-    return found
-
-
 def test_desired_service_is_headless_for_ipv4_and_has_ready_pods_only() -> None:
     assert service.desired(RING) == {
         "apiVersion": "v1",
@@ -65,54 +61,42 @@ def test_desired_service_is_headless_for_ipv4_and_has_ready_pods_only() -> None:
     }
 
 
-def test_additions_of_others_are_no_drift() -> None:
+def test_drift_ignores_additions_of_others_and_missing_defaults() -> None:
     found = stored()
     found["metadata"]["labels"]["team"] = "a"
     found["metadata"]["annotations"] = {"note": "b"}
     found["spec"] |= {"sessionAffinity": "ClientIP", "trafficDistribution": "PreferClose"}
     found["spec"]["ports"][0]["appProtocol"] = "gossip"
     found["spec"]["ports"].reverse()
+    for unknown_to_old_servers in ("ipFamilyPolicy", "ipFamilies", "clusterIPs"):
+        del found["spec"][unknown_to_old_servers]
     assert service.drift(found) == []
 
 
-def test_fields_that_an_old_api_server_does_not_know_are_no_drift() -> None:
-    assert service.drift(without(stored(), "ipFamilyPolicy", "ipFamilies", "clusterIPs")) == []
+PORTS_NOW = stored()["spec"]["ports"]
+DRIFT = {
+    f"spec.publishNotReadyAddresses is true: {NOT_READY}": True,
+    'spec.selector is "app=web", not "habitat.sh/ring=default": the name leads to other pods than the ring\'s': {
+        "app": "web"
+    },
+    'spec.clusterIP is "10.0.0.7", not "None": the name answers with one address instead of the pods\' own': "10.0.0.7",
+    'spec.ipFamilies is "IPv6", not "IPv4": Supervisors speak IPv4 only': ["IPv6"],
+    'spec.ipFamilies is "IPv4, IPv6", not "IPv4": Supervisors speak IPv4 only': ["IPv4", "IPv6"],
+    'spec.externalIPs is "192.0.2.1": traffic from outside the cluster would be led to the ring\'s pods': ["192.0.2.1"],
+    "spec.ports: hab-gossip-udp (9638/UDP) is missing": PORTS_NOW[1:],
+    "spec.ports: web (80/TCP) is not one of a ring's": [*PORTS_NOW, {"port": 80, "name": "web"}],
+    "spec.ports: hab-http is 9631/TCP to 80 instead of 9631/TCP": [*PORTS_NOW[:2], PORTS_NOW[2] | {"targetPort": 80}],
+}
+"""Each sentence, and the value of the field that it names."""
 
 
-@pytest.mark.parametrize(
-    ("found", "sentence"),
-    [
-        (changed(publishNotReadyAddresses=True), f"spec.publishNotReadyAddresses is true: {NOT_READY}"),
-        (
-            changed(selector={"app": "web"}),
-            'spec.selector is "app=web", not "habitat.sh/ring=default": the name leads to other pods than the ring\'s',
-        ),
-        (
-            changed(clusterIP="10.96.0.7"),
-            'spec.clusterIP is "10.96.0.7", not "None": the name answers with one address instead of the pods\' own',
-        ),
-        (changed(ipFamilies=["IPv6"]), 'spec.ipFamilies is "IPv6", not "IPv4": Supervisors speak IPv4 only'),
-        (
-            changed(ipFamilies=["IPv4", "IPv6"]),
-            'spec.ipFamilies is "IPv4, IPv6", not "IPv4": Supervisors speak IPv4 only',
-        ),
-        (
-            changed(externalIPs=["192.0.2.1"]),
-            'spec.externalIPs is "192.0.2.1": traffic from outside the cluster would be led to the ring\'s pods',
-        ),
-        (changed(ports=stored()["spec"]["ports"][1:]), "spec.ports: hab-gossip-udp (9638/UDP) is missing"),
-        (
-            changed(ports=[*stored()["spec"]["ports"], {"port": 80, "name": "web"}]),
-            "spec.ports: web (80/TCP) is not one of a ring's",
-        ),
-        (
-            changed(ports=[*stored()["spec"]["ports"][:2], {"name": "hab-http", "port": 9631, "targetPort": 80}]),
-            "spec.ports: hab-http is 9631/TCP to 80 instead of 9631/TCP",
-        ),
-    ],
-)
-def test_drift_says_in_plain_words_what_differs(found: Service, sentence: str) -> None:
-    assert service.drift(found) == [sentence]
+@pytest.mark.parametrize("sentence", DRIFT)
+def test_drift_says_in_plain_words_what_differs(sentence: str) -> None:
+    assert service.drift(changed(**{re.split(r"\W", sentence)[1]: DRIFT[sentence]})) == [sentence]
+
+
+def test_drift_has_every_difference() -> None:
+    assert len(service.drift(changed(selector={}, publishNotReadyAddresses=True, ports=[]))) == 5
 
 
 def test_drift_names_a_label_that_is_gone_or_changed() -> None:
@@ -121,10 +105,6 @@ def test_drift_names_a_label_that_is_gone_or_changed() -> None:
     assert service.drift(found) == ['the label habitat.sh/ring is "other", not "default"']
     del found["metadata"]["labels"]["habitat.sh/ring"]
     assert service.drift(found) == ['the label habitat.sh/ring is missing; it should be "default"']
-
-
-def test_drift_has_every_difference() -> None:
-    assert len(service.drift(changed(selector={}, publishNotReadyAddresses=True, ports=[]))) == 5
 
 
 def test_ring_is_known_by_the_name_of_its_service() -> None:
@@ -147,16 +127,11 @@ def test_service_of_somebody_else_is_not_ours(metadata: dict[str, Any]) -> None:
     assert not service.is_ours(found)
 
 
-def test_drift_of_a_service_that_is_no_rings_is_a_mistake_of_the_caller() -> None:
-    with pytest.raises(ValueError, match="web is no ring's: those are named habitat-ring-<ring>"):
-        service.drift({"metadata": {"name": "web", "namespace": "shop"}})
-
-
 @pytest.mark.parametrize(
     "spec", [{"clusterIP": "10.96.0.7"}, {"ipFamilies": ["IPv6"]}, {"type": "NodePort", "clusterIP": "1.2.3.4"}]
 )
 def test_service_that_no_update_can_mend_is_replaced_and_keeps_what_others_wrote(spec: dict[str, Any]) -> None:
-    found = service.with_key_revision(changed(**spec), REVISION)
+    found = service.annotated(changed(**spec), service.KEY_REVISION, REVISION)
     found["metadata"]["labels"]["team"] = "a"
     assert service.needs_recreation(found)
     made = service.replacement(found)

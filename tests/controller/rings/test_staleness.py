@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -23,15 +24,9 @@ def pod(number: int, namespace: str = "infra", **fields: Any) -> Stored:
     return replace(made, **({"running_since": 1.0} | fields))
 
 
-class Refusing(ApiServer):
-    def list(self, path: str, *, labels: str) -> Iterator[Any]:
-        raise ApiError(503, "ServiceUnavailable", "")
-
-
-def confirms(server: ApiServer, now: Iterable[Stored], *seen: Stored, shared: frozenset[str] = SHARED) -> bool:
-    for each in now:
-        server.create(each)
-    return match_api_server(server, Log("error"), shared, [member(each.json()) for each in seen])  # type: ignore[arg-type]
+def confirms(now: Iterable[Stored], shared: frozenset[str] = SHARED) -> bool:
+    server = ApiServer(Clock(), {each.key: each for each in now})
+    return match_api_server(server, Log("error"), shared, [member(each.json()) for each in (ONE, TWO)])
 
 
 ONE, TWO = pod(1), pod(2)
@@ -39,7 +34,7 @@ ONE, TWO = pod(1), pod(2)
 
 @pytest.mark.parametrize("shared", [SHARED, frozenset()], ids=["shared", "own"])
 def test_list_that_the_api_server_has_too_is_current(shared: frozenset[str]) -> None:
-    assert confirms(ApiServer(Clock()), [ONE, TWO, pod(3, ring=Ring("infra", "other"))], ONE, TWO, shared=shared)
+    assert confirms([ONE, TWO, pod(3, ring=Ring("infra", "other"))], shared)
 
 
 @pytest.mark.parametrize(
@@ -55,8 +50,9 @@ def test_list_that_the_api_server_has_too_is_current(shared: frozenset[str]) -> 
     ids=["gone", "new", "new in another namespace", "ending", "restarted", "moved"],
 )
 def test_stale_list_is_not_current(now: list[Stored]) -> None:
-    assert not confirms(ApiServer(Clock()), now, ONE, TWO)
+    assert not confirms(now)
 
 
 def test_list_is_not_current_while_the_api_server_does_not_confirm_it() -> None:
-    assert not confirms(Refusing(Clock()), [ONE], ONE)
+    refusing = Mock(list=Mock(side_effect=ApiError(503, "ServiceUnavailable", "")))
+    assert not match_api_server(refusing, Log("error"), (), [member(ONE.json())])

@@ -8,23 +8,13 @@ from typing import Any
 
 import pytest
 
-from tests.controller.rings.reporting import HERE, A, B, codes, finding
+from tests.controller.rings.test_report import HERE, KEY, couple, finds
 from tests.support.ring_pods import NOW, a_member, injected_pod, stored
-from webhook.annotations.rings import Ring
-from webhook.controller.rings import service
-from webhook.controller.rings.pods import Member, member
+from webhook.controller.rings.pods import member
+from webhook.diagnosis.rings import startup
 from webhook.diagnosis.rings.causes import SIGNS, Cause, UnreadyReason, blocked, read
 from webhook.diagnosis.rings.diagnosis import build
-from webhook.diagnosis.rings.startup import (
-    BLOCKED_SECONDS,
-    READY_SECONDS,
-    START_SECONDS,
-    Container,
-    NoLog,
-    Stage,
-    explain,
-    unready,
-)
+from webhook.diagnosis.rings.startup import Container, NoLog, Stage, explain, unready
 
 OBSERVED = sorted((Path(__file__).parent / "observed").glob("*.log"))
 """The last lines of real Supervisors (2.1.78), each with what was done to them, what became of them, and what it means.
@@ -33,7 +23,9 @@ Hosts and paths of the machine that built them are replaced by "…"."""
 SECRETS = ("c2VjcmV0", "hunter2", "NOTBASE64", "greeting")
 """Parts of the ring keys, of the configuration and of the services' output in these logs."""
 
-LATER = NOW.timestamp() + READY_SECONDS + 1
+A = "10.0.0.1"
+CREATED = NOW.timestamp() - 300
+LATER = NOW.timestamp() + startup.READY_SECONDS + 1
 
 
 def observed(file: Path) -> tuple[dict[str, str], list[str]]:
@@ -134,128 +126,84 @@ def beside(status: dict[str, Any], *, kind: str = "containerStatuses", **web: An
     return made
 
 
+def waiting(reason: str, message: str = "") -> dict[str, Any]:
+    return {"waiting": {"reason": reason, "message": message}}
+
+
+def exited(code: int) -> dict[str, Any]:
+    return {"terminated": {"exitCode": code}}
+
+
+def unconfigured(message: str) -> dict[str, Any]:
+    return pod(waiting("CreateContainerConfigError", message))
+
+
+UNSCHEDULED = stored(injected_pod("web"), running=False)
+UNSCHEDULED["status"] = {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}]}
+INITIALIZING = {"kind": "initContainerStatuses", "state": waiting("PodInitializing"), "ready": False}
+REASONS = [
+    (beside({"state": BACK_OFF, "lastState": exited(0)}), Cause.OTHER_CONTAINER, "container other exits with 0"),
+    (beside({"state": exited(3)}), Cause.OTHER_CONTAINER, "container other exits with 3"),
+    (beside({"state": waiting("ImagePullBackOff")}), Cause.IMAGE, "container other: the image cannot be pulled"),
+    (beside({"state": RUNNING}), Cause.NOT_READY, "container other is not ready"),
+    (beside({"state": exited(1)}, **INITIALIZING), Cause.OTHER_CONTAINER, "container other exits with 1"),
+    (UNSCHEDULED, Cause.NOT_READY, "the scheduler finds no node that can run it"),
+    (unconfigured('secret "web-key" not found'), Cause.REFERENCE, "there is no Secret web-key"),
+    (unconfigured('configmap "web" not found'), Cause.REFERENCE, "there is no ConfigMap web"),
+    (unconfigured("couldn't find key a in Secret shop/web-key"), Cause.REFERENCE, "the Secret web-key has no key a"),
+    (unconfigured("runAsNonRoot"), Cause.REFERENCE, "a Secret or ConfigMap is missing"),
+    (pod(waiting("ImagePullBackOff", "token=hunter2")), Cause.IMAGE, "the image cannot be pulled"),
+    (pod(waiting("RunContainerError", "exec: no such file")), Cause.NOT_CREATED, "the container cannot be started"),
+    (pod(waiting("ContainerCreating")), Cause.NOT_READY, "the container has not started after a minute"),
+]
+
+
+@pytest.mark.parametrize(("raw", "cause", "what"), REASONS)
+def test_status_of_a_pod_says_why_it_is_not_ready(raw: dict[str, Any], cause: Cause, what: str) -> None:
+    assert why(raw) == UnreadyReason(cause, what)
+
+
 @pytest.mark.parametrize(
-    ("status", "cause", "what"),
+    ("raw", "due", "cause"),
     [
-        (
-            {"state": BACK_OFF, "lastState": {"terminated": {"exitCode": 0}}},
-            Cause.OTHER_CONTAINER,
-            "container other exits with 0",
-        ),
-        ({"state": {"terminated": {"exitCode": 3}}}, Cause.OTHER_CONTAINER, "container other exits with 3"),
-        (
-            {"state": {"waiting": {"reason": "ImagePullBackOff"}}},
-            Cause.IMAGE,
-            "container other: the image cannot be pulled",
-        ),
-        ({"state": RUNNING}, Cause.NOT_READY, "container other is not ready"),
+        (pod(waiting("ContainerCreating")), CREATED + startup.START_SECONDS, Cause.NOT_READY),
+        (unconfigured('secret "key" not found'), CREATED + startup.BLOCKED_SECONDS, Cause.REFERENCE),
+        (pod(RUNNING), LATER - 1, Cause.NO_QUORUM),
     ],
 )
-def test_other_container_that_keeps_the_pod_from_being_ready_is_named(
-    status: dict[str, Any], cause: Cause, what: str
-) -> None:
-    assert why(beside(status)) == UnreadyReason(cause, what)
-    assert why(beside(status), now=NOW.timestamp() + 1) is None, "it may only need time"
+def test_pod_gets_time_to_start_for_its_key_and_to_become_ready(raw: dict[str, Any], due: float, cause: Cause) -> None:
+    log = ["web.default(SR): Waiting to execute hooks; election in progress."] if cause is Cause.NO_QUORUM else []
+    assert (why(raw, log, due - 1), why(raw, log, due + 1).cause) == (None, cause)
 
 
-def test_pod_that_no_node_can_run() -> None:
-    made = stored(injected_pod("web"), running=False)
-    made["status"] = {
-        "phase": "Pending",
-        "conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}],
-    }
-    assert why(made) == UnreadyReason(Cause.NOT_READY, "the scheduler finds no node that can run it")
-
-
-def test_init_container_that_fails_is_named() -> None:
-    waiting = {"waiting": {"reason": "PodInitializing"}}
-    made = beside({"state": {"terminated": {"exitCode": 1}}}, kind="initContainerStatuses", state=waiting, ready=False)
-    assert why(made) == UnreadyReason(Cause.OTHER_CONTAINER, "container other exits with 1")
+def test_other_container_gets_time_to_become_ready() -> None:
+    assert not any(why(raw, now=NOW.timestamp() + 1) for raw, _, _ in REASONS[:4])
 
 
 def test_pod_whose_containers_are_all_ready_waits_for_something_else() -> None:
     found = why(pod(RUNNING, ready=True))
-    assert found is not None
-    assert found.cause is Cause.NOT_READY
-    assert "readiness gate" in found.what
+    assert (found.cause, "readiness gate" in found.what) == (Cause.NOT_READY, True)
 
 
-@pytest.mark.parametrize(
-    ("code", "cause"),
-    [
-        (0, Cause.EXITS),
-        (1, Cause.EXITS),
-        (2, Cause.ARGUMENTS),
-        (86, Cause.EXITS),
-        (101, Cause.NOT_WRITABLE),
-        (7, Cause.EXITS),
-    ],
-)
-def test_exit_code_explains_a_crash_loop_whose_log_cannot_be_read(code: int, cause: Cause) -> None:
+@pytest.mark.parametrize("code", [0, 1, 2, 7, 86, 101])
+def test_exit_code_explains_a_crash_loop_whose_log_cannot_be_read(code: int) -> None:
     found = why(pod(BACK_OFF, {"exitCode": code, "reason": "Error"}))
-    assert found is not None
-    assert found.cause is cause
+    assert found.cause is {2: Cause.ARGUMENTS, 101: Cause.NOT_WRITABLE}.get(code, Cause.EXITS)
     assert str(code) in found.what
 
 
 def test_missing_right_to_read_logs_is_named() -> None:
-    found = why(pod(BACK_OFF, {"exitCode": 86, "reason": "Error"}), NoLog.FORBIDDEN)
-    assert found is not None
-    assert found.what.startswith("the Supervisor exits with 86: a bind, the ring key or a peer is wrong; ")
-    assert found.what.endswith("the right to get pods/log would tell more")
+    what = why(pod(BACK_OFF, {"exitCode": 86, "reason": "Error"}), NoLog.FORBIDDEN).what
+    assert what.startswith("the Supervisor exits with 86: a bind, the ring key or a peer is wrong; ")
+    assert what.endswith("the right to get pods/log would tell more")
 
 
-def test_log_says_more_than_the_exit_code() -> None:
-    found = why(pod(BACK_OFF, {"exitCode": 86}), ["[Err: 7] Missing required bind(s), database"])
-    assert found == UnreadyReason(Cause.MISSING_BIND, "the package requires the bind database")
-
-
-def test_memory_limit_says_more_than_the_log() -> None:
-    killed = pod(BACK_OFF, {"exitCode": 137, "reason": "OOMKilled"})
-    assert why(killed, ["web.default(SR): Waiting for service binds..."]) == UnreadyReason(
-        Cause.MEMORY, "the container was killed at its memory limit"
+def test_log_says_more_than_the_exit_code_and_less_than_the_memory_limit() -> None:
+    log, killed = ["[Err: 7] Missing required bind(s), db"], pod(BACK_OFF, {"exitCode": 137, "reason": "OOMKilled"})
+    assert why(pod(BACK_OFF, {"exitCode": 86}), log) == UnreadyReason(
+        Cause.MISSING_BIND, "the package requires the bind db"
     )
-
-
-@pytest.mark.parametrize(
-    ("reason", "message", "cause", "what"),
-    [
-        ("CreateContainerConfigError", 'secret "web-key" not found', Cause.REFERENCE, "there is no Secret web-key"),
-        ("CreateContainerConfigError", 'configmap "web" not found', Cause.REFERENCE, "there is no ConfigMap web"),
-        (
-            "CreateContainerConfigError",
-            "couldn't find key ring-key in Secret shop/web-key",
-            Cause.REFERENCE,
-            "the Secret web-key has no key ring-key",
-        ),
-        ("CreateContainerConfigError", "runAsNonRoot", Cause.REFERENCE, "a Secret or ConfigMap is missing"),
-        ("ImagePullBackOff", "token=hunter2", Cause.IMAGE, "the image cannot be pulled"),
-        ("RunContainerError", "exec: no such file", Cause.NOT_CREATED, "the container cannot be started"),
-    ],
-)
-def test_kubelet_says_why_a_container_does_not_start(reason: str, message: str, cause: Cause, what: str) -> None:
-    assert why(pod({"waiting": {"reason": reason, "message": message}})) == UnreadyReason(cause, what)
-
-
-def test_pod_gets_time_to_start_and_to_become_ready() -> None:
-    created = NOW.timestamp() - 300
-    creating = pod({"waiting": {"reason": "ContainerCreating"}})
-    assert why(creating, now=created + START_SECONDS - 1) is None
-    assert why(creating, now=created + START_SECONDS + 1) == UnreadyReason(
-        Cause.NOT_READY, "the container has not started after a minute"
-    )
-    waits = ["web.default(SR): Waiting to execute hooks; election in progress."]
-    assert why(pod(RUNNING), waits, now=NOW.timestamp() + READY_SECONDS - 1) is None
-    found = why(pod(RUNNING), waits)
-    assert found is not None
-    assert found.cause is Cause.NO_QUORUM
-
-
-def test_pod_gets_time_for_its_ring_key_to_be_made() -> None:
-    created = NOW.timestamp() - 300
-    waits = pod({"waiting": {"reason": "CreateContainerConfigError", "message": 'secret "key" not found'}})
-    assert why(waits, now=created + BLOCKED_SECONDS - 1) is None
-    assert why(waits, now=created + BLOCKED_SECONDS + 1) == UnreadyReason(Cause.REFERENCE, "there is no Secret key")
+    assert why(killed, log) == UnreadyReason(Cause.MEMORY, "the container was killed at its memory limit")
 
 
 def test_log_to_read_is_that_of_the_run_that_ended() -> None:
@@ -272,35 +220,14 @@ def test_log_to_read_is_that_of_the_run_that_ended() -> None:
 BIND = UnreadyReason(Cause.UNKNOWN_BIND, "the package does not declare the bind db")
 
 
-def reported(*members: Member, reasons: dict[str, UnreadyReason], key: bool | None = None) -> Any:
-    secrets = {("shop", "habitat-ring-default-key"): key}
-    return build(members, [service.desired(Ring("shop", "default"))], secrets, HERE, reasons)
+def test_pods_with_the_same_reason_are_one_finding_also_outside_of_rings() -> None:
+    pods = [*couple(ready=False), a_member("c", "10.0.0.3", discovery="none")]
+    found = build(pods, None, {}, HERE, {m.uid: BIND for m in pods})
+    finds(found, f"UnknownBind [shop/a shop/b] a and b: {BIND.what}", f"UnknownBind [shop/c] shop/c: {BIND.what}")
 
 
-def test_pods_with_the_same_reason_are_one_finding() -> None:
-    pods = a_member("a", A, peers=[B], ready=False), a_member("b", B, peers=[A], ready=False)
-    one = finding(reported(*pods, reasons={m.uid: BIND for m in pods}), Cause.UNKNOWN_BIND)
-    assert one.message == "a and b: the package does not declare the bind db"
-    assert one.pods == ("shop/a", "shop/b")
-
-
-def test_pod_in_no_ring_is_explained_too() -> None:
-    lone = a_member("a", A, discovery="none")
-    one = finding(build([lone], [], {}, HERE, {lone.uid: BIND}), Cause.UNKNOWN_BIND)
-    assert one.message == "shop/a: the package does not declare the bind db"
-
-
-def test_pod_that_waits_for_its_managed_key_is_explained_once() -> None:
-    waits = a_member("a", ring_key="managed", running=False)
-    found = reported(waits, reasons={waits.uid: UnreadyReason(Cause.REFERENCE, "there is no Secret x")}, key=False)
-    assert codes(found) == ["RingKeyNotMade", "WaitsForKey"]
-
-
-def test_managed_key_is_not_to_be_created_by_a_user_who_may_not_read_secrets() -> None:
-    waits, runs = a_member("a", ring_key="managed", running=False), a_member("b", A, ring_key="managed")
-    said = {"reason": "CreateContainerConfigError", "message": f'secret "{waits.key_secret}" not found'}
-    reason = blocked(said["reason"], said["message"])
-    assert reason is not None
-    found = reported(waits, runs, reasons={waits.uid: reason})
-    assert codes(found)[:2] == ["RingKeyNotMade", "WaitsForKey"]
-    assert Cause.REFERENCE.code not in codes(found)
+@pytest.mark.parametrize("exists", [False, None], ids=["missing", "may not be read"])
+def test_pod_that_waits_for_its_managed_key_is_explained_once(exists: bool | None) -> None:
+    waits, runs = a_member("a", running=False), a_member("b", A)
+    reasons = {waits.uid: blocked("CreateContainerConfigError", f'secret "{waits.key_secret}" not found')}
+    finds(build([waits, runs], None, {KEY: exists}, HERE, reasons), "RingKeyNotMade", "WaitsForKey")

@@ -5,8 +5,7 @@
 
 from tests.supervisor.startup.configuration import ring_key_name
 from tests.supervisor.startup.gateway import Request, answer, probe_passes
-from tests.supervisor.startup.judge import container_named, judge
-from tests.supervisor.startup.start import start
+from tests.supervisor.startup.start import container_named, judge, start
 from tests.supervisor.startup.verdict import Exit, Foreign, NeverReady, Ready, Running
 from tests.supervisor.startup.world import RING_KEY, Image, World
 

@@ -7,6 +7,7 @@ those before it in the list, and envFrom; command and args see all of them.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -15,25 +16,7 @@ from tests.supervisor.startup.world import World
 
 def expand(text: str, values: Mapping[str, str]) -> str:
     """One string with its references replaced; unknown ones stay as they are written."""
-    out: list[str] = []
-    at = 0
-    while at < len(text):
-        here = text[at]
-        following = text[at + 1 : at + 2]
-        if here != "$" or not following:
-            out.append(here)
-            at += 1
-        elif following == "$":
-            out.append("$")
-            at += 2
-        elif following == "(" and (end := text.find(")", at + 2)) >= 0:
-            name = text[at + 2 : end]
-            out.append(values.get(name, f"$({name})"))
-            at = end + 1
-        else:
-            out.append(here + following)
-            at += 2
-    return "".join(out)
+    return re.sub(r"\$\$|\$\(([^)]*)\)", lambda m: "$" if m[0] == "$$" else values.get(m[1], m[0]), text)
 
 
 def environment(container: Mapping[str, Any], pod: Mapping[str, Any], world: World) -> dict[str, str]:

@@ -15,7 +15,7 @@ MOST_APART = 50
 
 
 class Index:
-    """Maps rings to their pods. Call it from any thread.
+    """Maps rings to their injected pods. Call it from any thread.
 
     Pods without a ring are filed under the ring "" of their namespace, because their configuration is kept up to date,
     too. So are pods that name a ring of another namespace that is not shared. shared: "name.namespace" of the rings
@@ -26,7 +26,7 @@ class Index:
         self._shared = shared
         self._lock = threading.Lock()
         self._rings: dict[Ring, dict[str, Member]] = defaultdict(dict)
-        self._of: dict[str, Ring] = {}
+        self._pods: dict[str, Member] = {}
         self._ahead: set[str] = set()  # uids that are here as an answer has them, which the watch has not shown yet
         self._by: dict[_Key, set[str]] = defaultdict(set)  # uids, by each of `_keys`
 
@@ -40,10 +40,10 @@ class Index:
         Return the rings that are affected, including one that the pod has left.
         """
         with self._lock:
-            known = self._known(member.uid)
+            known = self._pods.get(member.uid)
             if known is not None and member.uid in self._ahead and known.version > member.version:
                 # Another client's change. The answer to a write of ours had it, but no ring was reconciled for it.
-                return {self._of[member.uid], self.ring_of(member)}
+                return {self.ring_of(known), self.ring_of(member)}
             # Any other version of the watch counts, also a lower one: a cluster may have been restored from a backup.
             self._ahead.discard(member.uid)
             return self._put(member)
@@ -54,48 +54,42 @@ class Index:
         The watch may have reported its end already, and would not report it again.
         """
         with self._lock:
-            known = self._known(member.uid)
-            if known is not None and known.version < member.version:
+            known = self._pods.get(member.uid)
+            if known is not None and known.version < member.version and member.injected:
                 self._ahead.add(member.uid)
                 self._put(member)
 
     def remove(self, member: Member) -> set[Ring]:
-        """Forget a pod that is gone, and return the ring that it was in."""
+        """Forget a pod that no longer exists, and return the ring that it was in."""
         with self._lock:
-            ring = self._of.pop(member.uid, None)
-            if ring is None:
-                return set()
-            self._drop(ring, member.uid)
             self._ahead.discard(member.uid)
-        return {ring}
+            return self._drop(member.uid)
 
     def _put(self, member: Member) -> set[Ring]:
-        now, before, known = self.ring_of(member), self._of.get(member.uid), self._known(member.uid)
-        if before is not None:
-            self._drop(before, member.uid)
-        self._of[member.uid] = now
-        self._rings[now][member.uid] = member
+        unchanged, ring = self._pods.get(member.uid) == member, self.ring_of(member)
+        before = self._drop(member.uid)
+        self._pods[member.uid] = self._rings[ring][member.uid] = member
         for key in _keys(member):
             self._by[key].add(member.uid)
-        if known is not None and known == member and before == now:
-            return set()
-        return {now} if before is None else {now, before}
+        return set() if unchanged else {ring} | before
 
     def ring_of(self, member: Member) -> Ring:
         """Return the ring that a pod is filed under."""
         return member.ring if member.ring and self.admits(member.ring, member.namespace) else Ring(member.namespace, "")
 
-    def _known(self, uid: str) -> Member | None:
-        ring = self._of.get(uid)
-        return None if ring is None else self._rings[ring].get(uid)
-
-    def _drop(self, ring: Ring, uid: str) -> None:
-        for key in _keys(self._rings[ring].pop(uid)):
+    def _drop(self, uid: str) -> set[Ring]:
+        known = self._pods.pop(uid, None)
+        if known is None:
+            return set()
+        for key in _keys(known):
             self._by[key].discard(uid)
             if not self._by[key]:
                 del self._by[key]
+        ring = self.ring_of(known)
+        del self._rings[ring][uid]
         if not self._rings[ring]:
             del self._rings[ring]
+        return {ring}
 
     def members(self, ring: Ring) -> list[Member]:
         with self._lock:
@@ -107,9 +101,8 @@ class Index:
         At most MOST_APART: pods can claim to belong to a workload that has thousands of rings.
         """
         with self._lock:
-            leaders = self._by.get(("leaders", *member.workload), ())
-            pods = (self._rings[ring][uid] for uid in leaders if (ring := self._of[uid]).name)
-            return list(islice((pod for pod in pods if pod.is_apart_from(member)), MOST_APART))
+            pods = (self._pods[uid] for uid in self._by.get(("leaders", *member.workload), ()))
+            return list(islice((p for p in pods if p.is_apart_from(member) and self.ring_of(p).name), MOST_APART))
 
     def size(self, ring: Ring) -> int:
         with self._lock:
@@ -123,7 +116,7 @@ class Index:
     def mounting(self, kind: str, namespace: str, name: str) -> set[Ring]:
         """Return the rings with a pod that mounts this object as its configuration. kind: "ConfigMap" or "Secret"."""
         with self._lock:
-            return {self._of[uid] for uid in self._by.get((kind, namespace, name), ())}
+            return {self.ring_of(self._pods[uid]) for uid in self._by.get((kind, namespace, name), ())}
 
 
 def _keys(member: Member) -> list[_Key]:

@@ -7,23 +7,33 @@ members with different keys never join, and nothing shows it from outside.
 The key is named after its ring as other namespaces write it, such as `shared.infra`. So the revision in events and
 annotations tells which ring it belongs to, and a key cache never mixes up two rings. Names of rings have no dot, and a
 revision ends in exactly 14 digits, so the name and the revision can always be separated.
+
+Each key is derived from the installation's master key, so a lost one can be made again. No message quotes a key.
 """
 
 from __future__ import annotations
 
 import base64
+import re
+import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from typing import Any
 
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.kdf.hkdf import HKDF
+
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.service import KEY_REVISION, Object, labels
+from webhook.controller.rings.service import KEY_REVISION, MANAGED_BY, Object, labels
 from webhook.inject.env import RING_KEY
 from webhook.objects.raw import mapping
 
 VERSION = "SYM-SEC-1"
 KEY_BYTES = 32
 DATA_KEY = RING_KEY[1]
+_KEY, _TIME = "master", "made"
+_TIME_FORMAT = "%Y%m%d%H%M%S"
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +54,56 @@ class RingKey:
         (docs/notes/supervisor.md#ring-keys), so a line break at the end would mean nothing.
         """
         return "\n".join((VERSION, self.revision, "", base64.b64encode(self.material).decode()))
+
+
+@dataclass(frozen=True, slots=True)
+class MasterKey:
+    """made: 14 digits, the time in UTC. material: 32 random bytes, which repr and str do not show."""
+
+    made: str
+    material: bytes = field(repr=False)
+
+    @property
+    def since(self) -> float:
+        """Return when it was made, in seconds since the epoch."""
+        return datetime.strptime(self.made, _TIME_FORMAT).replace(tzinfo=UTC).timestamp()
+
+    def key_of(self, ring: Ring) -> RingKey:
+        """Derive the ring's key by HKDF-SHA256 (RFC 5869): always the same one, which says nothing about others."""
+        derived = HKDF(SHA256(), KEY_BYTES, salt=None, info=str(ring).encode()).derive(self.material)
+        return RingKey(f"{ring}-{self.made}", derived)
+
+
+def new_master() -> MasterKey:
+    return MasterKey(datetime.now(UTC).strftime(_TIME_FORMAT), secrets.token_bytes(KEY_BYTES))
+
+
+def master_secret(namespace: str, name: str, key: MasterKey) -> Object:
+    """Return the Secret to create. It is immutable: another master key would change the key of every ring."""
+    return {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": name, "namespace": namespace, "labels": dict([MANAGED_BY])},
+        "type": "Opaque",
+        "immutable": True,
+        "data": {_KEY: base64.b64encode(key.material).decode(), _TIME: base64.b64encode(key.made.encode()).decode()},
+    }
+
+
+def read_master(found: Mapping[str, Any]) -> MasterKey:
+    """Return the master key in a Secret. Raises ValueError, which quotes nothing of it."""
+    data = mapping(found, "data")
+    try:
+        material = base64.b64decode(data.get(_KEY) or "", validate=True)
+        made = base64.b64decode(data.get(_TIME) or "", validate=True).decode("ascii", "replace")
+    except ValueError:
+        material, made = b"", ""
+    if len(material) != KEY_BYTES or not re.fullmatch("[0-9]{14}", made):
+        raise ValueError(
+            f"it needs the keys {_KEY} ({KEY_BYTES} bytes) and {_TIME} (14 digits); restore it from a backup, or "
+            "delete it to have another one made"
+        )
+    return MasterKey(made, material)
 
 
 def secret(ring: Ring, namespace: str, key: RingKey) -> Object:

@@ -20,7 +20,7 @@ from typing import Any
 
 import orjson
 
-from webhook.controller.rings.gossip.standing import Standing
+from webhook.controller.rings.gossip.leadership import Leadership
 from webhook.controller.rings.pods import DELETION_COST, Member
 from webhook.inject.membership import LEADER_LABEL
 from webhook.objects.raw import mapping
@@ -93,20 +93,20 @@ def _set(field: str, name: str, value: str | None) -> list[dict[str, Any]]:
     return [*added, {"op": "remove", "path": path}] if value == "" else added
 
 
-def withdrawn(pods: Sequence[Member], standing: Standing) -> list[Mark]:
+def labels_to_remove(pods: Sequence[Member], known: Leadership) -> list[Mark]:
     """Return how the label is taken from all pods of a group that may not have it. pods: with those that are ending."""
     marked = [pod for pod in pods if pod.mark or pod.costs_for_us]
     return [
         Mark(pod.namespace, pod.name, pod.uid, "", cost="" if pod.costs_for_us else None)
         for pod in marked
-        if not _keeps(pod, standing, alone=len(marked) == 1)
+        if not _keeps(pod, known, alone=len(marked) == 1)
     ]
 
 
-def _keeps(pod: Member, standing: Standing, *, alone: bool) -> bool:
-    if pod.mark != LEADS or not can_lead(pod) or pod.uid in standing.refuted:
+def _keeps(pod: Member, known: Leadership, *, alone: bool) -> bool:
+    if pod.mark != LEADS or not can_lead(pod) or pod.uid in known.refuted:
         return False
-    return pod.uid == standing.leader or (alone and not standing.leader)
+    return pod.uid == known.leader or (alone and not known.leader)
 
 
 def can_lead(pod: Member) -> bool:
@@ -114,9 +114,9 @@ def can_lead(pod: Member) -> bool:
     return pod.live and pod.running_since is not None
 
 
-def unlabelled(pods: Sequence[Member], standing: Standing) -> Member | None:
+def unlabelled(pods: Sequence[Member], known: Leadership) -> Member | None:
     """Return the pod that leads and has no label yet."""
-    return next((p for p in pods if p.uid == standing.leader and can_lead(p) and p.mark != LEADS), None)
+    return next((p for p in pods if p.uid == known.leader and can_lead(p) and p.mark != LEADS), None)
 
 
 def waits(leader: Member, pods: Iterable[Member], apart: Collection[Member]) -> bool:

@@ -16,7 +16,7 @@ So all lists lead to one ring, in whatever order the kubelets deliver the files:
 Supervisor contacts at least two of K seeds, so any two pods share one. A new pod costs one write, or one per member in
 a small ring. When a pod ends, the lists that name it are written again, K on average.
 
-tests/controller/rings/test_model.py shows what lists cannot repair, and that other rules fail.
+tests/controller/rings/test_model.py shows what lists cannot repair.
 """
 
 from __future__ import annotations

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Literal
 
+from webhook.controller.rings.gossip.registry import ProbeError
 from webhook.controller.rings.gossip.repairs import Kind as MessageKind
-from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.runtime.metrics import Exposition
 
 Kind = Literal["peers", "config", "leader", "service", "secret"]
@@ -102,12 +102,7 @@ class ControllerMetrics:
         )
 
     def called(self, verb: str, resource: str, status: int) -> None:
-        """One request to the API server."""
         self.calls.labels(verb, resource, str(status)).inc()
 
     def probed(self, answer: object) -> None:
         self.questions.labels(answer.value if isinstance(answer, ProbeError) else "answered").inc()
-
-    def text(self) -> bytes:
-        """Return the metrics in the exposition format of Prometheus."""
-        return self.exposition.text()

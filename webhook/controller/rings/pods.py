@@ -8,7 +8,7 @@ never raises an exception.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -28,7 +28,7 @@ from webhook.inject.membership import (
     PEERS_VOLUME,
     UNHEALTHY_AFTER_LABEL,
 )
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import containers_of, controller_of, mapping, sequence
 
 SELECTOR = PREFIX + "service"
 """The label that every injected pod has."""
@@ -72,7 +72,7 @@ class Owner:
     uid: str
 
     def reference(self, namespace: str) -> dict[str, str]:
-        """As events name what they are about."""
+        """Return the owner as Events name it."""
         return {
             "apiVersion": self.api_version,
             "kind": self.kind,
@@ -145,7 +145,7 @@ class Member:
 
     @property
     def live(self) -> bool:
-        """Whether it has an address that others can be told of."""
+        """Whether it has an address that others can use as a peer."""
         return bool(self.address) and not self.gone
 
     @property
@@ -174,11 +174,13 @@ def member(pod: Mapping[str, Any]) -> Member:
     container = made.container if made else ""
     volumes = {v.get("name"): v for v in sequence(spec, "volumes")}
     config = volumes.get(CONFIG_VOLUME) or {}
-    target = _named(sequence(spec, "containers"), container) or _named(sequence(spec, "initContainers"), container)
+    target = _named(containers_of(pod), container)
     running, started = _running(status, container)
     namespace = sys.intern(str(metadata.get("namespace") or ""))
     label = labels.get(RING_LABEL) or labels.get(JOINS_LABEL) or ""
     peers = _written_by_us(annotations.get(PEERS))
+    condition: Mapping[str, Any] = next((c for c in sequence(status, "conditions") if c.get("type") == "Ready"), {})
+    key = mapping(mapping(_named(sequence(target, "env"), RING_KEY[0]), "valueFrom"), "secretKeyRef")
     return Member(
         namespace=namespace,
         name=str(metadata.get("name") or ""),
@@ -195,15 +197,15 @@ def member(pod: Mapping[str, Any]) -> Member:
         ended=status.get("phase") in _ENDED,
         running_since=running,
         started=started,
-        ready=any(c.get("type") == "Ready" and c.get("status") == "True" for c in sequence(status, "conditions")),
+        ready=condition.get("status") == "True",
         node=sys.intern(_reference(spec.get("nodeName"))),
         # Blank lines stay: joined again it is the very text, which a write compares with, and they must be mended.
         peers=None if peers is None else tuple(peers.split("\n")) if peers else (),
-        since=_last_written(metadata),
+        since=_time(next(_entries(metadata, PEERS_MANAGER), {}).get("time")) or 0.0,
         generation=_written_by_us(annotations.get(CONFIG_GENERATION)),
         config_map=_reference(mapping(config, "configMap").get("name")),
         config_secret=_reference(mapping(config, "secret").get("secretName")),
-        key_secret=_key_secret(target),
+        key_secret=_reference(key.get("name")),
         keyed=_keyed(target),
         declines_key=annotations.get(PREFIX + "ring-key") == "none",
         owner=owner(metadata),
@@ -212,9 +214,9 @@ def member(pod: Mapping[str, Any]) -> Member:
         tls=any(str(word).startswith("--certs") for word in sequence(target, "args")),
         mark=sys.intern(labels.get(LEADER_LABEL) or ""),
         costs=DELETION_COST in annotations,
-        costs_for_us=DELETION_COST in annotations and _wrote(metadata, LEADER_MANAGER, DELETION_COST),
+        costs_for_us=DELETION_COST in annotations and any(map(_owns_cost, _entries(metadata, LEADER_MANAGER))),
         template=sys.intern(next((labels[name] for name in _TEMPLATE_LABELS if name in labels), "")),
-        unready_since=_unready_since(status),
+        unready_since=None if condition.get("status") == "True" else _time(condition.get("lastTransitionTime")),
         appointed=labels.get(APPOINTMENT_LABEL) != "none",
         unhealthy_after=_seconds(labels.get(UNHEALTHY_AFTER_LABEL)),
         version=int(metadata.get("resourceVersion") or 0),
@@ -310,36 +312,17 @@ def _running(status: Mapping[str, Any], container: str) -> tuple[float | None, b
     return since, started or "terminated" in state
 
 
-def _last_written(metadata: Mapping[str, Any]) -> float:
-    for entry in sequence(metadata, "managedFields"):
-        if entry.get("manager") == PEERS_MANAGER:
-            return _time(entry.get("time")) or 0.0
-    return 0.0
+def _entries(metadata: Mapping[str, Any], manager: str) -> Iterator[dict[str, Any]]:
+    return (entry for entry in sequence(metadata, "managedFields") if entry.get("manager") == manager)
 
 
-def _wrote(metadata: Mapping[str, Any], manager: str, annotation: str) -> bool:
-    entries = (entry for entry in sequence(metadata, "managedFields") if entry.get("manager") == manager)
-    fields = (mapping(mapping(mapping(entry, "fieldsV1"), "f:metadata"), "f:annotations") for entry in entries)
-    return any(f"f:{annotation}" in owned for owned in fields)
-
-
-def _unready_since(status: Mapping[str, Any]) -> float | None:
-    for condition in sequence(status, "conditions"):
-        if condition.get("type") == "Ready" and condition.get("status") != "True":
-            return _time(condition.get("lastTransitionTime"))
-    return None
+def _owns_cost(entry: Mapping[str, Any]) -> bool:
+    return f"f:{DELETION_COST}" in mapping(mapping(mapping(entry, "fieldsV1"), "f:metadata"), "f:annotations")
 
 
 def _seconds(text: str | None) -> float | None:
     """Return what the webhook has written; anyone may write another text into a label."""
     return float(text) if text and text.isascii() and text.isdigit() else None
-
-
-def _key_secret(container: Mapping[str, Any]) -> str:
-    for variable in sequence(container, "env"):
-        if variable.get("name") == RING_KEY[0]:
-            return _reference(mapping(mapping(variable, "valueFrom"), "secretKeyRef").get("name"))
-    return ""
 
 
 def _keyed(container: Mapping[str, Any]) -> bool:
@@ -351,10 +334,8 @@ def _keyed(container: Mapping[str, Any]) -> bool:
 
 def owner(metadata: Mapping[str, Any]) -> Owner:
     """Return the owner of a pod with this metadata."""
-    for reference in sequence(metadata, "ownerReferences"):
-        if reference.get("controller"):
-            parts = (_reference(reference.get(key)) for key in ("apiVersion", "kind", "name", "uid"))
-            return Owner(*map(sys.intern, parts))
+    if reference := controller_of({"metadata": metadata}):
+        return Owner(*(sys.intern(_reference(reference.get(key))) for key in ("apiVersion", "kind", "name", "uid")))
     return Owner("v1", "Pod", str(metadata.get("name") or ""), str(metadata.get("uid") or ""))
 
 

@@ -1,4 +1,4 @@
-"""Decide which pods of a ring are told now that their configuration has changed (docs/rings.md). Pure.
+"""Decide which pods of a ring are notified now that their configuration has changed (docs/rings.md). Pure.
 
 A changed ConfigMap or Secret reaches its mounted file after 64 to 79 s, but after 0.2 to 0.6 s if an annotation of the
 pod is patched, too (docs/notes/supervisor.md#kubelet). So the controller patches habitat.sh/config-generation with a
@@ -9,12 +9,12 @@ hash of the content. A service without a `reconfigure` hook then restarts, so a 
 - All other pods wait for a wave. A wave takes at most a quarter of the running pods with the same content, rounded up,
   and at most a quarter of all pods that are changing. In leader topology it takes one, because the leader is not known
   here.
-- Waves are `Pace.seconds` apart. A pod that was Ready when it was told, and is not Ready now, delays the next wave for
-  up to `Pace.patience`. So does a patch that the watch does not show yet. A bad configuration therefore stops at a
+- Waves are `Pace.seconds` apart. A pod that was Ready when it was patched, and is not Ready now, delays the next wave
+  for up to `Pace.patience`. So does a patch that the watch does not show yet. A bad configuration therefore stops at a
   quarter of the pods, which leaves time to revert it. After 64 to 79 s, the kubelets deliver it to every pod anyway.
 - Pods that are not Ready come first, because they serve no traffic, and may need a correction. The youngest follow, as
   in a StatefulSet, because the oldest are in the most peer lists and probably lead. If the content changes again during
-  the waves, the pods that were told least recently come first, so that frequent changes do not starve the oldest.
+  the waves, the pods that were patched least recently come first, so that frequent changes do not starve the oldest.
 
 The annotation says what a pod runs. The memory between two calls only controls the pace, so a new leader repeats no
 patch, and starts at most one wave too early.
@@ -84,7 +84,7 @@ class Pod:
 
 @dataclass(frozen=True, slots=True)
 class Sent:
-    """A pod has been told. at: seconds. watched: it was ready in a wave, so it has to become ready again."""
+    """A pod has been patched. at: seconds. watched: it was ready in a wave, so it has to become ready again."""
 
     generation: str
     at: float
@@ -93,16 +93,13 @@ class Sent:
 
 @dataclass(frozen=True, slots=True)
 class Memory:
-    """What is known from earlier calls: when the last wave began, None for never; whom we told what, by uid.
+    """When the last wave began, and the patches by pod uid. It starts empty, also after another controller has led."""
 
-    The caller hands it back and looks at nothing in it. It starts empty, also after another controller has led.
-    """
-
-    last_wave: float | None = None
+    last_wave: float = _NEVER
     sent: Mapping[str, Sent] = field(default_factory=dict)
 
     def without(self, uid: str) -> Memory:
-        """Return the memory after a patch that has failed: the pod is to be told again."""
+        """Return the memory after a patch that has failed: the pod is to be patched again."""
         return replace(self, sent={u: s for u, s in self.sent.items() if u != uid})
 
 
@@ -110,24 +107,24 @@ class Memory:
 class Plan:
     """What to do now.
 
-    patch: the pods to tell now, each its `wanted`, in this order. memory: for the next call. next_at: when to call
-    again though nothing has happened, later than now; None for never. notes: sentences for an event.
+    patch: the pods to patch now, each its `wanted`, in this order. memory: for the next call. next_at: when to call
+    again though nothing has happened, later than now; None for never. note: for an Event, "" for none.
     """
 
     patch: tuple[Pod, ...]
     memory: Memory
     next_at: float | None
-    notes: tuple[str, ...] = ()
+    note: str = ""
 
 
 def plan(pods: Sequence[Pod], memory: Memory, now: float, pace: Pace) -> Plan:
-    """Return which pods to tell now.
+    """Return which pods to patch now.
 
     pods: of one ring, each once; without those that have not had their first peers, since their generation goes into
     that patch. now: seconds of a clock that never goes back.
 
-    Call it whenever a pod or a content has changed, and at `next_at`. Patch all that it names; of a patch that fails,
-    tell `Memory.without`.
+    Call it whenever a pod or a content has changed, and at `next_at`. Patch all that it names; after a failed patch,
+    call `Memory.without`.
     """
     sent = {p.uid: memory.sent[p.uid] for p in pods if p.uid in memory.sent}
     unseen = {p.uid for p in pods if p.uid in sent and _unseen(p, sent[p.uid], now, pace)}
@@ -135,34 +132,35 @@ def plan(pods: Sequence[Pod], memory: Memory, now: float, pace: Pace) -> Plan:
     waiting = [p for p in stale if p.running and p.generation is not None]
     at_once = [p for p in stale if not p.running or p.generation is None]
 
-    last_wave, due = memory.last_wave, _NEVER if memory.last_wave is None else memory.last_wave + pace.seconds
+    last_wave, due = memory.last_wave, memory.last_wave + pace.seconds
     holding = [p for p in pods if p.uid in sent and _holds(p, sent[p.uid], unseen, now, pace)]
     if holding:
         due = max(due, max(sent[p.uid].at for p in holding) + pace.patience)
 
     wave: list[Pod] = []
-    notes: tuple[str, ...] = ()
+    overdue: list[Pod] = []
     if waiting and now >= due:
         last_wave, due = now, now + pace.seconds
         wave = _wave(waiting, pods, sent, pace)
         watched = [p for p in pods if p.uid in sent and sent[p.uid].watched]
         overdue = [p for p in watched if p.generation == p.wanted and not p.ready]
-        notes = _notes(overdue, pace)
         sent |= {p.uid: replace(sent[p.uid], watched=False) for p in overdue}
 
-    told = [(p, False) for p in at_once] + [(p, p.ready) for p in wave]
-    new = {p.uid: Sent(p.wanted, now, watched) for p, watched in told}
+    patched = [(p, False) for p in at_once] + [(p, p.ready) for p in wave]
+    new = {p.uid: Sent(p.wanted, now, watched) for p, watched in patched}
     seen_by = [sent[uid].at + pace.patience for uid in unseen] + [now + pace.patience] * bool(new)
+    # During waves everything is remembered, because it decides the order of the pods.
+    kept = {uid: s for uid, s in sent.items() if waiting or now < s.at + pace.patience}
     return Plan(
-        patch=tuple(p for p, _ in told),
-        memory=Memory(last_wave, _kept(sent, now, pace, all_of_it=bool(waiting)) | new),
+        patch=tuple(p for p, _ in patched),
+        memory=Memory(last_wave, kept | new),
         next_at=min([*seen_by, due] if len(waiting) > len(wave) else seen_by, default=None),
-        notes=notes,
+        note=_stalled(overdue, pace) if overdue else "",
     )
 
 
 def _unseen(pod: Pod, sent: Sent, now: float, pace: Pace) -> bool:
-    """Return whether a pod was told, and its annotation does not say so yet.
+    """Return whether a pod was patched, and its annotation does not say so yet.
 
     In time the patch counts as lost; another patch before that would meet an old value that is not the pod's any more.
     """
@@ -176,7 +174,7 @@ def _holds(pod: Pod, sent: Sent, unseen: set[str], now: float, pace: Pace) -> bo
 
 
 def _wave(waiting: list[Pod], pods: Sequence[Pod], sent: Mapping[str, Sent], pace: Pace) -> list[Pod]:
-    """Return the pods of the next wave: not Ready first, then the least recently told, then the youngest."""
+    """Return the pods of the next wave: not Ready first, then the least recently patched, then the youngest."""
     running = [p for p in pods if p.running]
     size = Counter(p.wanted for p in running)
     leading = {p.wanted for p in running if p.leader}
@@ -198,15 +196,8 @@ def _share(pods: int, pace: Pace) -> int:
     return -(-pods // pace.parts)
 
 
-def _kept(sent: Mapping[str, Sent], now: float, pace: Pace, *, all_of_it: bool) -> dict[str, Sent]:
-    """Return what has to be remembered: during waves everything, because it decides the order of the pods."""
-    return {uid: s for uid, s in sent.items() if all_of_it or now < s.at + pace.patience}
-
-
-def _notes(overdue: list[Pod], pace: Pace) -> tuple[str, ...]:
-    if not overdue:
-        return ()
+def _stalled(overdue: list[Pod], pace: Pace) -> str:
     names = ", ".join(p.name for p in overdue[:_NAMED])
     more = f" and {len(overdue) - _NAMED} more" if len(overdue) > _NAMED else ""
-    said = f"not ready, {pace.patience:g} s or more after their configuration changed: {names}{more}"
-    return (f"{said}; the change goes on to the other pods of the ring",)
+    said = f"Not ready, {pace.patience:g} s or more after their configuration changed: {names}{more}"
+    return f"{said}; the change goes on to the other pods of the ring."

@@ -128,10 +128,9 @@ def is_ours(service: Mapping[str, Any]) -> bool:
 
 
 def drift(service: Mapping[str, Any]) -> list[str]:
-    """Return what was changed in a Service, one sentence a field; nothing when it does its job.
+    """Return what was changed in a ring's Service, one sentence a field; nothing when it does its job.
 
     Ignore what the API server fills in, what has no effect on a headless Service, and labels and annotations of others.
-    Raises ValueError for a name that no ring's Service has.
     """
     wanted = _wanted(service)
     present, spec = _labels(service), service.get("spec") or {}
@@ -179,7 +178,7 @@ def repair(service: Mapping[str, Any]) -> Object | None:
 
 
 def replacement(service: Mapping[str, Any]) -> Object:
-    """Return the object to create once one that `needs_recreation` is deleted. Raises ValueError as `drift` does.
+    """Return the object to create once one that `needs_recreation` is deleted.
 
     It is ours, with the labels and annotations of others, and with the revision of the ring's key.
     """
@@ -190,50 +189,34 @@ def replacement(service: Mapping[str, Any]) -> Object:
     return made
 
 
-def key_revision(service: Mapping[str, Any]) -> str | None:
-    """Return the revision of the managed key that this ring has been given, None when it never had one."""
-    return _annotations(service).get(KEY_REVISION) or None
+def annotation(service: Mapping[str, Any], name: str) -> str:
+    return _annotations(service).get(name) or ""
 
 
-def with_key_revision(service: Mapping[str, Any], revision: str) -> Object:
-    """Return a copy of a Service, to create or to PUT, that says which managed key the ring has."""
-    return _annotated(service, {KEY_REVISION: revision})
-
-
-def ring_state(service: Mapping[str, Any]) -> str:
-    """Return what is noted of the ring, "" for nothing."""
-    return _annotations(service).get(RING_STATE) or ""
-
-
-def with_ring_state(service: Mapping[str, Any], state: str) -> Object:
-    """Return a copy of a Service, to PUT, that has this note of the ring."""
-    return _annotated(service, {RING_STATE: state})
-
-
-def leader_claims(service: Mapping[str, Any]) -> str:
-    """Return which pods may have the label of a leader, as `leaders.claims_text` has it."""
-    return _annotations(service).get(LEADER_CLAIMS) or ""
-
-
-def with_leader_claims(service: Mapping[str, Any], claims: str) -> Object:
-    """Return a copy of a Service, to PUT, that has these claims."""
-    return _annotated(service, {LEADER_CLAIMS: claims})
-
-
-def _annotated(service: Mapping[str, Any], annotations: dict[str, str]) -> Object:
+def annotated(service: Mapping[str, Any], name: str, value: str) -> Object:
+    """Return a copy of a Service, to create or to PUT, with this annotation. An empty value removes it."""
     marked: Object = copy.deepcopy(dict(service))
-    others = {k: v for k, v in _annotations(marked).items() if k not in annotations}
-    marked["metadata"]["annotations"] = others | {k: v for k, v in annotations.items() if v}
+    others = {k: v for k, v in _annotations(marked).items() if k != name}
+    marked["metadata"]["annotations"] = others | ({name: value} if value else {})
     return marked
 
 
+def key_revision(service: Mapping[str, Any]) -> str | None:
+    """Return the revision of the ring's managed key, None if it never had one."""
+    return annotation(service, KEY_REVISION) or None
+
+
+def ring_state(service: Mapping[str, Any]) -> str:
+    return annotation(service, RING_STATE)
+
+
+def with_ring_state(service: Mapping[str, Any], state: str) -> Object:
+    return annotated(service, RING_STATE, state)
+
+
 def _wanted(service: Mapping[str, Any]) -> Object:
-    ring = ring_of(service)
-    if ring is None:
-        raise ValueError(
-            f"the Service {service['metadata']['name']} is no ring's: those are named {_NAME_PREFIX}<ring>"
-        )
-    return desired(ring)
+    metadata = service["metadata"]
+    return desired(Ring(metadata["namespace"], metadata["name"].removeprefix(_NAME_PREFIX)))
 
 
 def _port_drift(found: list[Mapping[str, Any]], wanted: list[Mapping[str, Any]]) -> Iterator[str]:

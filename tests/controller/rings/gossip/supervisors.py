@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 from tests.controller.rings.members import NOW, member
-from webhook.controller.rings.gossip.message import Health, Rumor
+from tests.supervisor.running.supervisor import Supervisor
+from webhook.controller.rings.gossip.message import Health, Rumor, frame
+from webhook.controller.rings.gossip.registry import ProbeError
 from webhook.controller.rings.gossip.repairs import LiveSupervisor
-from webhook.controller.rings.gossip.reported import Election, Known, ReportedState, Speaker
-from webhook.controller.rings.gossip.roster import ProbeError
+from webhook.controller.rings.gossip.reported import Election, Known, ReportedState, Speaker, reported_state, speaker
 from webhook.controller.rings.pods import Member
 
 GROUP = "web.default"
@@ -30,9 +31,8 @@ def reported(
     """What a Supervisor reports: who lives, who does not, and who leads; without a leader the election is open."""
     health = dict.fromkeys(living, Health.ALIVE) | dict(dead or {})
     members = {f"id{n}": Known(pod(n).address, incarnation, state) for n, state in health.items()}
-    return ReportedState(
-        members, {GROUP: Election(GROUP, term, f"id{leader or candidate}", finished=leader is not None)}
-    )
+    election = Election(GROUP, term, f"id{leader or candidate}", finished=leader is not None)
+    return ReportedState(members, {GROUP: election})
 
 
 def supervisor(number: int, says: ReportedState | None = None, **fields: object) -> LiveSupervisor:
@@ -55,3 +55,28 @@ class Scripted:
 
     def send(self, _: Member, rumor: Rumor) -> None:
         self.sent.append(rumor)
+
+
+class ModelClient:
+    """Reaches the model's Supervisors. The product's own code reads their answers, and encodes what they get."""
+
+    def __init__(
+        self, at: Callable[[str], Supervisor | None], key: Callable[[Member], bytes | None] = lambda _: None
+    ) -> None:
+        self.at, self.key = at, key
+
+    def reach(self, there: Member) -> Supervisor | ProbeError:
+        found = self.at(there.address)
+        return found if found is not None and found.listening else ProbeError.CLOSED
+
+    def identify(self, there: Member) -> Speaker | ProbeError:
+        found = self.reach(there)
+        return found if isinstance(found, ProbeError) else speaker(found.services()) or ProbeError.INVALID_RESPONSE
+
+    def fetch_state(self, there: Member) -> ReportedState | ProbeError:
+        found = self.reach(there)
+        return found if isinstance(found, ProbeError) else reported_state(found.butterfly())
+
+    def send(self, there: Member, rumor: Rumor) -> ProbeError | None:
+        found = self.reach(there)
+        return found if isinstance(found, ProbeError) else found.receive(frame(rumor, self.key(there)))

@@ -1,224 +1,204 @@
-"""What a ring is told, out of who lives and what its Supervisors report."""
+"""Which repairs a ring gets, from its live pods and from what their Supervisors report."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from dataclasses import replace
+from typing import Any
 
 import pytest
 
 from tests.controller.rings.gossip.supervisors import GROUP, pod, reported, supervisor
+from tests.controller.rings.members import NOW
+from webhook.controller.rings.gossip.containers import PodSnapshot
 from webhook.controller.rings.gossip.decide import decide
-from webhook.controller.rings.gossip.ends import Places
+from webhook.controller.rings.gossip.elections import planned_successor
 from webhook.controller.rings.gossip.message import ElectionRumor, Health, MemberRumor
-from webhook.controller.rings.gossip.repairs import CHOICE_SECONDS, SETTLE_SECONDS, Kind, Repair
+from webhook.controller.rings.gossip.repairs import Kind, LiveSupervisor
 from webhook.controller.rings.gossip.reported import ReportedState
 from webhook.controller.rings.pods import Owner
 
-PLACES = Places()
-CONFIRMED, DEPARTED, SUSPECT = Health.CONFIRMED, Health.DEPARTED, Health.SUSPECT
+CONFIRMED, DEPARTED = Health.CONFIRMED, Health.DEPARTED
+LED_BY_1, LED_BY_3, VOTING = reported(1, 2, 3, leader=1), reported(1, 2, 3, leader=3), reported(1, 2, 3, candidate=2)
+QUIET, ALONE = PodSnapshot(), PodSnapshot(one_pod=True)
 
 
-def said(messages: Iterable[Repair]) -> list[tuple[str, str, str]]:
-    """Who is told, of what kind, about whom."""
-    return [
-        (m.to.identity, str(m.kind), m.rumor.leader if isinstance(m.rumor, ElectionRumor) else m.rumor.member)
-        for m in messages
-    ]
+def ring(*reports: ReportedState | None, chooses: bool = False, **fields: object) -> list[LiveSupervisor]:
+    """Return the Supervisors 1, 2 and so on, with these reports."""
+    return [replace(supervisor(n, state, **fields), chooses=chooses) for n, state in enumerate(reports, 1)]
 
 
-def test_new_pod_is_introduced_to_the_leader_of_its_group() -> None:
-    supervisors = [supervisor(1, reported(1, 2, leader=2)), supervisor(2), supervisor(3)]
-    assert said(decide(supervisors, PLACES, ())) == [("id3", "introduction", "id2"), ("id2", "introduction", "id3")]
+def ended(*numbers: int) -> PodSnapshot:
+    return PodSnapshot(ended={pod(n).address for n in numbers})
 
 
-def test_new_pod_of_a_standalone_service_is_introduced_to_the_one_that_was_asked() -> None:
-    supervisors = [supervisor(1, reported(1, 2, leader=2)), supervisor(2), supervisor(3, leader=False)]
-    assert said(decide(supervisors, PLACES, ())) == [("id1", "introduction", "id3")]
+def plan(supervisors: list[LiveSupervisor], pods: PodSnapshot = QUIET, departed: Any = (), led: str = "") -> list[str]:
+    """Return the recipient, the kind, the subject, and the grace period if there is one, of each repair."""
+    found = []
+    for repair in decide(supervisors, pods, departed, led={GROUP: led}):
+        subject = repair.about.identity if repair.about else repair.rumor.member
+        found.append(f"{repair.to.identity} {repair.kind.name} {subject} {repair.grace_period or ''}".strip())
+    return found
+
+
+def test_new_pod_is_introduced_to_the_leader_of_its_group_or_else_to_the_one_that_was_probed() -> None:
+    old = ring(reported(1, 2, leader=2), None)
+    assert plan([*old, supervisor(3)]) == ["id3 JOIN id2", "id2 JOIN id3"]
+    assert plan([*old, supervisor(3, leader=False)]) == ["id1 JOIN id3"]
 
 
 @pytest.mark.parametrize("health", [CONFIRMED, DEPARTED])
-def test_living_member_that_is_held_for_dead_needs_a_higher_incarnation(health: Health) -> None:
-    supervisors = [supervisor(1, reported(1, dead={2: health}, leader=1, incarnation=4)), supervisor(2)]
-    *_, message = decide(supervisors, PLACES, ())
-    assert message.rumor == MemberRumor("id2", pod(2).address, 5, Health.ALIVE)
+def test_live_member_that_is_considered_dead_needs_a_higher_incarnation(health: Health) -> None:
+    *_, repair = decide(ring(reported(1, dead={2: health}, leader=1, incarnation=4), None), QUIET, ())
+    assert repair.rumor == MemberRumor("id2", pod(2).address, 5, Health.ALIVE)
 
 
-def test_suspected_member_defends_itself() -> None:
-    assert decide([supervisor(1, reported(1, dead={2: SUSPECT}, leader=1)), supervisor(2)], PLACES, ()) == []
+@pytest.mark.parametrize(
+    "reports",
+    [
+        [reported(1, dead={2: Health.SUSPECT}, leader=1), None],  # a suspect defends itself
+        [reported(1, 2, 9, leader=1), None],  # a member can be outside the cluster
+        [reported()],  # other pods have not started
+        [LED_BY_3, LED_BY_3],  # the leader cannot be probed
+    ],
+)
+def test_ring_gets_no_repair_unless_something_is_certainly_wrong(reports: list[ReportedState | None]) -> None:
+    assert plan(ring(*reports)) == []
 
 
-def test_both_halves_of_a_split_ring_are_told_of_the_other() -> None:
+def test_both_halves_of_a_split_ring_are_introduced_to_the_other() -> None:
     one = reported(1, 2, dead={3: CONFIRMED, 4: CONFIRMED}, leader=1)
     other = reported(3, 4, dead={1: CONFIRMED, 2: CONFIRMED}, leader=1)
-    messages = said(decide([supervisor(1, one), supervisor(2), supervisor(3, other), supervisor(4)], PLACES, ()))
-    assert ("id1", "introduction", "id4") in messages
-    assert ("id3", "introduction", "id1") in messages
+    assert {"id1 JOIN id4", "id3 JOIN id1"} <= set(plan(ring(one, None, other, None)))
 
 
 def test_restarted_container_is_another_member_at_the_same_address() -> None:
-    says = reported(1, 2, 3, leader=1)
     restarted = replace(supervisor(3), identity="new")
-    messages = said(decide([supervisor(1, says), supervisor(2), restarted], PLACES, ()))
-    assert messages == [
-        ("new", "introduction", "id1"),
-        ("id1", "introduction", "new"),
-        ("id1", "departure", "id3"),
-    ]
+    assert plan([*ring(LED_BY_1, None), restarted]) == ["new JOIN id1", "id1 JOIN new", "id1 DEPARTURE id3"]
 
 
-def test_member_that_is_no_pod_is_left_alone() -> None:
-    """It can be a Supervisor outside the cluster, and nothing says that it has ended."""
-    assert decide([supervisor(1, reported(1, 2, 9, leader=1)), supervisor(2)], PLACES, ()) == []
+def test_departures_are_at_most_half_of_a_ring_within_a_minute() -> None:
+    supervisors = ring(reported(1, 2, 3, 4, 5, 6, leader=1), None)
+    assert plan(supervisors, ended(3, 4, 5, 6)) == [f"id1 DEPARTURE id{n}" for n in (3, 4, 5)]
+    assert plan(supervisors, ended(3, 4, 5, 6), "abcdef") == []
 
 
-def test_no_more_than_half_of_a_ring_is_reported_at_once() -> None:
-    says = reported(1, 2, 3, 4, 5, 6, leader=1)
-    ended = Places(ended={pod(n).address for n in (3, 4, 5, 6)})
-    assert [about for _, _, about in said(decide([supervisor(1, says), supervisor(2)], ended, ()))] == [
-        "id3",
-        "id4",
-        "id5",
-    ]
-    assert decide([supervisor(1, says), supervisor(2)], ended, ["a", "b", "c", "d", "e", "f"]) == []
-
-
-def test_members_whose_containers_have_started_again_do_not_count_among_them() -> None:
+def test_departures_are_not_limited_if_the_containers_have_restarted() -> None:
     """Others live at their addresses, so they have certainly ended: as when each leader crashes in its turn."""
-    says = reported(1, 2, 3, 11, 12, 13, leader=1)
-    at = {f"id{10 + n}": replace(says.members[f"id{10 + n}"], address=pod(n).address) for n in (1, 2, 3)}
-    says = replace(says, members=dict(says.members) | at)
-    supervisors = [supervisor(1, says), supervisor(2), supervisor(3)]
-    earlier = ["id11", "id12", "id13"]
-    assert [about for _, _, about in said(decide(supervisors, PLACES, earlier))] == earlier
-    assert [about for _, _, about in said(decide(supervisors[:2], Places(ended={pod(3).address}), earlier))] == [
-        *earlier,
-        "id3",
-    ]
+    earlier = {f"id1{n}": LED_BY_1.members[f"id{n}"] for n in (1, 2, 3)}
+    state, expected = replace(LED_BY_1, members=LED_BY_1.members | earlier), [f"id1 DEPARTURE {i}" for i in earlier]
+    assert plan(ring(state, None, None), QUIET, earlier) == expected
+    assert plan(ring(state, None), ended(3), earlier) == [*expected, "id1 DEPARTURE id3"]
 
 
-def test_single_pod_is_told_of_all_that_have_ended() -> None:
+def test_departures_are_not_limited_for_a_single_pod() -> None:
     """Nothing can fall apart, and it needs a majority of those that it takes for members."""
-    alone = Places(one_pod=True, ended={pod(n).address for n in (2, 3)})
-    messages = decide([supervisor(1, reported(1, 2, 3, leader=1))], alone, ["id7", "id8", "id9"])
-    assert said(messages) == [("id1", "departure", "id2"), ("id1", "departure", "id3")]
+    assert plan(ring(LED_BY_1), replace(ended(2, 3), one_pod=True), "abc") == ["id1 DEPARTURE id2", "id1 DEPARTURE id3"]
 
 
 def test_invented_members_cost_linear_time() -> None:
     """Quadratic, these take minutes."""
-    invented = reported(1, 2, leader=1, dead=dict.fromkeys(range(3, 20_003), Health.CONFIRMED))
-    ended = Places(ended={known.address for known in invented.members.values()} - {pod(1).address, pod(2).address})
-    assert len(decide([supervisor(1, invented), supervisor(2)], ended, ())) == 16
+    invented = reported(1, 2, leader=1, dead=dict.fromkeys(range(3, 20_003), CONFIRMED))
+    addresses = {known.address for known in invented.members.values() if not known.lives}
+    assert len(plan(ring(invented, None), PodSnapshot(ended=addresses))) == 16
 
 
-def test_dead_leader_is_replaced_before_its_departure_is_told() -> None:
-    says, ended = reported(1, 2, 3, leader=3, term=7), Places(ended={pod(3).address})
-    messages = decide([supervisor(1, says), supervisor(2, says)], ended, ())
-    assert said(messages) == [
-        *[("id1", "succession", "id1"), ("id2", "succession", "id1")],
-        *[("id1", "departure", "id3"), ("id2", "departure", "id3")],
-    ]
-    assert messages[0].rumor == ElectionRumor("id1", GROUP, 7, ("id1", "id2"))
-    says = reported(1, 2, 3, 4, leader=3)
-    not_asked = supervisor(4)
-    assert {m.kind for m in decide([supervisor(1, says), supervisor(2, says), not_asked], ended, ())} == {Kind.FAILOVER}
+def test_dead_leader_is_replaced_everywhere_before_its_departure_is_sent() -> None:
+    state, failover = reported(1, 2, 3, leader=3, term=7), ["id1 FAILOVER id1", "id2 FAILOVER id1"]
+    assert plan(ring(state, state), ended(3)) == [*failover, "id1 DEPARTURE id3", "id2 DEPARTURE id3"]
+    assert decide(ring(state, state), ended(3), ())[0].rumor == ElectionRumor("id1", GROUP, 7, ("id1", "id2"))
+    state = reported(1, 2, 3, 4, leader=3)
+    assert plan([*ring(state, state), supervisor(4)], ended(3)) == failover
 
 
 def test_election_that_the_end_of_a_leader_has_opened_is_decided_at_once() -> None:
-    supervisors = [supervisor(1, reported(1, 2, 3, candidate=2)), supervisor(2, reported(1, 2, 3, candidate=2))]
-    messages = decide(supervisors, Places(leaving={pod(3).address}), (), led={GROUP: "id3"})
-    assert said(messages) == [("id1", "succession", "id1"), ("id2", "succession", "id1")]
-    assert {m.grace_period for m in messages} == {0.0}
+    pods = PodSnapshot(terminating={pod(3).address})
+    assert plan(ring(VOTING, VOTING), pods, led="id3") == ["id1 FAILOVER id1", "id2 FAILOVER id1"]
 
 
-def test_in_a_rollout_a_new_pod_succeeds_since_the_old_ones_go_next() -> None:
-    says, new = reported(1, 2, 3, 4, leader=1), {"owner": Owner("apps/v1", "ReplicaSet", "web-2", "new")}
-    supervisors = [supervisor(2, says), supervisor(3, says, **new), supervisor(4, says, ready=False, **new)]
-    messages = decide(supervisors, Places(leaving={pod(1).address}), ())
-    assert {about for _, _, about in said(messages)} == {"id3"}
+def test_failover_in_a_rollout_goes_to_a_new_pod_since_the_old_ones_go_next() -> None:
+    state, new = reported(1, 2, 3, 4, leader=1), Owner("apps/v1", "ReplicaSet", "web-2", "new")
+    supervisors = [supervisor(2, state), supervisor(3, state, owner=new), supervisor(4, state, ready=False, owner=new)]
+    assert plan(supervisors, PodSnapshot(terminating={pod(1).address})) == [f"id{n} FAILOVER id3" for n in (2, 3, 4)]
 
 
-def test_package_that_chooses_its_leader_is_only_told_of_the_departure() -> None:
-    says = reported(1, 2, 3, leader=3)
-    for elects in (replace(supervisor(1, says), chooses=True), supervisor(1, says, appointed=False)):
-        (message,) = decide([elects, supervisor(2)], Places(ended={pod(3).address}), ())
-        assert (message.to, message.rumor) == (elects, MemberRumor("id3", pod(3).address, 0, DEPARTED))
+@pytest.mark.parametrize("elects", [{"chooses": True}, {"appointed": False}])
+def test_group_that_chooses_its_leader_gets_the_departure_and_more_time(elects: dict[str, bool]) -> None:
+    [repair] = decide(ring(LED_BY_3, None, **elects), ended(3), ())
+    assert (repair.to.identity, repair.rumor) == ("id1", MemberRumor("id3", pod(3).address, 0, DEPARTED))
+    assert plan(ring(VOTING, VOTING, **elects), ended(3), led="id3")[:2] == [
+        "id1 RESULT id2 10.0",
+        "id2 RESULT id2 10.0",
+    ]
 
 
 def test_half_of_a_split_ring_gets_no_leader() -> None:
-    says = reported(1, 2, dead={4: CONFIRMED, 5: CONFIRMED}, leader=3)
-    messages = decide([supervisor(1, says), supervisor(2, says)], Places(ended={pod(3).address}), ())
-    assert all(m.kind is not Kind.FAILOVER for m in messages)
+    state = reported(1, 2, dead={4: CONFIRMED, 5: CONFIRMED}, leader=3)
+    assert not any("FAILOVER" in repair for repair in plan(ring(state, state), ended(3)))
 
 
-def test_leader_that_is_cut_off_is_replaced_once_it_has_stepped_down() -> None:
-    others = reported(1, 2, 3, leader=1)
-    lonely, stepped_down = (
-        reported(1, dead={2: CONFIRMED, 3: CONFIRMED}, leader=1),
-        reported(1, dead={2: CONFIRMED, 3: CONFIRMED}),
-    )
-    places = Places(groups={GROUP: frozenset(pod(n).address for n in (1, 2, 3))})
-
-    def successors(said_by_leader: ReportedState) -> set[tuple[str, str]]:
-        supervisors = [supervisor(1, said_by_leader), supervisor(2, others), supervisor(3, others)]
-        return {(to, about) for to, kind, about in said(decide(supervisors, places, ())) if kind != "introduction"}
-
-    assert successors(lonely) == set()
-    assert successors(stepped_down) == {("id2", "id2"), ("id3", "id2")}
+@pytest.mark.parametrize(("leader", "repairs"), [(1, []), (None, ["id2 FAILOVER id2", "id3 FAILOVER id2"])])
+def test_leader_that_is_cut_off_is_replaced_once_it_has_stepped_down(leader: int | None, repairs: list[str]) -> None:
+    supervisors = ring(reported(1, dead={2: CONFIRMED, 3: CONFIRMED}, leader=leader), LED_BY_1, LED_BY_1)
+    pods = PodSnapshot(groups={GROUP: frozenset(s.pod.address for s in supervisors)})
+    assert [repair for repair in plan(supervisors, pods) if "JOIN" not in repair] == repairs
 
 
-def test_pod_that_is_alone_is_told_that_it_lives_and_leads() -> None:
-    alone = Places(one_pod=True)
-    assert said(decide([supervisor(1, reported())], alone, ())) == [
-        ("id1", "introduction", "id1"),
-        ("id1", "result", "id1"),
-    ]
+def test_single_pod_is_introduced_to_itself_and_leads() -> None:
+    assert plan(ring(reported()), ALONE) == ["id1 JOIN id1 2.5", "id1 RESULT id1 2.5"]
+    # A launcher can restart its Supervisor, which keeps its id and the goodbye that it said: seen on a real one.
+    repair, *_ = decide(ring(reported(dead={1: DEPARTED})), ALONE, ())
+    assert repair.rumor == MemberRumor("id1", pod(1).address, 1, Health.ALIVE)
 
 
-def test_pod_whose_ring_has_others_that_have_not_started_is_not_alone() -> None:
-    assert decide([supervisor(1, reported())], PLACES, ()) == []
+def test_member_that_hangs_in_an_election_gets_the_result_in_its_own_term() -> None:
+    done = reported(1, 2, 3, leader=2, term=5)
+    [repair] = decide(ring(done, done, reported(1, 2, 3)), QUIET, ())
+    assert (repair.to.identity, repair.rumor) == ("id3", ElectionRumor("id2", GROUP, 0, ("id1", "id2", "id3")))
 
 
-def test_leader_that_cannot_be_asked_stays() -> None:
-    says = reported(1, 2, 3, leader=3)
-    assert decide([supervisor(1, says), supervisor(2, says)], PLACES, ()) == []
+def test_result_is_that_of_most_members_or_else_the_candidate_of_most() -> None:
+    assert plan(ring(LED_BY_1, LED_BY_3, LED_BY_3)) == ["id1 RESULT id3 2.5"]
+    assert plan(ring(reported(1, 2, 3), VOTING, VOTING, ready=False)) == [f"id{n} RESULT id2 2.5" for n in (1, 2, 3)]
 
 
-def test_member_that_hangs_in_an_election_is_told_the_result_in_its_own_term() -> None:
-    done, hangs = reported(1, 2, 3, leader=2, term=5), reported(1, 2, 3, term=0)
-    (message,) = decide([supervisor(1, done), supervisor(2, done), supervisor(3, hangs, ready=False)], PLACES, ())
-    assert (message.kind, message.to.identity) == (Kind.RESULT, "id3")
-    assert message.rumor == ElectionRumor("id2", GROUP, 0, ("id1", "id2", "id3"))
+def made(number: int, template: str = "a", *, kind: str = "ReplicaSet", **fields: object) -> LiveSupervisor:
+    """A member whose pod a Deployment has made, or a StatefulSet. A pod of template "b" is younger than one of "a"."""
+    name = f"web-{template}" if kind == "ReplicaSet" else "web"
+    created = {"created": NOW - 100 + number} if template == "b" else {}
+    return supervisor(number, template=template, owner=Owner("apps/v1", kind, name, name), **(created | fields))
 
 
-def test_of_two_results_the_one_of_most_members_holds() -> None:
-    one, other = reported(1, 2, 3, leader=1), reported(1, 2, 3, leader=3)
-    assert said(decide([supervisor(1, one), supervisor(2, other), supervisor(3, other)], PLACES, ())) == [
-        ("id1", "result", "id3")
-    ]
+def decided(leader: LiveSupervisor, *others: LiveSupervisor, relieved: tuple[str, ...] = ()) -> tuple[str, Kind] | None:
+    found = planned_successor(leader, [leader, *others], relieved, NOW)
+    return found and (found[0].identity, found[1])
 
 
-def test_election_that_hangs_everywhere_is_won_by_the_member_that_most_are_for() -> None:
-    supervisors = [supervisor(n, reported(1, 2, 3, candidate=min(n, 2)), ready=False) for n in (1, 2, 3)]
-    messages = decide(supervisors, PLACES, ())
-    assert said(messages) == [(f"id{n}", "result", "id2") for n in (1, 2, 3)]
-    assert {m.grace_period for m in messages} == {SETTLE_SECONDS}
+@pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet"])
+def test_first_ready_pod_of_the_new_template_leads(kind: str) -> None:
+    old, waiting, new = made(2, kind=kind), made(3, "b", kind=kind, ready=False), made(4, "b", kind=kind)
+    assert decided(made(1, kind=kind), old, waiting, new) == ("id4", Kind.HANDOVER)
+    assert decided(new, old, made(1, kind=kind), made(3, "b", kind=kind)) is None, "one hand-over for the whole rollout"
 
 
-def test_hook_that_chooses_gets_more_time() -> None:
-    supervisors = [replace(supervisor(n, reported(1, 2, 3, candidate=2)), chooses=True) for n in (1, 2, 3)]
-    assert {m.grace_period for m in decide(supervisors, PLACES, ())} == {CHOICE_SECONDS}
+def test_pod_that_an_old_template_gets_during_a_rollout_changes_nothing() -> None:
+    """One was evicted. Its successor is the youngest of all, and goes soon."""
+    evicted = made(9, created=NOW)
+    assert decided(made(4, "b"), made(1), evicted) is None
 
 
-def test_hook_that_chooses_is_not_waited_for_without_end_after_the_end_of_a_leader() -> None:
-    supervisors = [replace(supervisor(n, reported(1, 2, 3, candidate=2)), chooses=True) for n in (1, 2)]
-    messages = decide(supervisors, Places(ended={pod(3).address}), (), led={GROUP: "id3"})
-    elections = [m for m in messages if m.kind is not Kind.DEPARTURE]
-    assert said(elections) == [("id1", "result", "id2"), ("id2", "result", "id2")]
-    assert {m.grace_period for m in elections} == {CHOICE_SECONDS}
+def test_pods_of_another_deployment_in_the_same_group_are_no_rollout() -> None:
+    canary = supervisor(5, template="c", created=NOW, owner=Owner("apps/v1", "ReplicaSet", "canary-c", "c"))
+    assert decided(made(1), made(2), canary) is None
 
 
-def test_pod_that_is_alone_and_holds_itself_for_departed_is_told_that_it_lives() -> None:
-    """A launcher can restart its Supervisor, which keeps its id and the goodbye that it said: seen on a real one."""
-    (message, *_) = decide([supervisor(1, reported(dead={1: DEPARTED}))], Places(one_pod=True), ())
-    assert message.rumor == MemberRumor("id1", pod(1).address, 1, Health.ALIVE)
+def sick(number: int, seconds: float, after: float | None = 60) -> LiveSupervisor:
+    return made(number, ready=False, unready_since=NOW - seconds, unhealthy_after=after)
+
+
+def test_leader_that_is_not_ready_for_long_is_replaced_by_the_oldest_that_is() -> None:
+    assert decided(sick(1, 61), sick(2, 5), made(4), made(3)) == ("id3", Kind.REPLACE_UNHEALTHY)
+
+
+@pytest.mark.parametrize("leader", [sick(1, 59), sick(1, 9999, after=None), made(1, unhealthy_after=1)])
+def test_leader_stays_before_its_time_or_without_one(leader: LiveSupervisor) -> None:
+    assert decided(leader, made(2), made(3)) is None

@@ -9,12 +9,11 @@ from dataclasses import replace
 
 import pytest
 
+from tests.controller.rings.harness import Harness
 from tests.controller.rings.live.installation import Installation, bare_pod
-from tests.kube.conftest import KeptLog
 from webhook.annotations.options import CONFIG_GENERATION, PEERS
-from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.rings.pods import Member, member
-from webhook.controller.rings.reconcile.writes import Change, Writer
+from webhook.controller.rings.reconcile.writes import Change
 from webhook.kube.client import Client
 from webhook.kube.election import NotLeadingError
 
@@ -23,11 +22,11 @@ GENERATION = "0123456789abcdef"
 
 
 @pytest.fixture
-def writer(rings: Installation) -> Iterator[Writer]:
+def harness(rings: Installation) -> Iterator[Harness]:
     with contextlib.closing(Client.connect(rings.kubeconfig)) as client:
-        made = Writer(client, workers=4, rings=1, allowed=lambda: True, metrics=ControllerMetrics(), log=KeptLog())
+        made = Harness(client, workers=1)
         yield made
-        made.stop()
+        made.parts.writer.stop()
 
 
 @pytest.fixture
@@ -36,48 +35,50 @@ def pod(namespace: str, admin: Client) -> Member:
     return member(admin.create(f"/api/v1/namespaces/{namespace}/pods", bare_pod("redis-0")))
 
 
-def write(writer: Writer, change: Change) -> Member:
-    [written] = writer.write([change]).results
-    assert written.member, written
-    return written.member
+def write(harness: Harness, change: Change) -> Member:
+    assert harness.parts.writer.write([change]).results == {change.member.uid: "ok"}
+    [stored], _ = next(harness.api.list(change.member.path.rpartition("/")[0]))
+    return member(stored)
 
 
 def test_writer_changes_only_the_pod_and_the_values_that_it_has_seen(
-    writer: Writer, admin: Client, pod: Member
+    harness: Harness, admin: Client, pod: Member
 ) -> None:
-    seen = write(writer, Change(pod, OLD, GENERATION))
+    seen = write(harness, Change(pod, OLD, GENERATION))
     stale = [replace(seen, peers=peers) for peers in (None, (), OLD[:1])]
     stale += [replace(seen, uid="an-earlier-pod"), replace(seen, generation="fedcba9876543210")]
-    batch = writer.write([Change(one, NEW, "0" * 16) for one in (*stale, replace(seen, name="redis-1"))], seconds=60)
-    assert sorted(w.result for w in batch.results) == ["conflict"] * 5 + ["gone"]
-    assert [writer.metrics.writes["peers", r]._value.get() for r in ("ok", "conflict", "gone", "error")] == [1, 5, 1, 0]
-    assert {line["level"] for line in writer.log.said("pod not written")} == {"debug"}
+    writer = harness.parts.writer
+    assert not any(writer.write([Change(one, NEW, "0" * 16)]).well for one in stale)
+    assert writer.write([Change(replace(seen, name="redis-1"), NEW)]).well
+    results = ("ok", "conflict", "gone", "error")
+    assert [harness.metric("writes_total", kind="peers", result=result) for result in results] == [1, 5, 1, 0]
+    assert {line["level"] for line in harness.log.said("pod not written")} == {"debug"}
     admin.patch(pod.path, {"metadata": {"annotations": {PEERS: None}}})
     assert not writer.write([Change(seen, NEW)]).well
-    writer.allowed = lambda: False
+    harness.leading = False
     with pytest.raises(NotLeadingError):
         writer.write([Change(replace(seen, peers=None), NEW)])
     stored = member(admin.get(pod.path))
     assert (stored.peers, stored.generation) == (None, GENERATION)
 
 
-def test_writer_replaces_any_text_whatever_else_has_changed(writer: Writer, admin: Client, pod: Member) -> None:
+def test_writer_replaces_any_text_whatever_else_has_changed(harness: Harness, admin: Client, pod: Member) -> None:
     """A blank line ends a Supervisor: such a list must neither be taken for a good one nor stay."""
     texts = ("", "\n", "192.0.2.1\n", "# a\r\n192.0.2.1", " 192.0.2.1 ", "é, x", "192.0.2.1\n" * 10_000)
     for number, text in enumerate(texts):
         seen = member(admin.patch(pod.path, {"metadata": {"annotations": {PEERS: text, CONFIG_GENERATION: text}}}))
         assert seen.peers not in (OLD[:1], None)
         admin.patch(pod.path, {"metadata": {"labels": {"round": str(number)}}})
-        now = write(writer, Change(seen, OLD, GENERATION))
+        now = write(harness, Change(seen, OLD, GENERATION))
         assert (now.peers, now.generation) == (OLD, GENERATION)
-    assert write(writer, Change(now, ())).peers == ()
+    assert write(harness, Change(now, ())).peers == ()
 
 
-def test_member_since_is_the_last_write_of_the_peers_and_of_nothing_else(writer: Writer, pod: Member) -> None:
+def test_member_since_is_the_last_write_of_the_peers_and_of_nothing_else(harness: Harness, pod: Member) -> None:
     """It comes from managedFields, which has whole seconds."""
     before = int(time.time())
-    first = write(writer, Change(pod, OLD))
+    first = write(harness, Change(pod, OLD))
     assert before <= first.since <= time.time()
     time.sleep(1.1)
-    assert write(writer, Change(first, generation=GENERATION)).since == first.since
-    assert write(writer, Change(first, NEW)).since > first.since
+    assert write(harness, Change(first, generation=GENERATION)).since == first.since
+    assert write(harness, Change(first, NEW)).since > first.since

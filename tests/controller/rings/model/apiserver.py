@@ -1,4 +1,4 @@
-"""The pods as the API server has them, and their addresses as the cluster hands them out."""
+"""The pods and the claims of leaders, as the API server has them."""
 
 from __future__ import annotations
 
@@ -208,23 +208,3 @@ class ApiServer:
             known = [event for time, event in history if time <= at]
             if known:
                 yield known[-1]
-
-
-@dataclass(slots=True)
-class Addresses:
-    """IPv4 addresses, those given back last first: the worst that an IPAM can do."""
-
-    free: list[str] = field(default_factory=list)
-    made: int = 0
-
-    def take(self, forbidden: Callable[[str], bool]) -> str:
-        for address in reversed(self.free):
-            if not forbidden(address):
-                self.free.remove(address)
-                return address
-        self.made += 1
-        return f"10.0.{self.made >> 8}.{self.made & 255}"
-
-    def give_back(self, address: str) -> None:
-        if address:
-            self.free.append(address)

@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
 from functools import partial
-from random import Random
 
-from tests.controller.rings.model.apiserver import SHARED, ApiServer, Event, epoch
+from tests.controller.rings.gossip.supervisors import ModelClient
+from tests.controller.rings.model.apiserver import SHARED, Event, epoch
+from tests.controller.rings.model.kubelet import Nodes
 from tests.controller.rings.model.labels import Labels
-from tests.controller.rings.model.line import Line
-from tests.supervisor.running.clock import Clock
+from tests.supervisor.running.gossip import ALIVE
+from tests.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
+from webhook.controller.rings import membership
 from webhook.controller.rings.gossip.healer import Healer
+from webhook.controller.rings.gossip.message import ElectionRumor, Rumor
+from webhook.controller.rings.gossip.registry import ProbeError
 from webhook.controller.rings.pods import Member
 from webhook.controller.rings.staleness import match_api_server
 from webhook.runtime.log import Log
-
-Policy = Callable[[Iterable[Member], float], dict[str, tuple[str, ...]]]
 
 LAG_SECONDS = 0.5  # the longest that an event is under way; each on its own, so that events of two pods change places
 TWICE = 0.1  # the share of events that come again, up to AGAIN_SECONDS later
@@ -25,33 +26,47 @@ DEBOUNCE_SECONDS = 0.2
 WRITE_SECONDS = 0.2
 RETRY_SECONDS = 1.0
 HEAL_SECONDS = 0.05
-LOOK_SECONDS = 0.2  # the longest that questions take
+PROBE_SECONDS = 0.2  # the longest that probes take
 SWEEP_SECONDS = 30.0
+SKEW_SECONDS = 2.0  # between its clock and that of the API server
 CATCH_UP_SECONDS = 3.0  # how long a list from a replica that is behind stays the truth
+LOST = 0.1  # the share of probes and messages that do not arrive
+
+
+class LossyClient(ModelClient):
+    """minorities: each time that a leader was named to a member whose gateway shows less than most of its group."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        super().__init__(nodes.at, lambda pod: nodes.key_of(pod.ring))
+        self.nodes, self.minorities = nodes, list[str]()
+
+    def reach(self, there: Member) -> Supervisor | ProbeError:
+        return ProbeError.UNREACHABLE if self.nodes.random.random() < LOST else super().reach(there)
+
+    def send(self, there: Member, rumor: Rumor) -> ProbeError | None:
+        error = super().send(there, rumor)
+        if error is None and isinstance(rumor, ElectionRumor):
+            running = {
+                p.address for p in self.nodes.pods if p.ring == there.ring and p.stored.running_since is not None
+            }
+            shown, _ = self.at(there.address).shown
+            seen = {known.address for known in shown.values() if known.health == ALIVE} | {there.address}
+            if 2 * len(running & seen) <= len(running):
+                self.minorities.append(f"{there.uid} sees {len(running & seen)} of {len(running)}: named a leader")
+        return error
 
 
 class Controller:
-    """One process. It writes while it leads; `policy` is `membership.plan`, or a design to be shown wrong.
+    """One process, which writes while it leads. gossip: whether it reaches the Supervisors."""
 
-    skew: how far its clock is ahead of the API server's. line: to the Supervisors, None for a design without gossip.
-    """
-
-    def __init__(
-        self,
-        clock: Clock,
-        server: ApiServer,
-        random: Random,
-        policy: Policy,
-        *,
-        skew: float = 0.0,
-        line: Line | None = None,
-    ) -> None:
-        self.clock, self.server, self.random, self.policy, self.skew = clock, server, random, policy, skew
-        self.line = line
+    def __init__(self, nodes: Nodes, *, gossip: bool) -> None:
+        self.clock, self.server, self.random = clock, server, random = nodes.clock, nodes.server, nodes.random
+        self.skew = random.uniform(-1, 1) * SKEW_SECONDS
+        self.client = LossyClient(nodes) if gossip else None
         self._labels = Labels(clock, server, random)
-        self._current = partial(match_api_server, server, Log("error"), SHARED)  # type: ignore[arg-type]
+        self._current = partial(match_api_server, server, Log("error"), SHARED)
         self._healers: dict[Ring, Healer] = {}
-        self._looks: dict[Ring, int] = {}  # of several that are planned the last one counts
+        self._rounds: dict[Ring, int] = {}  # of several that are planned the last one counts
         self.view: dict[str, Event] = {}
         self.leading = False
         self.writes = 0
@@ -74,7 +89,8 @@ class Controller:
         self._connection += 1
         self._connected = True
         self.view = {event.key: event for event in self.server.snapshot(self.clock.now - behind)}
-        self._plan_all()
+        for ring in self._rings():
+            self._enqueue(ring)
         self._behind_until = self.clock.now + CATCH_UP_SECONDS if behind else 0.0
         if behind:
             self.clock.after(CATCH_UP_SECONDS, self._catch_up, self._connection)
@@ -102,15 +118,14 @@ class Controller:
             return
         self.view[event.key] = event
         for seen in (before.member if before else None, event.member):
-            if seen is not None and seen.ring is not None:
-                self._plan_soon(seen.ring)
-                self._heal_soon(seen.ring, HEAL_SECONDS)
+            if seen is not None:
+                self._enqueue(seen.ring)
 
     # -- the reconciler -----------------------------------------------------------------------------------------------
-    def _plan_all(self) -> None:
-        for ring in {e.member.ring for e in self.view.values() if e.member is not None and e.member.ring is not None}:
-            self._plan_soon(ring)
-            self._heal_soon(ring, HEAL_SECONDS)
+
+    def _enqueue(self, ring: Ring) -> None:
+        self._plan_soon(ring)
+        self._heal_soon(ring, HEAL_SECONDS)
 
     def _plan_soon(self, ring: Ring, seconds: float = 0.0) -> None:
         if ring not in self._planned:
@@ -124,44 +139,45 @@ class Controller:
 
     def act(self, ring: Ring) -> None:
         seen = {m.uid: m for m in self._members(ring)}
-        for uid, peers in self.policy(seen.values(), epoch(self.clock.now + self.skew)).items():
+        for uid, peers in membership.plan(seen.values(), epoch(self.clock.now + self.skew)).items():
             self.clock.after(self.random.uniform(0.005, WRITE_SECONDS), self._write, seen[uid], peers)
 
     def act_on_everything(self) -> None:
-        for ring in {e.member.ring for e in self.view.values() if e.member is not None and e.member.ring is not None}:
+        for ring in self._rings():
             self.act(ring)
             self._heal(ring)
+
+    def _rings(self) -> list[Ring]:
+        return sorted({e.member.ring for e in self.view.values() if e.member})
 
     def _members(self, ring: Ring) -> list[Member]:
         return [e.member for e in self.view.values() if e.member is not None and e.member.ring == ring]
 
     # -- gossip -------------------------------------------------------------------------------------------------------
     def _heal_soon(self, ring: Ring, seconds: float) -> None:
-        if self.line is not None:
-            self._looks[ring] = self._looks.get(ring, 0) + 1
-            self.clock.after(seconds + self.random.uniform(0, LOOK_SECONDS), self._look, ring, self._looks[ring])
+        if self.client is not None:
+            self._rounds[ring] = self._rounds.get(ring, 0) + 1
+            self.clock.after(seconds + self.random.uniform(0, PROBE_SECONDS), self._round, ring, self._rounds[ring])
 
-    def _look(self, ring: Ring, number: int) -> None:
-        if self.leading and number == self._looks[ring]:
+    def _round(self, ring: Ring, number: int) -> None:
+        if self.leading and number == self._rounds[ring]:
             again = self._heal(ring)
             self._heal_soon(ring, SWEEP_SECONDS if again is None else again)
 
     def _heal(self, ring: Ring) -> float | None:
-        if self.line is None:
+        if self.client is None:
             return None
-        healer = self._healers.setdefault(ring, Healer(self.line, current=self._current))
-        look = healer.heal(self._members(ring), epoch(self.clock.now + self.skew))
-        self._labels.look(ring, (e.member for e in self.view.values() if e.member), look.standings)
-        return look.again
+        healer = self._healers.setdefault(ring, Healer(self.client, current=self._current))
+        result = healer.heal(self._members(ring), epoch(self.clock.now + self.skew))
+        self._labels.reconcile(ring, (e.member for e in self.view.values() if e.member), result.leadership)
+        return result.requeue_after
 
     def _write(self, seen: Member, peers: tuple[str, ...]) -> None:
         if self.server.patch_peers(seen, "\n".join(peers)):
             self.writes += 1
-            return
-        if seen.ring is not None:
+        else:
             self._plan_soon(seen.ring, RETRY_SECONDS)
 
     def has_seen(self, address: str, ring: Ring) -> bool:
         """Whether it takes the address for one of a live pod of the ring."""
-        seen = (e.member for e in self.view.values())
-        return any(m is not None and m.ring == ring and m.live and m.address == address for m in seen)
+        return any(m.live and m.address == address for m in self._members(ring))

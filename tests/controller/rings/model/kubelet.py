@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from hashlib import sha256
+from itertools import count
 from random import Random
 
-from tests.controller.rings.model.apiserver import Addresses, ApiServer, Stored
+from tests.controller.rings.model.apiserver import ApiServer, Stored
 from tests.supervisor.running.clock import Clock
-from tests.supervisor.running.cuts import Cuts
+from tests.supervisor.running.network import Network
 from tests.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
 
@@ -58,30 +59,25 @@ class Pod:
         self.file = self.stored.peers or ""
 
 
-class Nodes:
-    """All kubelets, the network between the pods, and who has been given which address.
+class Nodes(Network):
+    """All kubelets, the network between their nodes, and which pod has which address.
 
-    cuts: between nodes. leads: every service has the topology `leader`. keyed: every ring has its key. Without one, an
-    address is not given to another ring while anything of the old ring still has it; `remembered` says so of what the
-    nodes cannot see.
+    leads: every service has the topology `leader`. keyed: every ring has its key. Without one, an address is not given
+    to another ring while anything of the old ring still has it; `remembered` says so of what the nodes cannot see.
+    reused: instead, the seconds after which an address goes to any pod.
     """
 
+    remembered: Callable[[str, Ring], bool]
+
     def __init__(
-        self,
-        clock: Clock,
-        server: ApiServer,
-        random: Random,
-        *,
-        keyed: bool,
-        leads: bool = False,
-        remembered: Callable[[str, Ring], bool] = lambda address, ring: False,
-        reused_after: float | None = None,
+        self, clock: Clock, server: ApiServer, random: Random, *, keyed: bool, leads: bool, reused: float | None = None
     ) -> None:
         self.clock, self.server, self.random = clock, server, random
         self.keyed, self.leads = keyed, leads
-        self.remembered = remembered
-        self.addresses, self.cuts = Addresses(), Cuts()
-        self.reused_after = reused_after
+        super().__init__()
+        self.free: list[str] = []
+        self._new = (f"10.0.{n >> 8}.{n & 255}" for n in count(1))
+        self.reused = reused
         self.given_back: dict[str, float] = {}
         self.pods: list[Pod] = []
         self.by_address: dict[str, Pod] = {}
@@ -101,7 +97,7 @@ class Nodes:
     def reach(self, sender: str, address: str) -> Supervisor | None:
         pod = self.by_address.get(address)
         source = self.by_address.get(sender)
-        if pod is None or source is None or self.cuts.between(source.stored.node, pod.stored.node):
+        if pod is None or source is None or self.is_cut(source.stored.node, pod.stored.node):
             return None
         return pod.running
 
@@ -118,7 +114,9 @@ class Nodes:
         self.clock.after(pod.start + self.random.uniform(0.1, 3), self._start, pod)
 
     def _give_address(self, pod: Pod) -> None:
-        pod.address = self.addresses.take(lambda address: self._forbidden(address, pod))
+        """Reuse the address that was given back last: the worst that an IPAM can do."""
+        pod.address = next((a for a in reversed(self.free) if not self._forbidden(a, pod)), "") or next(self._new)
+        self.free = [address for address in self.free if address != pod.address]
         self.by_address[pod.address] = pod
         self._report(pod, address=pod.address, running_since=None, ready=False)
 
@@ -126,12 +124,9 @@ class Nodes:
         """Assumptions (a) and (b) of tests/controller/rings/test_model.py."""
         if address in pod.files():
             return True
-        if self.reused_after is not None:
-            return self.clock.now < self.given_back.get(address, 0.0) + self.reused_after
-        return not self.keyed and any(self._has(address, ring) for ring in self._rings() if ring != pod.ring)
-
-    def _rings(self) -> set[Ring]:
-        return {pod.ring for pod in self.pods}
+        if self.reused is not None:
+            return self.clock.now < self.given_back.get(address, 0.0) + self.reused
+        return not self.keyed and any(self._has(address, ring) for ring in {p.ring for p in self.pods} - {pod.ring})
 
     def _has(self, address: str, ring: Ring) -> bool:
         members = (pod for pod in self.pods if pod.ring == ring)
@@ -170,7 +165,7 @@ class Nodes:
         if self.by_address.get(pod.address) is pod:
             del self.by_address[pod.address]
         self.given_back[pod.address] = self.clock.now
-        self.addresses.give_back(pod.address)
+        self.free += [pod.address] if pod.address else []
         pod.address = ""
 
     # -- containers ---------------------------------------------------------------------------------------------------

@@ -10,8 +10,8 @@ from typing import Any
 from tests.controller.rings.model.apiserver import ApiServer
 from tests.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.standing import Standing
-from webhook.controller.rings.leaders import Read, Step, Write, label, unlabelled, waits, withdrawn
+from webhook.controller.rings.gossip.leadership import Leadership
+from webhook.controller.rings.leaders import Read, Step, Write, label, labels_to_remove, unlabelled, waits
 from webhook.controller.rings.pods import Member, groups
 
 MARK_SECONDS = 0.3
@@ -28,19 +28,19 @@ class Labels:
         self._busy: set[Ring] = set()
         self._numbers = count()
 
-    def look(self, ring: Ring, every: Iterable[Member], standings: Mapping[str, Standing]) -> None:
+    def reconcile(self, ring: Ring, every: Iterable[Member], standings: Mapping[str, Leadership]) -> None:
         """every: the pods of all rings."""
         if ring not in self._busy:
             self._busy.add(ring)
             self._go_on(ring, self._steps(ring, list(every), standings), None, 0)
 
     def _steps(
-        self, ring: Ring, every: Sequence[Member], standings: Mapping[str, Standing]
+        self, ring: Ring, every: Sequence[Member], standings: Mapping[str, Leadership]
     ) -> Generator[Step, Any, None]:
         members = [pod for pod in every if pod.ring == ring]
         for group, pods in groups(members).items():
-            standing = standings.get(group, Standing())
-            yield from (mark for mark in withdrawn(pods, standing))  # a list would take no answers
+            standing = standings.get(group, Leadership())
+            yield from (mark for mark in labels_to_remove(pods, standing))  # a list would take no answers
             leader = unlabelled(pods, standing)
             apart = [pod for pod in every if leader and pod.is_apart_from(leader)]
             if leader and not waits(leader, pods, apart):

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
 from itertools import count
 from random import Random
+from typing import Any
 
 from tests.controller.rings.model.apiserver import ApiServer, Stored
-from tests.controller.rings.model.controllers import Controller, Policy
+from tests.controller.rings.model.controllers import Controller
 from tests.controller.rings.model.kubelet import Nodes, Pod
-from tests.controller.rings.model.line import Line
 from tests.supervisor.running.clock import Clock
 from tests.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
-from webhook.controller.rings import membership
 
 RINGS = (Ring("infra", "shared"), Ring("apps", "default"))
 NAMESPACES = {RINGS[0]: ("infra", "apps"), RINGS[1]: ("apps",)}
@@ -23,58 +21,20 @@ NAMESPACES = {RINGS[0]: ("infra", "apps"), RINGS[1]: ("apps",)}
 JOIN_SECONDS = 12.0
 NODE_START_SECONDS = 8.0
 """The longest until the pods of a node that is back run again."""
-SKEW_SECONDS = 2.0
 LOOK_SECONDS = 10.0
 
 
-@dataclass(frozen=True, slots=True)
-class Design:
-    """How a ring is meant to come together: the real one, or one that is known to fail.
-
-    reused_after: seconds after which an address goes to any pod; None for assumption (a) of test_model.py.
-    """
-
-    policy: Policy = membership.plan
-    gossip: bool = True
-    reused_after: float | None = None
-
-
 class World:
-    """seed: of all phases, lags and small delays. leads: the services have leaders. careful: restarts keep apart."""
+    """seed: of all phases, lags and small delays. careful: see assumption (c) of test_model.py. options: of `Nodes`."""
 
-    def __init__(
-        self,
-        seed: int = 0,
-        *,
-        keyed: bool = False,
-        leads: bool = False,
-        careful: bool = True,
-        design: Design | None = None,
-    ) -> None:
-        design = design or Design()
-        self.careful = careful
-        self.clock, self.random = Clock(), Random(seed)
+    def __init__(self, seed: int, *, careful: bool = False, gossip: bool = True, **options: Any) -> None:
+        self.careful, self.gossip = careful, gossip
+        self.clock = Clock()
         self.server = ApiServer(self.clock)
-        self.nodes = Nodes(
-            self.clock,
-            self.server,
-            self.random,
-            keyed=keyed,
-            leads=leads,
-            remembered=lambda address, ring: any(c.has_seen(address, ring) for c in self.controllers),
-            reused_after=design.reused_after,
-        )
-        self.controllers = [
-            Controller(
-                self.clock,
-                self.server,
-                self.random,
-                design.policy,
-                skew=self.random.uniform(-1, 1) * SKEW_SECONDS,
-                line=Line(self.nodes, self.random) if design.gossip else None,
-            )
-            for _ in range(2)
-        ]
+        self.nodes = Nodes(self.clock, self.server, Random(seed), **options)
+        self.pods = self.nodes.pods
+        self.nodes.remembered = lambda address, ring: any(c.has_seen(address, ring) for c in self.controllers)
+        self.controllers = [Controller(self.nodes, gossip=gossip) for _ in range(2)]
         self.arrivals = self.deaths = 0
         self._uids = count(1)
         self._templates = dict.fromkeys(RINGS, 1)
@@ -139,17 +99,13 @@ class World:
     def cut_off(self, node: int, seconds: float) -> None:
         """Part a node from all others for a while. Both sides still reach the API server."""
         others = {pod.stored.node for pod in self.pods} - {f"n{node}"}
-        self.clock.after(seconds, self.nodes.cuts.cut([f"n{node}"], others))
+        self.clock.after(seconds, self.nodes.cut([f"n{node}"], others))
 
     def _when_the_last_has_joined(self, rings: set[Ring], back: float) -> None:
         """Waits until whatever restarted in the rings has been back for a while: assumption (c) of test_model.py."""
         if self.careful:
             self.run(max(0.0, *(self._joined_at.get(ring, 0.0) - self.clock.now for ring in rings or RINGS)))
         self._joined_at |= dict.fromkeys(rings, self.clock.now + back + JOIN_SECONDS)
-
-    @property
-    def pods(self) -> list[Pod]:
-        return self.nodes.pods
 
     def members(self, ring: Ring) -> list[Pod]:
         return [pod for pod in self.pods if pod.ring == ring and not pod.gone]
@@ -197,7 +153,7 @@ class World:
     def run(self, seconds: float) -> None:
         self.clock.run_until(self.clock.now + seconds)
 
-    def settle(self, seconds: float) -> list[str]:
+    def settle(self, seconds: float = 400) -> list[str]:
         """Nothing happens any more: what is still wrong after that long, [] as soon as nothing is and nothing moves."""
         until = self.clock.now + seconds
         while self.clock.now < until:
@@ -220,13 +176,9 @@ class World:
         return [
             *(f"{uid} exited with {code}" for uid, code in self.nodes.exits),
             *self.server.doubles,
-            *(problem for c in self.controllers if c.line for problem in c.line.minorities),
+            *(problem for c in self.controllers if c.client for problem in c.client.minorities),
             *self._merged(),
-            *(
-                problem
-                for ring in RINGS
-                for problem in (*self._lists(ring), *self._islands(ring), *self._elections(ring))
-            ),
+            *(p for ring in RINGS for p in (*self._lists(ring), *self._islands(ring), *self._elections(ring))),
         ]
 
     def _merged(self) -> list[str]:
@@ -269,7 +221,7 @@ class World:
         labelled = {stored.uid for stored in marked if stored.ring == ring}
         waits = any(one.shares_leader_with(ids[i]) for one in marked if one.ring != ring for i in leaders & ids.keys())
         right = {ids[i].uid if i in ids else i for i in leaders}
-        wrong = self.controllers[0].line and labelled != right and not (waits and not labelled)
+        wrong = self.gossip and labelled != right and not (waits and not labelled)
         return [
             *([f"{ring} follows {sorted(leaders)}, and the label is on {sorted(labelled)}"] if wrong else []),
             *([f"{ring} follows {sorted(leaders)}"] if len(leaders) > 1 or "nobody" in leaders else []),

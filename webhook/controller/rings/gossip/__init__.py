@@ -1,4 +1,1 @@
-"""Speak a ring's own protocol: ask Supervisors what they know, and tell them who lives.
-
-See docs/notes/supervisor.md#gossip.
-"""
+"""Speak a ring's own protocol: probe Supervisors, and send them repairs (docs/notes/supervisor.md#gossip)."""

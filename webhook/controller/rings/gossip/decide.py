@@ -22,19 +22,19 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import MappingProxyType
 
+from webhook.controller.rings.gossip.containers import PodSnapshot
 from webhook.controller.rings.gossip.elections import elections
-from webhook.controller.rings.gossip.ends import Places
 from webhook.controller.rings.gossip.message import Health, MemberRumor
 from webhook.controller.rings.gossip.repairs import SETTLE_SECONDS, Kind, LiveSupervisor, Repair, age
 from webhook.controller.rings.gossip.reported import Known, ReportedState
 
 _DEPARTURES = 16
-"""In one look. Any program can invent members, and each message is checked and sent on its own."""
+"""In one round. Any program can invent members, and each message is checked and sent on its own."""
 
 
 def decide(
     supervisors: Sequence[LiveSupervisor],
-    places: Places,
+    places: PodSnapshot,
     departed: Iterable[str],
     relieved: Collection[str] = (),
     led: Mapping[str, str] = MappingProxyType({}),
@@ -49,8 +49,8 @@ def decide(
     live, addresses = {s.identity for s in supervisors}, {s.pod.address for s in supervisors}
     replaced = {i for i, known in believed.items() if known.address in addresses} - live
     gone = replaced | ({i for i, known in believed.items() if known.address in places.ended} - live)
-    leaving = {i for i, known in believed.items() if known.address in places.leaving}
-    elected = list(elections(supervisors, gone, leaving, places, relieved, led, now))
+    terminating = {i for i, known in believed.items() if known.address in places.terminating}
+    elected = list(elections(supervisors, gone, terminating, places, relieved, led, now))
     # A leader's departure opens an election among those that follow it, so all have to be told of the next one first.
     told = {m.to.identity for m in elected if not m.grace_period}
     followed = set() if told == live else {m.replaces for m in elected if not m.grace_period}
@@ -95,7 +95,7 @@ def _introductions(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
             yield _introduction(supervisor, core, held)
 
 
-def _bootstrap_single_pod(supervisors: Sequence[LiveSupervisor], places: Places) -> Iterator[Repair]:
+def _bootstrap_single_pod(supervisors: Sequence[LiveSupervisor], places: PodSnapshot) -> Iterator[Repair]:
     """Introduce the only pod to itself. It then counts itself, so that one of one is a quorum."""
     for supervisor in supervisors if places.one_pod else ():
         if supervisor.pod.leader and supervisor.reported and not supervisor.reported.lives(supervisor.identity):

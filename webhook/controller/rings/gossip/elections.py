@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from webhook.controller.rings.gossip.ends import Places
+from webhook.controller.rings.gossip.containers import PodSnapshot
 from webhook.controller.rings.gossip.message import ElectionRumor, Health
 from webhook.controller.rings.gossip.repairs import (
     CHOICE_SECONDS,
@@ -37,17 +37,17 @@ from webhook.controller.rings.pods import Member
 def elections(
     supervisors: Sequence[LiveSupervisor],
     gone: set[str],
-    leaving: set[str],
-    places: Places,
+    terminating: set[str],
+    places: PodSnapshot,
     relieved: Collection[str],
     led: Mapping[str, str],
     now: float,
 ) -> Iterator[Repair]:
-    """Tell those who follow a lost leader, hang in an election or have another result than most of their group.
+    """Yield results for members that follow a lost leader, hang in an election or have another result than most.
 
-    leaving: terminating members. relieved: see `planned_successor`. led: by group, the member that led last.
+    relieved: see `planned_successor`. led: by group, the member that led last.
     """
-    lost = gone | leaving
+    lost = gone | terminating
     for group, of_group in sorted(by_group(supervisors).items()):
         members = {s.identity: s for s in of_group}
         said = [(s, e) for s in members.values() if s.reported and (e := s.reported.elections.get(group))]
@@ -101,10 +101,10 @@ def _chosen(members: Mapping[str, LiveSupervisor], elections: Iterable[Election]
     return members[min(votes, key=lambda identity: (-votes[identity], identity))] if votes else None
 
 
-def _quorum(supervisor: LiveSupervisor, gone: set[str], places: Places) -> bool:
+def _quorum(supervisor: LiveSupervisor, gone: set[str], places: PodSnapshot) -> bool:
     """Return whether it sees most of its ring, as a Supervisor counts, and of its group, as Kubernetes lists it.
 
-    Half of a split ring gets no leader from us. The same look introduces a lone Supervisor to itself.
+    Half of a split ring gets no leader from us. The same round introduces a lone Supervisor to itself.
     """
     members = supervisor.reported.members if supervisor.reported else {}
     staying = {identity for identity, known in members.items() if known.health != Health.DEPARTED}

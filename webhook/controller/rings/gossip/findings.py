@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.findings import Code
-from webhook.controller.rings.gossip.roster import ProbeError
+from webhook.controller.rings.gossip.registry import ProbeError
 from webhook.controller.rings.gossip.view import Names, View
 from webhook.runtime.findings import Finding, listed
 

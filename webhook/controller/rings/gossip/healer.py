@@ -1,4 +1,4 @@
-"""Keep one ring whole: ask its Supervisors, decide, check the addresses, and send messages.
+"""Keep one ring whole: probe its Supervisors, plan repairs, check the addresses, and send the repairs.
 
 The state is only a cache: a new process learns it again within a few rounds.
 """
@@ -11,15 +11,26 @@ from dataclasses import dataclass, field, replace
 from operator import itemgetter
 from typing import Any
 
-from webhook.controller.rings.gossip.answers import gather
+from webhook.controller.rings.gossip.containers import ContainerHistory
 from webhook.controller.rings.gossip.decide import decide
-from webhook.controller.rings.gossip.ends import Ends
+from webhook.controller.rings.gossip.leadership import (
+    MOST_ASKED,
+    Leadership,
+    VoteCache,
+    determine_leadership,
+    electorate,
+)
 from webhook.controller.rings.gossip.message import ElectionRumor, MemberRumor
-from webhook.controller.rings.gossip.recent import Recent
-from webhook.controller.rings.gossip.repairs import SETTLE_SECONDS, Kind, LiveSupervisor, Repair, by_group
+from webhook.controller.rings.gossip.registry import ProbeError, SupervisorClient, SupervisorRegistry, is_in
+from webhook.controller.rings.gossip.repairs import (
+    SETTLE_SECONDS,
+    Kind,
+    LiveSupervisor,
+    Repair,
+    RepairHistory,
+    by_group,
+)
 from webhook.controller.rings.gossip.reported import ReportedState, Speaker
-from webhook.controller.rings.gossip.roster import Line, ProbeError, Roster, is_in
-from webhook.controller.rings.gossip.standing import MOST_ASKED, Standing, VoteCache, electorate, standings
 from webhook.controller.rings.pods import Member
 
 ASKED_AT_ONCE = 8
@@ -28,19 +39,19 @@ ASKED_AT_ONCE = 8
 _LINES_AT_ONCE = 2000
 """The maximum number of entries in all member lists of one round, so that fewer members of large rings are asked."""
 
-_TOLD_AT_ONCE = 64
+_SENT_AT_ONCE = 64
 """The maximum number of messages in one round. A large ring that starts as a whole takes several rounds."""
 
 _CHECKED = 64
 """How many Supervisors are asked again after something was wrong. Most rings have fewer members."""
 
 _APPOINTED_SECONDS = 2.0
-_APPOINTED_LOOK = 0.1
-"""From one look to the next once a leader was named. Its members say so after a second at most, and clients wait."""
+_APPOINTED_INTERVAL = 0.1
+"""From one round to the next once a leader was named. Its members say so after a second at most, and clients wait."""
 
 _LEADER_SECONDS = 0.25
-_PROMPT_LOOKS = 8
-"""From one look to the next while a group waits for its leader; after that many, later each time."""
+_PROMPT_ROUNDS = 8
+"""From one round to the next while a group waits for its leader; after that many, later each time."""
 
 _MOST_SECONDS = 5.0
 """Between two looks at a ring that stays split: the network may be whole again at any time."""
@@ -48,17 +59,17 @@ _MOST_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class HealResult:
-    """What came of a look.
+    """The result of one round.
 
-    silent: by pod uid. standings: by service group, where the group has a leader. again: seconds until the next look,
-    None for the usual sweep.
+    unreachable: by pod uid. leadership: by service group, where the group has a leader. requeue_after: seconds until
+    the next round, None for the usual sweep.
     """
 
     supervisors: Sequence[LiveSupervisor] = ()
-    told: Sequence[Repair] = ()
-    silent: Mapping[str, ProbeError] = field(default_factory=dict)
-    standings: Mapping[str, Standing] = field(default_factory=dict)
-    again: float | None = None
+    sent: Sequence[Repair] = ()
+    unreachable: Mapping[str, ProbeError] = field(default_factory=dict)
+    leadership: Mapping[str, Leadership] = field(default_factory=dict)
+    requeue_after: float | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,30 +89,30 @@ class Healer:
 
     def __init__(
         self,
-        line: Line,
+        client: SupervisorClient,
         map: Callable[..., Iterable[Any]] = map,  # noqa: A002 -- it is one
         allowed: Callable[[], bool] = lambda: True,
         current: Callable[[Sequence[Member]], bool] = lambda _: True,
     ) -> None:
-        self.looked_at = 0.0
-        """When it looked last, in seconds since the epoch."""
+        self.healed_at = 0.0
+        """When the last round began, in seconds since the epoch."""
 
-        self._line = line
+        self._client = client
         self._allowed = allowed
         self._current = current
         self._map = map
-        self._roster = Roster(line, map)
-        self._ends = Ends()
+        self._registry = SupervisorRegistry(client, map)
+        self._containers = ContainerHistory()
         self._votes = VoteCache()
-        self._recent = Recent()
+        self._history = RepairHistory()
         self._leaders: dict[str, str | None] = {}
         self._led: dict[str, str] = {}  # by group, the member that led last
         self._led_in: dict[str, LiveSupervisor] = {}  # by pod uid, the Supervisor that led there last
         self._turn = 0  # who is asked next
-        self._wrong = 0  # looks in a row that found something wrong
+        self._wrong = 0  # rounds in a row that found something wrong
         self._unchecked = 0  # Supervisors to ask until the ring counts as whole again
         self._unsettled: list[str] = []  # groups whose leader is not certain, or has no label; the next to ask first
-        self._waits = 0  # looks in a row with such a group
+        self._waits = 0  # rounds in a row with such a group
         self._appointed: dict[str, _Appointment] = {}  # by group
 
     def heal(
@@ -109,71 +120,75 @@ class Healer:
         members: Iterable[Member],
         now: float,
         *,
-        cut_off: Collection[str] = (),
+        disconnected: Collection[str] = (),
         connected: Collection[str] = (),
     ) -> HealResult:
-        """Ask, decide and tell once.
+        """Probe, plan and send once.
 
-        members: of the ring, as Kubernetes has them. now: seconds since the epoch. cut_off: pods whose Supervisor may
-        have ended. connected: those where one certainly runs (lifelines.py).
+        members: of the ring, as Kubernetes has them. now: seconds since the epoch. disconnected: pods whose Supervisor
+        may have ended. connected: those where one certainly runs (connections.py).
         """
-        self.looked_at, members = now, list(members)
-        ended = self._ends.note(members, now)
-        answered = self._roster.call([m for m in members if m.live and m.running_since is not None], now)
-        supervisors = self._roster.supervisors
-        told: list[Repair] = []
+        self.healed_at, members = now, list(members)
+        ended = self._containers.note(members, now)
+        answered = self._registry.identify_new([m for m in members if m.live and m.running_since is not None], now)
+        supervisors = self._registry.supervisors
+        sent: list[Repair] = []
         failed: dict[str, ProbeError] = {}
-        found: dict[str, Standing] = {}
+        found: dict[str, Leadership] = {}
         if len(supervisors) > 1 or any(s.pod.leader for s in supervisors):
-            asked = self._asked(supervisors, cut_off, now, recheck=ended or answered or self._unchecked > 0)
-            supervisors, lost = self._ask(supervisors, asked, now)
+            asked = self._targets(supervisors, disconnected, now, recheck=ended or answered or self._unchecked > 0)
+            supervisors, lost = self._probe(supervisors, asked, now)
             dead = self._dead_leaders(supervisors, lost, now)
             supervisors = [s for s in supervisors if s.pod.uid not in dead]
-            places = self._ends.places(self._roster.unclear(now))
+            places = self._containers.places(self._registry.unidentified(now))
             whole = [replace(s, reported=None) if s.reported and s.reported.brief else s for s in supervisors]
-            wanted = decide(whole, places, self._recent.departed(now), self._recent.relieved(now), self._led, now)
+            wanted = decide(whole, places, self._history.departed(now), self._history.relieved(now), self._led, now)
             if self._appointed:  # to check that a pod is gone can take a second
                 wanted = [m for m in wanted if m.kind is not Kind.DEPARTURE]
-            told, failed = self._tell(self._recent.due(wanted, now)[:_TOLD_AT_ONCE], members, now)
-            self._judge(len(supervisors), len(asked), wrong=bool(wanted or lost) or self._leaders_differ(supervisors))
+            sent, failed = self._send(self._history.due(wanted, now)[:_SENT_AT_ONCE], members, now)
+            self._schedule(
+                len(supervisors), len(asked), wrong=bool(wanted or lost) or self._leaders_differ(supervisors)
+            )
             heard, supervisors = self._votes.with_cached_votes(supervisors, now), whole
-            found = dict(standings(heard, members, now, ended=dead, handing_over=self._appointed))
+            found = dict(determine_leadership(heard, members, now, ended=dead, handing_over=self._appointed))
             crashed = self._crashed_leaders(members)
-            found = {group: replace(standing, ended=crashed) for group, standing in found.items()}
-            leaving = [m for m in members if m.gone and m.uid in connected and m.service in self._appointed]
-            found |= {group: replace(found[group], leader="") for group in self._still_led(leaving) if group in found}
-        self._await_leaders(found, now, fresh=ended or answered or bool(told))
-        return HealResult(supervisors, told, self._roster.silent | failed, found, self._again(now))
+            found = {group: replace(known, ended=crashed) for group, known in found.items()}
+            terminating = [m for m in members if m.gone and m.uid in connected and m.service in self._appointed]
+            found |= {
+                group: replace(found[group], leader="") for group in self._still_led(terminating) if group in found
+            }
+        self._await_leaders(found, now, fresh=ended or answered or bool(sent))
+        return HealResult(supervisors, sent, self._registry.unreachable | failed, found, self._requeue_after(now))
 
-    def _await_leaders(self, found: Mapping[str, Standing], now: float, *, fresh: bool) -> None:
+    def _await_leaders(self, found: Mapping[str, Leadership], now: float, *, fresh: bool) -> None:
         """Remember which groups to ask again soon, those that were asked longest ago first."""
         self._appointed = {
             group: one
             for group, one in self._appointed.items()
             if now - one.at < _APPOINTED_SECONDS and group in found and one.uid != found[group].leader
         }
-        open_now = [group for group, standing in found.items() if not standing.settled or group in self._appointed]
+        open_now = [group for group, known in found.items() if not known.settled or group in self._appointed]
         kept = [group for group in self._unsettled if group in open_now]
         self._unsettled = kept[1:] + [group for group in open_now if group not in kept] + kept[:1]
         self._waits = 0 if fresh or not open_now else self._waits + 1
 
-    def _judge(self, size: int, asked: int, *, wrong: bool) -> None:
+    def _schedule(self, size: int, asked: int, *, wrong: bool) -> None:
         """Ask the same ones again until they are right, and then all others once."""
         if wrong:
             self._wrong, self._unchecked = self._wrong + 1, min(size, _CHECKED)
         else:
             self._wrong, self._unchecked, self._turn = 0, max(0, self._unchecked - asked), self._turn + asked
 
-    def _again(self, now: float) -> float | None:
+    def _requeue_after(self, now: float) -> float | None:
         pace = min(_MOST_SECONDS, SETTLE_SECONDS * (0.5 + self._wrong / 8)) if self._unchecked else None
-        waits = max(0, self._waits - _PROMPT_LOOKS)
-        usual = _APPOINTED_LOOK if self._appointed else _LEADER_SECONDS
+        waits = max(0, self._waits - _PROMPT_ROUNDS)
+        usual = _APPOINTED_INTERVAL if self._appointed else _LEADER_SECONDS
         leaders = min(_MOST_SECONDS, usual * 1.25**waits) if self._unsettled else None
-        return min((t for t in (pace, leaders, self._roster.next_call(now)) if t is not None), default=None)
+        return min((t for t in (pace, leaders, self._registry.next_probe(now)) if t is not None), default=None)
 
     # -- what the Supervisors report ---------------------------------------------------------------------------------
-    def _asked(
-        self, supervisors: Sequence[LiveSupervisor], cut_off: Collection[str], now: float, *, recheck: bool
+    def _targets(
+        self, supervisors: Sequence[LiveSupervisor], disconnected: Collection[str], now: float, *, recheck: bool
     ) -> list[Member]:
         """Choose the leaders, one in turn, and one that could hang in an election; in doubt several.
 
@@ -182,8 +197,8 @@ class Healer:
         turn = self._turn % len(supervisors)
         in_turn = [*supervisors[turn:], *supervisors[:turn]]
         # Anyone who may change pods can label all of them as leaders.
-        first = [s for s in in_turn if s.pod.uid in cut_off] + [s for s in in_turn if s.pod.mark]
-        recheck = recheck or bool(cut_off)
+        first = [s for s in in_turn if s.pod.uid in disconnected] + [s for s in in_turn if s.pod.mark]
+        recheck = recheck or bool(disconnected)
         waiting = [s for s in supervisors if s.pod.leader and not s.pod.ready]
         order = [*(supervisors[:1] if recheck else ()), *waiting, *in_turn]
         most = max(2, min(ASKED_AT_ONCE, _LINES_AT_ONCE // len(supervisors))) if recheck else 1 + bool(waiting)
@@ -207,26 +222,26 @@ class Healer:
                 break
         return found
 
-    def _still_led(self, leaving: Sequence[Member]) -> Iterator[str]:
+    def _still_led(self, terminating: Sequence[Member]) -> Iterator[str]:
         """Yield the groups whose former leader has not noticed yet that another one leads, and may take writes.
 
         leaving: pods that are being deleted.
         """
-        answers = gather(self._line.fetch_state, leaving, self._map)
-        for pod in leaving:
+        answers = self._registry.fetch_states(terminating)
+        for pod in terminating:
             answer = answers[pod.uid]
             election = answer.elections.get(pod.service) if isinstance(answer, ReportedState) else None
             if election and election.leader == self._appointed[pod.service].replaces:
                 yield pod.service
 
-    def _ask(
+    def _probe(
         self, supervisors: Sequence[LiveSupervisor], pods: Sequence[Member], now: float
     ) -> tuple[list[LiveSupervisor], dict[str, ProbeError]]:
         """Return them with their reports, and the pods that no longer answer: the network may have changed."""
-        answers = gather(self._line.fetch_state, pods, self._map)
+        answers = self._registry.fetch_states(pods)
         lost = {uid: answer for uid, answer in answers.items() if isinstance(answer, ProbeError)}
         for uid, why in lost.items():
-            self._roster.lose(uid, why, now)
+            self._registry.mark_unreachable(uid, why, now)
         heard = {uid: answer for uid, answer in answers.items() if isinstance(answer, ReportedState)}
         return [replace(s, reported=heard.get(s.pod.uid)) for s in supervisors], lost
 
@@ -242,39 +257,39 @@ class Healer:
         leaders = {s.pod.uid: LiveSupervisor(s.pod, s.identity) for s in supervisors if s.identity in led}
         self._led_in |= leaders
         # A leader that seems to have stepped down may be another Supervisor, after a restart that is not reported yet.
-        self._roster.verify([s for s in supervisors if s.identity in led and _denies_leading(s)], now)
+        self._registry.verify([s for s in supervisors if s.identity in led and _denies_leading(s)], now)
         dead = [s.pod for uid, s in leaders.items() if lost.get(uid) is ProbeError.CLOSED]
         for pod in dead:
-            self._ends.refuse(pod, now)
+            self._containers.refuse(pod, now)
         return {pod.uid for pod in dead}
 
     def _crashed_leaders(self, members: Iterable[Member]) -> frozenset[str]:
         """Return the pods in which the Supervisor that led has ended. Another one may run there already."""
         self._led_in = {m.uid: self._led_in[m.uid] for m in members if m.uid in self._led_in and not m.gone}
-        return frozenset(uid for uid, former in self._led_in.items() if self._roster.has_ended(former))
+        return frozenset(uid for uid, former in self._led_in.items() if self._registry.has_ended(former))
 
     def _leaders_differ(self, supervisors: Sequence[LiveSupervisor]) -> bool:
-        """Return whether one follows another leader than the one that was asked before: a calm look asks one alone."""
+        """Return whether one follows another leader than the one that was asked before: a calm round asks only one."""
         groups = by_group(supervisors)
         said = [s.reported.elections for s in supervisors if s.reported]
         leaders = {group: held[group].leader for held in said for group in groups if group in held}
         before, self._leaders = self._leaders, leaders
         return any(before.get(group, leader) != leader for group, leader in leaders.items())
 
-    # -- what they are told -------------------------------------------------------------------------------------------
-    def _tell(
+    # -- repairs -----------------------------------------------------------------------------------------------------
+    def _send(
         self, messages: Sequence[Repair], members: Sequence[Member], now: float
     ) -> tuple[list[Repair], dict[str, ProbeError]]:
-        """Tell what still holds: addresses go from pod to pod, so each one is asked again right before.
+        """Send what still holds: addresses go from pod to pod, so each one is identified again right before.
 
-        Return what was told, and who could not be told anything.
+        Return what was sent, and the errors by pod uid.
         """
         pods = {pod.uid: pod for m in messages for pod in self._concerned(m)}
-        answers = dict(zip(pods, self._map(self._line.identify, pods.values()), strict=True))
-        told, failed = [], {}
+        answers = dict(zip(pods, self._map(self._client.identify, pods.values()), strict=True))
+        sent, failed = [], {}
         appointed = {m.to.pod.service: m.rumor for m in messages if isinstance(m.rumor, ElectionRumor)}
         stale = {group for group in appointed if not self._current([m for m in members if m.service == group])}
-        self._tell_leaving([m for m in members if m.gone and m.service in appointed.keys() - stale], appointed)
+        self._notify_terminating([m for m in members if m.gone and m.service in appointed.keys() - stale], appointed)
         for message in messages:
             if not self._allowed():
                 break
@@ -282,23 +297,23 @@ class Healer:
                 continue
             if not self._holds(message, answers, now):
                 continue
-            trouble = self._line.send(message.to.pod, message.rumor)
-            if trouble is None:
-                self._recent.say(message, now)
-                told.append(message)
+            error = self._client.send(message.to.pod, message.rumor)
+            if error is None:
+                self._history.record(message, now)
+                sent.append(message)
                 if isinstance(message.rumor, ElectionRumor) and message.about:
                     about = message.about.pod.uid, message.replaces
                     self._appointed[message.to.pod.service] = _Appointment(*about, now)
             else:
-                failed[message.to.pod.uid] = trouble
-        return told, failed
+                failed[message.to.pod.uid] = error
+        return sent, failed
 
-    def _tell_leaving(self, pods: Iterable[Member], appointed: Mapping[str, ElectionRumor]) -> None:
-        """Tell members whose pod is being deleted, too: they would go on to tell the others of the former leader."""
+    def _notify_terminating(self, pods: Iterable[Member], appointed: Mapping[str, ElectionRumor]) -> None:
+        """Notify terminating members, too: they would continue to gossip about the former leader."""
         running = [pod for pod in pods if pod.running_since is not None]
-        for pod, answer in zip(running, self._map(self._line.identify, running), strict=True):
+        for pod, answer in zip(running, self._map(self._client.identify, running), strict=True):
             if isinstance(answer, Speaker) and is_in(pod, answer.hostname) and self._allowed():
-                self._line.send(pod, appointed[pod.service])
+                self._client.send(pod, appointed[pod.service])
 
     def _concerned(self, message: Repair) -> Iterator[Member]:
         """Yield the pods at the addresses that the message relies on."""
@@ -306,7 +321,7 @@ class Healer:
         if message.about is not None:
             yield message.about.pod
         elif isinstance(message.rumor, MemberRumor):
-            yield self._ends.pod_at(message.rumor.at)
+            yield self._containers.pod_at(message.rumor.at)
         if replaced := self._replaced(message):
             yield replaced
 
@@ -315,25 +330,24 @@ class Healer:
         if message.kind is not Kind.FAILOVER:
             return None
         known = message.to.reported and message.to.reported.members.get(message.replaces)
-        return self._ends.ended_at(known.address) if known else None
+        return self._containers.ended_at(known.address) if known else None
 
     def _holds(self, message: Repair, answers: Mapping[str, Speaker | ProbeError], now: float) -> bool:
         for supervisor in filter(None, (message.to, message.about)):
             answer = answers[supervisor.pod.uid]
             if not isinstance(answer, Speaker) or answer.identity != supervisor.identity:
-                self._roster.lose(
-                    supervisor.pod.uid, answer if isinstance(answer, ProbeError) else ProbeError.CLOSED, now
-                )
+                why = answer if isinstance(answer, ProbeError) else ProbeError.CLOSED
+                self._registry.mark_unreachable(supervisor.pod.uid, why, now)
                 return False
         replaced = self._replaced(message)
         if replaced and _still_runs(message.replaces, replaced, answers[replaced.uid]):
             return False  # it leads on, whatever the API server says
         if message.kind is not Kind.DEPARTURE or not isinstance(message.rumor, MemberRumor):
             return True
-        pod = self._ends.pod_at(message.rumor.at)
+        pod = self._containers.pod_at(message.rumor.at)
         answer = answers[pod.uid]
         # Any pod can invent members. The message must not show what has an address that the ring no longer has.
-        if isinstance(answer, ProbeError) and self._ends.is_held(message.rumor.at):
+        if isinstance(answer, ProbeError) and self._containers.is_held(message.rumor.at):
             return answer in (ProbeError.CLOSED, ProbeError.UNREACHABLE)
         return not _still_runs(message.rumor.member, pod, answer)
 

@@ -1,9 +1,9 @@
-"""The Supervisors of a ring that answer, and the messages that they get."""
+"""The Supervisors of a ring that answer, the repairs that they get, and when a repair may be sent again."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 from webhook.controller.rings.gossip.message import ElectionRumor, Rumor
@@ -15,6 +15,10 @@ SETTLE_SECONDS = 2.5
 
 CHOICE_SECONDS = 10.0
 """How long an election may take where a hook of the package compares the members."""
+
+_MINUTE = 60.0
+_HOUR = 3600.0
+_MOST_SECONDS = 20.0
 
 
 class Kind(StrEnum):
@@ -40,7 +44,7 @@ class LiveSupervisor:
 
 @dataclass(frozen=True, slots=True)
 class Repair:
-    """to: who is told. about: who is said to live or to lead; None for a departure.
+    """to: the recipient. about: the member that is alive or leads; None for a departure.
 
     grace_period: seconds that it has to be wrong for, since it may come right by itself. replaces: the former leader.
     """
@@ -54,7 +58,7 @@ class Repair:
 
     @property
     def topic(self) -> tuple[str, Kind, str]:
-        """Return what is not said again at once."""
+        """Return what identifies it for backoff."""
         about = self.rumor.group if isinstance(self.rumor, ElectionRumor) else self.rumor.member
         return self.to.identity, self.kind, about
 
@@ -71,3 +75,50 @@ def by_group(supervisors: Iterable[LiveSupervisor]) -> dict[str, list[LiveSuperv
 def age(supervisor: LiveSupervisor) -> tuple[float, str]:
     """Sort by it to have the oldest first."""
     return supervisor.pod.running_since or 0.0, supervisor.identity
+
+
+_Topic = tuple[str, Kind, str]
+
+
+@dataclass(slots=True)
+class RepairHistory:
+    """Gives each repair time to take effect. Times are in seconds since the epoch."""
+
+    _sent: dict[_Topic, tuple[float, int]] = field(default_factory=dict)
+    """When it was sent last, and how often in a row."""
+    _departed: dict[str, float] = field(default_factory=dict)
+    _relieved: dict[str, float] = field(default_factory=dict)
+    _wrong: dict[_Topic, float] = field(default_factory=dict)
+    """What could come right by itself, and since when it is wrong."""
+
+    def departed(self, now: float) -> Iterable[str]:
+        """Return the members that were reported as departed within the last minute."""
+        self._departed = {identity: at for identity, at in self._departed.items() if now - at < _MINUTE}
+        return self._departed
+
+    def relieved(self, now: float) -> Collection[str]:
+        """Return the members that were replaced within the last hour, because they led and were not healthy."""
+        self._relieved = {identity: at for identity, at in self._relieved.items() if now - at < _HOUR}
+        return self._relieved.keys()
+
+    def due(self, wanted: Iterable[Repair], now: float) -> list[Repair]:
+        """Return what may be sent now: not what was just sent, nor what is still in its grace period."""
+        wanted = list(wanted)
+        self._sent = {topic: (at, times) for topic, (at, times) in self._sent.items() if now - at < _MINUTE}
+        self._wrong = {m.topic: self._wrong.get(m.topic, now) for m in wanted if m.grace_period}
+        return [m for m in wanted if self._has_rested(m.topic, now) and self._lasts(m, now)]
+
+    def _has_rested(self, topic: _Topic, now: float) -> bool:
+        """Return whether to send it again. A repair without an effect is sent less and less often."""
+        at, times = self._sent.get(topic, (-_MINUTE, 0))
+        return now - at >= min(_MOST_SECONDS, SETTLE_SECONDS * 2.0 ** (times // 4))
+
+    def _lasts(self, message: Repair, now: float) -> bool:
+        return now - self._wrong.get(message.topic, now) >= message.grace_period
+
+    def record(self, message: Repair, now: float) -> None:
+        self._sent[message.topic] = now, self._sent.get(message.topic, (now, 0))[1] + 1
+        if message.kind is Kind.DEPARTURE:
+            self._departed[message.topic[2]] = now
+        elif message.kind is Kind.REPLACE_UNHEALTHY:
+            self._relieved[message.replaces] = now

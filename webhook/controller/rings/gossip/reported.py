@@ -16,7 +16,7 @@ from webhook.objects.raw import mapping
 _ID_LENGTH = 64
 _NAME_LENGTH = 255
 _MOST_ENTRIES = 5000
-"""Of members, and of elections. A real answer has no more: it has 120 values for each member (line.ANSWER_VALUES)."""
+"""Of members, and of elections. A real answer has no more: it has 120 values for each member (client.ANSWER_VALUES)."""
 
 _HEALTH = {"Alive": Health.ALIVE, "Suspect": Health.SUSPECT, "Confirmed": Health.CONFIRMED, "Departed": Health.DEPARTED}
 

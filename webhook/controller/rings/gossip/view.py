@@ -18,9 +18,9 @@ import orjson
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.healer import HealResult
 from webhook.controller.rings.gossip.message import Health
+from webhook.controller.rings.gossip.registry import ProbeError
 from webhook.controller.rings.gossip.repairs import LiveSupervisor, by_group
 from webhook.controller.rings.gossip.reported import ReportedState
-from webhook.controller.rings.gossip.roster import ProbeError
 from webhook.controller.rings.pods import Member, short_name
 from webhook.controller.rings.service import STATE_LENGTH
 from webhook.objects.raw import mapping, sequence
@@ -53,11 +53,11 @@ class Names:
 class View:
     """What a ring is like. Names of pods are short beside the ring's namespace.
 
-    members: that live as the ring itself sees it, 0 when no Supervisor has told. leaders: by service group, "" while
-    the election is open. lost: pods that live, and that the ring holds for dead. unmet: pods that live, and that the
+    members: that live as the ring itself sees it, 0 when no Supervisor has reported. leaders: by service group, ""
+    while the election is open. lost: live pods that the ring considers dead. unmet: live pods that the
     ring has never heard of. merged: addresses of members that are Supervisors of other rings. outside: addresses of all
     other members that are not pods of the ring, such as a Supervisor on a machine. silent: pods that the controller
-    cannot ask or tell.
+    cannot reach.
     """
 
     members: int = 0
@@ -81,11 +81,11 @@ Identified = tuple[str, str]
 def view(
     ring: Ring,
     members: Iterable[Member],
-    look: HealResult,
+    result: HealResult,
     others: Callable[[AbstractSet[Identified]], AbstractSet[Identified]],
     now: float,
 ) -> View:
-    """Return what a look has found out.
+    """Summarize a round.
 
     members: of the ring, as Kubernetes has them. others: returns which of these are Supervisors of other rings. now:
     seconds since the epoch.
@@ -94,27 +94,28 @@ def view(
     depend only on pods of the ring, and on member ids, which nobody can guess.
     """
     members = list(members)
-    silent = _silent(members, look.silent, now)
-    heard = [(s, s.reported) for s in look.supervisors if s.reported]
+    silent = _silent(members, result.unreachable, now)
+    named = {why: _pods(pods, ring) for why, pods in silent.items()}
+    heard = [(s, s.reported) for s in result.supervisors if s.reported]
     if not heard:
         # A pod that is alone is not asked what it knows.
-        alone = len(look.supervisors) == 1 and all(why is ProbeError.KEY for why in look.silent.values())
-        return View(int(alone), silent={why: _pods(pods, ring) for why, pods in silent.items()})
-    speaker, reported = max(heard, key=lambda pair: sum(pair[1].lives(s.identity) for s in look.supervisors))
+        alone = len(result.supervisors) == 1 and all(why is ProbeError.KEY for why in result.unreachable.values())
+        return View(int(alone), silent=named)
+    speaker, reported = max(heard, key=lambda pair: sum(pair[1].lives(s.identity) for s in result.supervisors))
     # A Supervisor need not have itself in its list.
     living = {speaker.identity: speaker.pod.address} | {i: k.address for i, k in reported.members.items() if k.lives}
-    apart = list(_apart(living, members, look.supervisors, silent, now))
-    dead = {s.pod.uid for s in look.supervisors if s.identity in reported.members}
-    strangers = _strangers(reported, members, look.supervisors)
+    apart = list(_apart(living, members, result.supervisors, silent, now))
+    dead = {s.pod.uid for s in result.supervisors if s.identity in reported.members}
+    strangers = _strangers(reported, members, result.supervisors)
     merged = dict(others(strangers))
     return View(
         members=len(living),
-        leaders=_leaders(ring, look.supervisors, [b for _, b in heard], merged, now),
+        leaders=_leaders(ring, result.supervisors, [b for _, b in heard], merged, now),
         lost=_pods((m for m in apart if m.uid in dead), ring),
         unmet=_pods((m for m in apart if m.uid not in dead), ring),
         merged=_names(set(merged.values())),
         outside=_names({address for _, address in strangers} - set(merged.values())),
-        silent={why: _pods(pods, ring) for why, pods in silent.items()},
+        silent=named,
     )
 
 
@@ -223,9 +224,8 @@ def from_text(text: str) -> View | None:
     if not isinstance(found, dict):
         return None
     leaders = {group: _word(leader) for group, leader in mapping(found, "leaders").items() if _word(group)}
-    silent = {
-        ProbeError(why): _read(mapping(found, "silent"), why) for why in ProbeError if why in mapping(found, "silent")
-    }
+    said = mapping(found, "silent")
+    silent = {why: _read(said, why) for why in ProbeError if why in said}
     names = {part: _read(found, part) for part in ("lost", "unmet", "merged", "outside")}
     return View(members=_count(found.get("members")), leaders=leaders, silent=silent, **names)
 

@@ -2,24 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings import service
-from webhook.controller.rings.index import Index
 from webhook.controller.rings.pods import Member, stranded
-from webhook.controller.rings.reconcile.configs import Configs
+from webhook.controller.rings.reconcile.configs import Configs, Version
+from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import Keys
 from webhook.controller.rings.reconcile.leaders import Leaders
 from webhook.controller.rings.reconcile.peers import Peers
 from webhook.controller.rings.reconcile.services import Services
 from webhook.controller.rings.reconcile.states import States
-from webhook.controller.rings.reconcile.steps import Failure, Steps, namespace_goes
-from webhook.controller.rings.reconcile.tell import tell_owners
+from webhook.controller.rings.reconcile.steps import Failure, Steps, namespace_unavailable
+from webhook.controller.rings.reconcile.writes import Writer
 from webhook.kube.client import ApiError
-from webhook.kube.events import Recorder
-from webhook.runtime.log import Log
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,43 +33,41 @@ class Outcome:
     well: bool
 
 
-@dataclass(eq=False)
 class Reconciler:
     """Reconciles everything that belongs to a ring, the most urgent part first.
 
     That is the label of leaders, because clients may still reach a pod that is ending. Then come the peers, for which
     new Supervisors wait, the key, the Service, and the configuration. The generation of the configuration is read
     before the peers, because a new pod gets both in one write.
+
+    The parts raise ApiError inside of steps, and NotLeadingError anywhere. Arguments: see the parts.
     """
 
-    index: Index
-    leaders: Leaders
-    peers: Peers
-    keys: Keys
-    services: Services
-    states: States
-    configs: Configs
-    events: Recorder
-    log: Log
-
-    def __post_init__(self) -> None:
+    def __init__(
+        self,
+        context: RingContext,
+        services: Mapping[str, dict[str, Any]],
+        versions: Mapping[str, Mapping[str, Version]],
+        probe: Callable[[Ring], None],
+    ) -> None:
+        self.context = context
+        self.writer = Writer(context)
+        self.services = Services(context, services)
+        self.leaders = Leaders(context, self.services, probe)
+        self.peers = Peers(context, self.writer)
+        self.keys = Keys(context, self.services)
+        self.states = States(context, self.services, self.keys.material)
+        self.configs = Configs(self.services, self.writer, versions)
         self._failed: dict[Ring, dict[str, Failure]] = {}  # one worker at a time has a ring
 
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
-        self.configs.clear()
-        self.keys.clear()
-        self.leaders.clear()
-        self.services.clear()
-        self.states.clear()
-        self._failed.clear()
+        for part in (self.configs, self.keys, self.leaders, self.services, self.states, self._failed):
+            part.clear()
 
     def reconcile(self, ring: Ring) -> Outcome:
-        """Reconcile a ring. The ring "" has the pods of a namespace that are in no ring.
-
-        Raises NotLeadingError.
-        """
-        members = [m for m in self.index.members(ring) if m.injected]
+        """Reconcile a ring. The ring "" has the pods of a namespace that are in no ring."""
+        members = self.context.index.members(ring)
         present = [m for m in members if not m.gone]
         steps = Steps(self._failed.get(ring))
         if ring.name:
@@ -86,48 +82,28 @@ class Reconciler:
             well = batch.well
             if batch.more:
                 steps.times.append(0.0)
-            self._guard(ring, present, steps)
+            self.keys.reconcile(ring, present, steps)
             steps.run("state", lambda: self.states.reconcile(ring, present))
             self._stranded(ring, present)
             # A pod that is to have its first peers gets its generation with them, in one write.
-            told = {m.uid for m in present if m.address}
-            now = self.index.members(ring)
-            present = [m for m in now if m.injected and (m.uid in told or m.generation or not m.managed)]
+            addressed = {m.uid for m in present if m.address}
+            present = [
+                m for m in self.context.index.members(ring) if m.uid in addressed or m.generation or not m.managed
+            ]
         else:
             self.keys.forget(ring)
             self.states.forget(ring)
-            steps.run("empty", lambda: self._empty(ring))
+            steps.run("empty", lambda: self.services.empty(ring))
         if known:  # otherwise a wave that waits for its pods would be forgotten
             steps.run("rollout", lambda: self.configs.reconcile(ring, present, wanted))
         if steps.failed:
             self._failed[ring] = steps.failed
         else:
             self._failed.pop(ring, None)
-        missed = [e for e in steps.errors if not namespace_goes(e)]
+        missed = [e for e in steps.errors if not namespace_unavailable(e)]
         if steps.errors and not missed:
-            self.log("debug", "no such namespace, or not for long", ring=str(ring), error=str(steps.errors[0]))
+            self.context.log("debug", "no such namespace, or not for long", ring=str(ring), error=str(steps.errors[0]))
         return Outcome(min(steps.times, default=None), next(iter(missed), None), well)
-
-    def _empty(self, ring: Ring) -> float | None:
-        """Delete the Service, unless it says which key the ring has: the Secret stays, and cannot be read."""
-        found = self.services.of(ring)
-        return None if found and service.key_revision(found) else self.services.empty(ring)
-
-    def _guard(self, ring: Ring, present: Sequence[Member], steps: Steps) -> None:
-        """Reconcile the key, and the Service, which records that there is a key."""
-        owners = sorted({m.owner for m in present if m.namespace == ring.namespace}, key=lambda o: (o.kind, o.name))
-
-        def note(revision: str | None) -> bool:
-            """Return whether the Service names the key, or cannot do so."""
-            before = len(steps.errors)
-            steps.run("service", lambda: self.services.needed(ring, owners, revision))
-            # If a quota forbids the Service, or another program has taken its name, the ring still needs its key.
-            if self.services.is_foreign(ring) or any(error.status == 403 for error in steps.errors[before:]):
-                return True
-            found = self.services.of(ring)
-            return found is not None and service.key_revision(found) is not None
-
-        self.keys.reconcile(ring, present, self.services.of(ring), steps, note)
 
     def _stranded(self, ring: Ring, members: Sequence[Member]) -> None:
         """Write an Event on the owners of pods with discovery dns that cannot start."""
@@ -135,7 +111,7 @@ class Reconciler:
             "These pods have discovery dns, and cannot start because there is no ring to join. They start when the "
             f"ring {ring} has a ready pod with discovery managed in namespace {ring.namespace}."
         )
-        tell_owners(self.events, stranded(ring, members), "Warning", "NothingToJoin", note)
+        self.context.event_on_owners(stranded(ring, members), "Warning", "NothingToJoin", note)
 
     def _refused(self, members: Sequence[Member]) -> None:
         """Write an Event on the owners of pods that name a ring of another namespace that is not shared."""
@@ -146,4 +122,4 @@ class Reconciler:
                 "Name a ring of this namespace, or ask the platform team to add the ring to rings.shared in the Helm "
                 "values."
             )
-            tell_owners(self.events, [m for m in strangers if m.label == label], "Warning", "RingNotShared", note)
+            self.context.event_on_owners([m for m in strangers if m.label == label], "Warning", "RingNotShared", note)

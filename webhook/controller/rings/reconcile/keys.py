@@ -12,72 +12,69 @@ import math
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings import keys, service
-from webhook.controller.rings.keys import RingKey
-from webhook.controller.rings.metrics import ControllerMetrics, Result
+from webhook.controller.rings import keys
+from webhook.controller.rings.keys import MasterKey, RingKey
+from webhook.controller.rings.metrics import Result
 from webhook.controller.rings.pods import Member
-from webhook.controller.rings.reconcile.master import Master
+from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.services import Services
 from webhook.controller.rings.reconcile.steps import Steps
-from webhook.controller.rings.reconcile.tell import Tell
-from webhook.kube.client import ApiError, Client
-from webhook.kube.election import NotLeadingError
+from webhook.kube.client import ApiError
+from webhook.kube.errors import NO_ANSWER
 from webhook.kube.paths import path_to
 
 _MANY = 100
 """Each check is a request to the API server, so with more rings than this they are checked less often."""
-
 
 _SKEW_SECONDS = 300.0
 """Nodes say when a container started, and the controller when it made the master key: their clocks may differ."""
 
 
 @dataclass(slots=True)
-class Given:
-    """What a look has found out.
+class _State:
+    """What is known of a ring's key.
 
-    revision: of the ring's key, to note on the Service. chosen: the ring had none before. made: a Secret was made.
+    revision: of the key in force, also while the Service that names it is created again. checked: by namespace, when
+    the Secret was last checked. missing: namespaces whose Secret cannot be created.
     """
 
-    revision: str | None = None
+    revision: str
+    key: RingKey | None = None
+    checked: dict[str, float] = field(default_factory=dict)
+    missing: set[str] = field(default_factory=set)
+
+
+@dataclass(slots=True)
+class _Attempt:
+    """One reconciliation. chosen: the ring had no key before. made: a Secret was created."""
+
+    revision: str | None
     chosen: bool = False
     made: bool = False
 
 
-@dataclass(eq=False)
 class Keys:
-    """The managed keys of all rings.
+    """The managed keys of all rings. One worker at a time has a ring."""
 
-    allowed: asked before each write. tell: an event about a member's owner and the ring's Service. check: seconds after
-    which it is looked anew whether a key is there. adopted: names of the rings whose Secrets may be read.
-    """
-
-    client: Client
-    master: Master
-    check: float
-    allowed: Callable[[], bool]
-    metrics: ControllerMetrics
-    tell: Tell
-    adopted: Collection[str] = ()
-
-    def __post_init__(self) -> None:
-        self._lock = threading.Lock()  # rings are looked at by several threads
-        self._looked: dict[Ring, dict[str, float]] = {}  # ring -> namespace -> when its Secret was last looked for
-        self._revisions: dict[Ring, str] = {}  # of the keys in force, also while the Service that says so is made anew
-        self._known: dict[Ring, RingKey] = {}
-        self._missing: set[tuple[Ring, str]] = set()
+    def __init__(self, context: RingContext, services: Services) -> None:
+        self.context, self.services = context, services
+        self._lock = threading.Lock()  # only one worker reads or creates the master key
+        self._master: MasterKey | None = None
+        self.clear()
+        context.metrics.keys_missing.set_function(lambda: sum(len(s.missing) for s in list(self._rings.values())))
 
     def clear(self) -> None:
-        """Forget everything, because leadership begins or ends."""
-        self.master.clear()
-        with self._lock:
-            self._looked, self._revisions, self._known, self._missing = {}, {}, {}, set()
-            self.metrics.keys_missing.set(0)
+        self._rings: dict[Ring, _State] = {}
+        self._master_due = -math.inf
+
+    def forget(self, ring: Ring) -> None:
+        self._rings.pop(ring, None)
 
     def material(self, member: Member) -> bytes | None:
         """Return the 32 bytes of a pod's managed ring key, None if it is unknown.
@@ -87,139 +84,135 @@ class Keys:
         """
         if member.ring is None or member.key_secret != member.ring.key_secret_in(member.namespace):
             return None
-        key = self._known.get(member.ring)
-        return key.material if key else None
+        state = self._rings.get(member.ring)
+        return state.key.material if state and state.key else None
 
-    def reconcile(
-        self,
-        ring: Ring,
-        members: Sequence[Member],
-        found: Mapping[str, Any] | None,
-        steps: Steps,
-        note: Callable[[str | None], bool] = lambda _revision: True,
-    ) -> Given:
-        """Create missing Secrets. Each namespace is a step of its own.
-
-        found: the ring's Service. note: writes the revision of the key on it, and returns whether that went well.
-        Without it no Secret is created: the next leader could not tell its key from an unknown one.
-        Raises NotLeadingError.
-        """
-        users = self._users(ring, members)
-        noted = service.key_revision(found) if found else None
-        given = Given(noted or self._revisions.get(ring))
-        bare = [m for m in members if m.started and not m.gone and not m.keyed]
-        keyed = [m for pods in users.values() for m in pods]
-        if bare and keyed:
-            self.tell(ring, bare + keyed, "Warning", "KeysDiffer", keys.differ(ring))
+    def reconcile(self, ring: Ring, members: Sequence[Member], steps: Steps) -> None:
+        """Reconcile the Service, and create missing Secrets, each in a step of its own. members: not terminating."""
+        keyed = [m for m in members if m.key_secret == ring.key_secret_in(m.namespace)]
+        without_key = [m for m in members if m.started and not m.keyed]
+        if without_key and keyed:
+            self.services.event(ring, without_key + keyed, "Warning", "KeysDiffer", keys.differ(ring))
+        noted, known = self.services.key_revision(ring), self._rings.get(ring)
+        attempt = _Attempt(noted or (known.revision if known else None))
         # Pods of other namespaces must not keep its key from being made.
-        if users and given.revision is None and not any(m.namespace == ring.namespace for m in bare):
-            steps.run("key", partial(self._choose, ring, users.get(ring.namespace, ()), given))
-        written = note(given.revision)
-        if not users or given.revision is None:
+        if keyed and attempt.revision is None and not any(m.namespace == ring.namespace for m in without_key):
+            steps.run("key", partial(self._choose, ring, keyed, attempt))
+        written = self._note_revision(ring, members, attempt.revision, steps)
+        # Without the note, the next leader could not tell this key from an unknown one.
+        if not keyed or attempt.revision is None or not (noted or written or known):
             self.forget(ring)
-            return Given()
-        self.forget(ring, but=users)
-        if noted or written or ring in self._revisions:
-            self._revisions[ring] = given.revision
-            for namespace, pods in users.items():
-                self._step(ring, namespace, steps, partial(self._have, ring, namespace, pods, given))
-        if given.made:
-            self.tell(ring, keyed, "Normal", "RingKeyCreated", f"The ring {ring} has its key, {given.revision}.")
-        return given
+            return
+        users: dict[str, list[Member]] = defaultdict(list)
+        for m in keyed:
+            users[m.namespace].append(m)
+        state = self._rings.setdefault(ring, _State(attempt.revision))
+        state.revision = attempt.revision
+        state.checked = {namespace: at for namespace, at in state.checked.items() if namespace in users}
+        state.missing &= users.keys()
+        interval = self.context.settings.key_check * max(1.0, len(self._rings) / _MANY)
+        for namespace, pods in users.items():
+            left = state.checked.get(namespace, -math.inf) + interval - time.monotonic()
+            if left > 0:
+                steps.times.append(left)
+            elif steps.run(f"key in {namespace}", partial(self._ensure_secret, ring, pods, state, attempt)):
+                state.checked[namespace] = time.monotonic()
+                steps.times.append(interval)
+        if attempt.made:
+            note = f"The ring {ring} has its key, {state.revision}."
+            self.services.event(ring, keyed, "Normal", "RingKeyCreated", note)
 
-    def _choose(self, ring: Ring, users: Sequence[Member], given: Given) -> None:
+    def _note_revision(self, ring: Ring, members: Sequence[Member], revision: str | None, steps: Steps) -> bool:
+        """Reconcile the Service, and return whether it names the key, or cannot do so."""
+        before = len(steps.errors)
+        steps.run("service", lambda: self.services.needed(ring, members, revision))
+        # If a quota forbids the Service, or another program has taken its name, the ring still needs its key.
+        impossible = self.services.is_foreign(ring) or any(error.status == 403 for error in steps.errors[before:])
+        return impossible or self.services.key_revision(ring) is not None
+
+    def _choose(self, ring: Ring, users: Sequence[Member], attempt: _Attempt) -> None:
         """Choose the key of a ring whose Service names none: the derived one, unless the ring already has another.
 
-        It has if its containers started before the master key existed, or if there is a Secret.
-
-        users: only those of the ring's own namespace. Anyone can create Secrets and pods in the others.
+        It has if its containers started before the master key existed, or if there is a Secret. Only the ring's own
+        namespace counts, because anyone can create Secrets and pods in the others.
         """
-        master = self.master.current()
-        began = min((m.running_since for m in users if m.running_since), default=math.inf)
-        other = began < master.since - _SKEW_SECONDS or self._exists(ring, ring.namespace)
-        given.revision = keys.earlier(ring) if other else master.key_of(ring).revision
-        given.chosen = True
+        master = self._master_key()
+        starts = (m.running_since for m in users if m.running_since and m.namespace == ring.namespace)
+        other = min(starts, default=math.inf) < master.since - _SKEW_SECONDS or self._exists(ring, ring.namespace)
+        attempt.revision = keys.earlier(ring) if other else master.key_of(ring).revision
+        attempt.chosen = True
 
-    def _step(self, ring: Ring, namespace: str, steps: Steps, step: Callable[[], None]) -> None:
-        """Look for the key in a namespace, unless that was done lately."""
-        looked = self._looked.get(ring, {}).get(namespace)
-        pace = self.check * max(1.0, len(self._looked) / _MANY)
-        waits = 0.0 if looked is None else looked + pace - time.monotonic()
-        if waits <= 0 and steps.run(f"key in {namespace}", step):
-            self._looked.setdefault(ring, {})[namespace] = time.monotonic()
-            waits = pace
-        if waits > 0:
-            steps.times.append(waits)
-
-    def _users(self, ring: Ring, members: Sequence[Member]) -> dict[str, list[Member]]:
-        """Return the pods that use the managed key, by namespace."""
-        users: dict[str, list[Member]] = defaultdict(list)
-        for m in members:
-            if not m.gone and m.key_secret == ring.key_secret_in(m.namespace):
-                users[m.namespace].append(m)
-        return users
-
-    def _have(self, ring: Ring, namespace: str, users: Sequence[Member], given: Given) -> None:
+    def _ensure_secret(self, ring: Ring, users: Sequence[Member], state: _State, attempt: _Attempt) -> None:
         """Create the Secret of one namespace if it is missing. A ring with another key keeps that one."""
-        key = self._key(ring, given.revision)
-        if key:
-            self._known[ring] = key  # also if a full quota hides whether the Secret exists
+        namespace = users[0].namespace
+        key = state.key = self._key(ring, state)  # known also if a full quota hides whether the Secret exists
         if exists := self._exists(ring, namespace):
-            if key and given.chosen and namespace != ring.namespace:
-                self.tell(ring, users, "Warning", "KeysDiffer", keys.foreign(ring, namespace))
+            if key and attempt.chosen and namespace != ring.namespace:
+                self.services.event(ring, users, "Warning", "KeysDiffer", keys.foreign(ring, namespace))
         elif key:
-            given.made |= self._create(namespace, keys.secret(ring, namespace, key))
+            create = partial(self.context.client.create, _secrets(namespace), keys.secret(ring, namespace, key))
+            attempt.made |= _created(lambda: self.context.write("secret", create, _result))
         else:
-            self.tell(ring, users, "Warning", "RingKeyMissing", keys.lost(ring, namespace, str(given.revision)))
-        self._count(ring, namespace, missing=not (exists or key))
+            self.services.event(ring, users, "Warning", "RingKeyMissing", keys.lost(ring, namespace, state.revision))
+        (state.missing.discard if exists or key else state.missing.add)(namespace)
 
-    def _key(self, ring: Ring, revision: str | None) -> RingKey | None:
+    def _key(self, ring: Ring, state: _State) -> RingKey | None:
         """Return the ring's key: the derived one, or that of version 0.1.0 or of an earlier master key."""
-        derived = self.master.current().key_of(ring)
-        if derived.revision == revision:
+        derived = self._master_key().key_of(ring)
+        if derived.revision == state.revision:
             return derived
-        if ring in self._known or ring.name not in self.adopted:
-            return self._known.get(ring)
-        path = path_to("/api/v1/namespaces", ring.namespace, "secrets", ring.key_secret_in(ring.namespace))
+        if state.key or ring.name not in self.context.settings.adopted():
+            return state.key
+        found = self._get(ring.namespace, ring.key_secret_in(ring.namespace), absent=(403, 404))
+        return keys.read(found or {})
+
+    def _exists(self, ring: Ring, namespace: str) -> bool:
+        self.context.check_leading()
+        probe = keys.probe(ring, namespace)
+        return not _created(lambda: self.context.client.create(_secrets(namespace), probe, dry_run=True))
+
+    def _master_key(self) -> MasterKey:
+        """Return the master key. Create its Secret if that is missing, with the same key if this process knows it."""
+        namespace, name = self.context.namespace, self.context.settings.ring_keys_secret
+        with self._lock:
+            if self._master is not None and time.monotonic() < self._master_due:
+                return self._master
+            found = self._get(namespace, name, absent=(404,))
+            try:
+                master = (self._master or keys.new_master()) if found is None else keys.read_master(found)
+            except ValueError as error:
+                message = f"the Secret {namespace}/{name} holds no master key for rings: {error}"
+                raise ApiError(NO_ANSWER, "NoMasterKey", message) from None
+            if found is None:
+                self.context.check_leading()
+                # AlreadyExists: another controller was faster. The step fails, and reads that key when it is retried.
+                self.context.client.create(_secrets(namespace), keys.master_secret(namespace, name, master))
+            self._master, self._master_due = master, time.monotonic() + self.context.settings.key_check
+            return master
+
+    def _get(self, namespace: str, name: str, *, absent: Collection[int]) -> dict[str, Any] | None:
         try:
-            return keys.read(self.client.get(path))
+            return self.context.client.get(path_to(_secrets(namespace), name))
         except ApiError as error:
-            if error.status not in (403, 404):
+            if error.status not in absent:
                 raise
             return None
 
-    def _exists(self, ring: Ring, namespace: str) -> bool:
-        """Return whether a namespace has the ring's Secret."""
-        return not self._create(namespace, keys.probe(ring, namespace), dry_run=True)
 
-    def _create(self, namespace: str, body: dict[str, Any], *, dry_run: bool = False) -> bool:
-        """Return False when there is one already."""
-        if not self.allowed():
-            raise NotLeadingError
-        result: Result = "ok"
-        try:
-            self.client.create(f"/api/v1/namespaces/{namespace}/secrets", body, dry_run=dry_run)
-        except ApiError as error:
-            result = "conflict" if error.reason == "AlreadyExists" else "error"
-            if error.reason != "AlreadyExists":
-                raise
-            return False
-        finally:
-            if not dry_run:
-                self.metrics.writes["secret", result].inc()
-        return True
+def _secrets(namespace: str) -> str:
+    return f"/api/v1/namespaces/{namespace}/secrets"
 
-    def _count(self, ring: Ring, namespace: str, *, missing: bool) -> None:
-        with self._lock:
-            (self._missing.add if missing else self._missing.discard)((ring, namespace))
-            self.metrics.keys_missing.set(len(self._missing))
 
-    def forget(self, ring: Ring, *, but: Collection[str] = ()) -> None:
-        """No pod takes the ring's key from us any more, except in these namespaces."""
-        gone = [namespace for namespace in self._looked.get(ring, {}) if namespace not in but]
-        for namespace in gone:
-            del self._looked[ring][namespace]
-            self._count(ring, namespace, missing=False)
-        if not but:
-            for remembered in (self._looked, self._revisions, self._known):
-                remembered.pop(ring, None)
+def _result(error: ApiError) -> Result:
+    return "conflict" if error.reason == "AlreadyExists" else "error"
+
+
+def _created(create: Callable[[], object]) -> bool:
+    """Return False if the object exists already."""
+    try:
+        create()
+    except ApiError as error:
+        if error.reason != "AlreadyExists":
+            raise
+        return False
+    return True

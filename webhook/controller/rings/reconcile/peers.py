@@ -2,41 +2,28 @@
 
 from __future__ import annotations
 
-import threading
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 
 from webhook.controller.rings import membership
-from webhook.controller.rings.index import Index
-from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.rings.metrics import Result
 from webhook.controller.rings.pods import Member
-from webhook.controller.rings.reconcile.writes import DONE, Batch, Change, Writer, Written
-from webhook.runtime.log import Log
+from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.writes import DONE, Batch, Change, Writer
 
 
-@dataclass(eq=False)
 class Peers:
-    writer: Writer
-    index: Index
-    metrics: ControllerMetrics
-    log: Log
-
-    def __post_init__(self) -> None:
-        self._lock = threading.Lock()
-        self._seen: dict[str, float] = {}  # uid -> when its address came up, until its first list is written
+    def __init__(self, context: RingContext, writer: Writer) -> None:
+        self.context, self.writer = context, writer
+        self._seen: dict[str, float] = {}  # uid -> when it got its address, until its first list is written
         self._failing: set[str] = set()  # uids whose last write has failed
 
     def address_seen(self, uid: str) -> None:
-        """Note that a pod has got an address just now."""
-        with self._lock:
-            self._seen.setdefault(uid, time.monotonic())
+        self._seen.setdefault(uid, time.monotonic())
 
     def forget(self, uid: str) -> None:
-        """Forget a pod that is gone, or does not wait for peers."""
-        with self._lock:
-            self._seen.pop(uid, None)
-            self._failing.discard(uid)
+        self._seen.pop(uid, None)
+        self._failing.discard(uid)
 
     def reconcile(self, members: Sequence[Member], wanted: Mapping[str, str]) -> Batch:
         """Write the lists that have to change.
@@ -45,38 +32,31 @@ class Peers:
         last write failed come last, so that they do not delay the others.
 
         members: those with a peers file. wanted: uid -> generation of the configuration, which a pod without one gets
-        in the same write. Raises NotLeadingError.
+        in the same write.
         """
         live = [m for m in members if m.live]
         lists = membership.plan(live, time.time())
         if len(live) == 1:
             self.forget(live[0].uid)  # there are no peers to wait for
         if not lists:
-            return Batch([], 0)
+            return Batch({}, 0)
         addresses = {m.address for m in live}
-        with self._lock:
-            failing = set(self._failing)
+        failing = self._failing
         todo = sorted(
             (m for m in live if m.uid in lists), key=lambda m: (m.uid in failing, membership.seeded(m, addresses))
         )
         changes = [Change(m, lists[m.uid], wanted.get(m.uid) if m.generation is None else None) for m in todo]
         batch = self.writer.write(changes, self._written)
-        written = sum(w.result == "ok" for w in batch.results)
-        if written:
-            self.log("info", "peers written", ring=str(live[0].ring), lists=written, members=len(live))
+        if written := sum(result == "ok" for result in batch.results.values()):
+            self.context.log("info", "peers written", ring=str(live[0].ring), lists=written, members=len(live))
         return batch
 
-    def _written(self, written: Written) -> None:
-        if written.member is not None:
-            # What the answer says, before the watch does: the next plan must not repeat the write.
-            self.index.answered(written.member)
-        before = written.change.member
-        with self._lock:
-            if written.result not in DONE:
-                self._failing.add(before.uid)
-                return
-            self._failing.discard(before.uid)
-            since = self._seen.pop(before.uid, None)
+    def _written(self, before: Member, result: Result) -> None:
+        if result not in DONE:
+            self._failing.add(before.uid)
+            return
+        since = self._seen.get(before.uid)
+        self.forget(before.uid)
         # A standby has also noted addresses of pods that got their peers from another controller.
-        if since is not None and written.result == "ok" and before.peers is None:
-            self.metrics.peers_seconds.observe(time.monotonic() - since)
+        if since is not None and result == "ok" and before.peers is None:
+            self.context.metrics.peers_seconds.observe(time.monotonic() - since)

@@ -2,53 +2,41 @@
 
 from __future__ import annotations
 
-import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
-from webhook.controller.rings.metrics import ControllerMetrics, Result
-from webhook.controller.rings.pods import Owner
-from webhook.controller.rings.reconcile.steps import namespace_goes
-from webhook.kube.client import ApiError, Client
-from webhook.kube.election import NotLeadingError
-from webhook.kube.events import EventType, Recorder
+from webhook.controller.rings.metrics import Result
+from webhook.controller.rings.pods import Member
+from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.steps import namespace_unavailable
+from webhook.kube.client import ApiError
+from webhook.kube.events import EventType
 from webhook.runtime.findings import clauses
 
 MANAGER = "habitat-webhook-controller"
 FOREIGN_SECONDS = 60.0
 LAG_SECONDS = 1.0
-"""Within which the watch shows what was made just now."""
+"""How long the watch takes to show a write."""
 
 
-@dataclass(eq=False)
 class Services:
-    """store: "namespace/name" -> the Services with our label. allowed: asked before each write."""
+    """store: "namespace/name" -> the Services with our label. Methods that write raise ApiError, NotLeadingError."""
 
-    client: Client
-    store: Mapping[str, dict[str, Any]]
-    linger: float
-    allowed: Callable[[], bool]
-    metrics: ControllerMetrics
-    events: Recorder
-
-    def __post_init__(self) -> None:
-        self._empty_since: dict[Ring, float] = {}
-        self._made: dict[Ring, tuple[float, dict[str, Any]]] = {}  # until the watch shows it
-        self._lock = threading.Lock()  # rings are looked at by several threads
-        self._foreign: dict[Ring, float] = {}  # ring -> when its name was last seen to be taken
+    def __init__(self, context: RingContext, store: Mapping[str, dict[str, Any]]) -> None:
+        self.context, self.client, self.store = context, context.client, store
+        self.clear()
+        context.metrics.foreign.set_function(lambda: len(self._foreign))
 
     def clear(self) -> None:
-        """Forget everything, because leadership begins or ends."""
-        with self._lock:
-            self._empty_since, self._made, self._foreign = {}, {}, {}
-            self.metrics.foreign.set(0)
+        self._empty_since: dict[Ring, float] = {}
+        self._made: dict[Ring, tuple[float, dict[str, Any]]] = {}  # until the watch shows it
+        self._foreign: dict[Ring, float] = {}  # ring -> when its name was last seen to be taken
 
     def rings(self) -> list[Ring]:
-        """Those that have a Service of ours, with or without members."""
+        """Return the rings that have a Service of ours, with or without members."""
         return [ring for found in self.store.values() if (ring := service.ring_of(found)) is not None]
 
     def of(self, ring: Ring) -> dict[str, Any] | None:
@@ -60,22 +48,25 @@ class Services:
             return found
         return made
 
+    def key_revision(self, ring: Ring) -> str | None:
+        found = self.of(ring)
+        return service.key_revision(found) if found else None
+
     def is_foreign(self, ring: Ring) -> bool:
         """Return whether the Service that has the ring's name belongs to another program."""
         return ring in self._foreign
 
-    def needed(self, ring: Ring, owners: Iterable[Owner], revision: str | None) -> float | None:
-        """Create or repair the Service of a ring that has members. Return the seconds until the next look.
+    def needed(self, ring: Ring, members: Iterable[Member], revision: str | None) -> float | None:
+        """Create or repair the Service of a ring that has members. Return the seconds until the next attempt.
 
-        owners: (namespace of the ring) who to tell when it cannot be. revision: of the managed key, None without.
-        Raises ApiError, NotLeadingError.
+        revision: of the managed key, None without one.
         """
         self._empty_since.pop(ring, None)
         found = self.of(ring)
         if found is None:
             waits = self._foreign.get(ring, -FOREIGN_SECONDS) + FOREIGN_SECONDS - time.monotonic()
-            return waits if waits > 0 else self._create(ring, owners, revision)
-        self._not_foreign(ring)
+            return waits if waits > 0 else self._create(ring, members, revision)
+        self._foreign.pop(ring, None)
         if found["metadata"].get("deletionTimestamp"):
             return LAG_SECONDS
         if not service.drift(found) and (revision is None or service.key_revision(found)):
@@ -87,114 +78,102 @@ class Services:
         if service.needs_recreation(found):
             self._write(lambda: self.client.delete(_path(ring), uid=found["metadata"]["uid"]))
             made = self._write(lambda: self.client.create(_collection(ring), service.replacement(found)))
-            self._say(made, "Warning", "ServiceRecreated", f"Deleted and created again, because {clauses(reasons)}.")
+            note = f"Deleted and created again, because {clauses(reasons)}."
+            self._event_on(made, "Warning", "ServiceRecreated", note)
             return None
         mended = service.repair(found)
         if revision and service.key_revision(found) is None:
-            mended = service.with_key_revision(mended or found, revision)
+            mended = service.annotated(mended or found, service.KEY_REVISION, revision)
         if mended is not None and not self.replace(ring, mended):
             return LAG_SECONDS
         if reasons:
-            self._say(found, "Warning", "ServiceRepaired", f"Repaired, because {clauses(reasons)}.")
+            self._event_on(found, "Warning", "ServiceRepaired", f"Repaired, because {clauses(reasons)}.")
         return None
 
     def empty(self, ring: Ring) -> float | None:
-        """Delete the Service of a ring that has been empty for long enough. Raises ApiError, NotLeadingError."""
-        self._not_foreign(ring)
+        """Delete the Service of a ring that has been empty for long enough.
+
+        Keep one that names the ring's key, because the Secret stays, and cannot be read.
+        """
+        self._foreign.pop(ring, None)
         found = self.of(ring)
-        if found is None or found["metadata"].get("deletionTimestamp"):
+        if found is None or found["metadata"].get("deletionTimestamp") or service.key_revision(found):
             self._empty_since.pop(ring, None)
             return None
-        left = self._empty_since.setdefault(ring, time.monotonic()) + self.linger - time.monotonic()
+        since = self._empty_since.setdefault(ring, time.monotonic())
+        left = since + self.context.settings.ring_linger - time.monotonic()
         if left > 0:
             return left
         self._write(lambda: self.client.delete(_path(ring), uid=found["metadata"]["uid"]))
         self._empty_since.pop(ring, None)
         return None
 
-    def note(self, ring: Ring, state: str) -> str | None:
-        """Write the state of the ring on its Service. Return the one before, None when nothing was written.
-
-        Raises ApiError, NotLeadingError.
-        """
-        found = self.read(ring)
-        if found is None or not service.is_ours(found) or service.ring_state(found) == state:
-            return None
-        done = self.replace(ring, service.with_ring_state(found, state))
-        return service.ring_state(found) if done else None
-
     def replace(self, ring: Ring, changed: Mapping[str, Any]) -> bool:
-        """Return whether the Service was written; not if it has changed since it was read. Raises as `note`."""
+        """Return whether the Service was written; not if it has changed since it was read."""
         body = {"apiVersion": "v1", "kind": "Service"} | dict(changed)
         return self._write(lambda: self.client.replace(_path(ring), body, manager=MANAGER)) is not None
 
-    def _create(self, ring: Ring, owners: Iterable[Owner], revision: str | None) -> float | None:
+    def _create(self, ring: Ring, members: Iterable[Member], revision: str | None) -> float | None:
         wanted = service.desired(ring)
         if revision:
-            wanted = service.with_key_revision(wanted, revision)
+            wanted = service.annotated(wanted, service.KEY_REVISION, revision)
         try:
             made = self._write(lambda: self.client.create(_collection(ring), wanted, manager=MANAGER))
         except ApiError as error:
             if error.reason != "AlreadyExists":
                 raise
-            return self._taken(ring, owners)
-        self._not_foreign(ring)
+            return self._taken(ring, members)
+        self._foreign.pop(ring, None)
         self._made[ring] = (time.monotonic(), made)
-        self._say(made, "Normal", "RingFormed", f"The ring {ring} has its Service.")
+        self._event_on(made, "Normal", "RingFormed", f"The ring {ring} has its Service.")
         return None
 
-    def _taken(self, ring: Ring, owners: Iterable[Owner]) -> float:
+    def _taken(self, ring: Ring, members: Iterable[Member]) -> float:
         """Report a Service of another program, unless it is our own that the watch does not show yet."""
         found = self.read(ring)
         if found is None or service.is_ours(found):
             return LAG_SECONDS
-        with self._lock:
-            self._foreign[ring] = time.monotonic()
-            self.metrics.foreign.set(len(self._foreign))
-        label = f"{service.MANAGED_BY[0]}={service.MANAGED_BY[1]}"
+        self._foreign[ring] = time.monotonic()
+        label = "=".join(service.MANAGED_BY)
         note = (
             f"The ring {ring} needs a Service named {ring.service}, but another program created this one: it lacks "
             f"the label {label}. Rename or delete it, or give the ring another name. Until then, pods with discovery "
             "dns cannot join, and no leader gets its label."
         )
-        self._say(found, "Warning", "ForeignService", note)
-        for owner in owners:
-            self.events.event(owner.reference(ring.namespace), "Warning", "ForeignService", note)
+        self._event_on(found, "Warning", "ForeignService", note)
+        own = [m for m in members if m.namespace == ring.namespace]
+        self.context.event_on_owners(own, "Warning", "ForeignService", note)
         return FOREIGN_SECONDS
 
     def read(self, ring: Ring) -> dict[str, Any] | None:
-        """Return the whole Service; the store has only what tells whether it is right."""
+        """Return the whole Service; the store has only the fields that can drift."""
         pages = self.client.list(_collection(ring), fields=f"metadata.name={ring.service}")
         return next((found for page, _ in pages for found in page), None)
 
-    def _not_foreign(self, ring: Ring) -> None:
-        with self._lock:
-            self._foreign.pop(ring, None)
-            self.metrics.foreign.set(len(self._foreign))
-
-    def _say(self, found: Mapping[str, Any] | None, kind: EventType, reason: str, note: str) -> None:
+    def _event_on(self, found: Mapping[str, Any] | None, kind: EventType, reason: str, note: str) -> None:
         if found:
             metadata = found["metadata"]
             about = {"apiVersion": "v1", "kind": "Service"} | {k: metadata[k] for k in ("namespace", "name", "uid")}
-            self.events.event(about, kind, reason, note)
+            self.context.events.event(about, kind, reason, note)
 
-    def say(self, ring: Ring, kind: EventType, reason: str, note: str) -> None:
-        """Write an event about the ring on its Service, if that is there."""
-        self._say(self.of(ring), kind, reason, note)
+    def event(self, ring: Ring, pods: Iterable[Member], kind: EventType, reason: str, note: str) -> None:
+        """Write an Event where people look for it: on the ring's Service, and on the owners of these pods."""
+        self._event_on(self.of(ring), kind, reason, note)
+        self.context.event_on_owners(pods, kind, reason, note)
 
     def _write(self, call: Callable[[], Any]) -> Any:
-        if not self.allowed():
-            raise NotLeadingError
-        result: Result = "ok"
+        """Return the answer, or None if the Service has changed or was deleted: the watch will report that."""
         try:
-            return call()
+            return self.context.write("service", call, _result)
         except ApiError as error:
-            result = "conflict" if error.status == 409 else "gone" if namespace_goes(error) else "error"
-            if result != "gone" and (error.status == 404 or (error.status, error.reason) == (409, "Conflict")):
-                return None  # another one by now: the watch will tell, and we look again
+            stale = error.status == 404 or (error.status, error.reason) == (409, "Conflict")
+            if stale and not namespace_unavailable(error):
+                return None
             raise
-        finally:
-            self.metrics.writes["service", result].inc()
+
+
+def _result(error: ApiError) -> Result:
+    return "conflict" if error.status == 409 else "gone" if namespace_unavailable(error) else "error"
 
 
 def _collection(ring: Ring) -> str:

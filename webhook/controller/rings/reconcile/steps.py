@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from webhook.kube.client import ApiError
 from webhook.kube.queue import backoff
 
-GOING_SECONDS = 5.0
+_UNAVAILABLE_SECONDS = 5.0
 """The most between two attempts in a namespace that is being deleted, or that does not exist yet: a shared ring may be
 named before its namespace is created."""
 
@@ -31,9 +31,9 @@ _NONE = Failure(0, -math.inf)
 
 
 class Steps:
-    """before: `failed` of the last look at the same ring.
+    """before: `failed` of the last reconciliation of the same ring.
 
-    times: seconds until a step wants to be taken again. errors: of the steps that failed in this look. failed: every
+    times: seconds until a step wants to be taken again. errors: of the steps that have failed now. failed: every
     step that has to wait, by name.
     """
 
@@ -58,7 +58,7 @@ class Steps:
             again = step()
         except ApiError as error:
             self.errors.append(error)
-            waits = min(backoff(before.count), GOING_SECONDS if namespace_goes(error) else math.inf)
+            waits = min(backoff(before.count), _UNAVAILABLE_SECONDS if namespace_unavailable(error) else math.inf)
             self.failed[name] = Failure(before.count + 1, time.monotonic() + waits)
             self.times.append(waits)
             return False
@@ -67,6 +67,6 @@ class Steps:
         return True
 
 
-def namespace_goes(error: ApiError) -> bool:
+def namespace_unavailable(error: ApiError) -> bool:
     """Whether a write was refused because its namespace is being deleted or does not exist."""
     return "NamespaceTerminating" in error.causes or (error.status == 404 and "namespaces" in error.message)

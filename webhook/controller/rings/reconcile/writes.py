@@ -1,4 +1,4 @@
-"""Writes to pods: two annotations, each compared with what it was before, several at a time."""
+"""Write the two annotations of pods, several pods at a time."""
 
 from __future__ import annotations
 
@@ -7,23 +7,25 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from webhook.annotations.options import CONFIG_GENERATION, PEERS
-from webhook.controller.rings.metrics import ControllerMetrics, Kind, Result
+from webhook.controller.rings.metrics import Kind, Result
 from webhook.controller.rings.pods import PEERS_MANAGER, UNKNOWN, Member, full_name, member
-from webhook.kube.client import ApiError, Client
-from webhook.kube.election import NotLeadingError
-from webhook.runtime.log import Log
+from webhook.controller.rings.reconcile.context import RingContext
+from webhook.kube.client import ApiError
 
 CONFIG_MANAGER = "habitat-webhook-config"
 
-WRITE_SECONDS = 0.5
-"""How long one plan is carried out. Some plans have thousands of writes, and meanwhile pods die and come: what is left
-by then is planned anew, with all of them in mind."""
+WORKERS = 4
+"""How many rings are reconciled at the same time."""
 
-_CONFLICT = (409, 422)
-"""422: a `test` of the JSON Patch has failed: another uid, or another value than the one that was seen."""
+WRITE_SECONDS = 0.5
+"""How long one plan is carried out. Some have thousands of writes, and pods change meanwhile, so the rest is planned
+again."""
+
+DONE: tuple[Result, ...] = ("ok", "gone")
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,99 +62,79 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
-    """How a change ended; member: the pod as it is now, when the result is "ok"."""
-
-    change: Change
-    result: Result
-    member: Member | None = None
-
-
-@dataclass(frozen=True, slots=True)
 class Batch:
-    """What came of the changes that were begun, and how many were not: time was over."""
+    """results: by pod uid. left: how many changes were not attempted, because time was up."""
 
-    results: list[Written]
+    results: dict[str, Result]
     left: int
 
     @property
     def well(self) -> bool:
-        """Whether nothing has failed of what was begun."""
-        return all(w.result in DONE for w in self.results)
+        """Whether no write has failed."""
+        return all(result in DONE for result in self.results.values())
 
     @property
     def more(self) -> bool:
-        """Whether to go on at once. Not when nothing went well: what fails comes again after a while."""
-        return self.left > 0 and any(w.result in DONE for w in self.results)
+        """Whether to continue at once. If all writes have failed, they are retried with backoff instead."""
+        return self.left > 0 and any(result in DONE for result in self.results.values())
 
 
-DONE: tuple[Result, ...] = ("ok", "gone")
-
-
-@dataclass(eq=False)
 class Writer:
-    """Carries out changes of pods. allowed: asked before each one.
+    """Has threads for all workers, so that no ring waits for the slow writes of another."""
 
-    workers: how many writes of one ring are under way at a time. rings: how many rings are written to at a time, each
-    with that many, so that none waits for the slow writes of another.
-    """
-
-    client: Client
-    workers: int
-    rings: int
-    allowed: Callable[[], bool]
-    metrics: ControllerMetrics
-    log: Log
-
-    def __post_init__(self) -> None:
-        self._pool = ThreadPoolExecutor(self.workers * self.rings, thread_name_prefix="write")
+    def __init__(self, context: RingContext) -> None:
+        self.context = context
+        self._pool = ThreadPoolExecutor(context.settings.workers * WORKERS, thread_name_prefix="write")
 
     def stop(self) -> None:
-        """Let what is under way end, and begin nothing any more."""
         self._pool.shutdown(wait=True, cancel_futures=True)
 
     def write(
         self,
         changes: Iterable[Change],
-        done: Callable[[Written], None] = lambda _: None,
+        done: Callable[[Member, Result], None] = lambda _pod, _result: None,
         *,
         seconds: float = WRITE_SECONDS,
     ) -> Batch:
-        """In this order; `done` is called with each as it ends, on any thread. Raises NotLeadingError.
+        """Write in this order, and call `done` after each write, on any thread.
 
-        seconds: after which none is begun any more, but for as many as are under way at a time.
+        seconds: after which no more writes start, except the first of each thread.
         """
-        todo = deque(changes)
-        until = time.monotonic() + seconds
-        if not self.allowed():
-            raise NotLeadingError
+        todo, until = deque(changes), time.monotonic() + seconds
+        results: dict[str, Result] = {}
+        self.context.check_leading()
 
-        def lane(_: int) -> list[Written]:
-            results: list[Written] = []
-            while not results or time.monotonic() < until:
+        def lane(_: int) -> None:
+            while True:
                 try:
                     change = todo.popleft()
                 except IndexError:
-                    break
-                results.append(self._one(change))
-                self.metrics.writes[change.kind, results[-1].result].inc()
-                done(results[-1])
-            return results
+                    return
+                result = results[change.member.uid] = self._patch(change)
+                done(change.member, result)
+                if time.monotonic() >= until:
+                    return
 
-        lanes = range(min(self.workers, len(todo)))
-        found = map(lane, lanes) if len(lanes) == 1 else self._pool.map(lane, lanes)
-        return Batch([written for results in found for written in results], len(todo))
+        lanes = range(min(self.context.settings.workers, len(todo)))
+        list(map(lane, lanes) if len(lanes) == 1 else self._pool.map(lane, lanes))
+        return Batch(results, len(todo))
 
-    def _one(self, change: Change) -> Written:
-        if not self.allowed():
-            raise NotLeadingError
+    def _patch(self, change: Change) -> Result:
         manager = CONFIG_MANAGER if change.peers is None else PEERS_MANAGER
+        patch = partial(self.context.client.patch, change.member.path, change.operations(), manager=manager)
         try:
-            answer = self.client.patch(change.member.path, change.operations(), manager=manager)
+            answer = self.context.write(change.kind, patch, _result)
         except ApiError as error:
-            if error.status == 404:
-                return Written(change, "gone")
-            conflict, pod = error.status in _CONFLICT, full_name(change.member)
-            self.log("debug" if conflict else "warning", "pod not written", pod=pod, kind=change.kind, error=str(error))
-            return Written(change, "conflict" if conflict else "error")
-        return Written(change, "ok", member(answer))
+            result, pod = _result(error), full_name(change.member)
+            if result != "gone":
+                log = partial(self.context.log, "debug" if result == "conflict" else "warning")
+                log("pod not written", pod=pod, kind=change.kind, error=str(error))
+            return result
+        if change.peers is not None:  # the next plan must not repeat the write; `rollout` waits for the watch instead
+            self.context.index.answered(member(answer))
+        return "ok"
+
+
+def _result(error: ApiError) -> Result:
+    """422 means that a `test` of the JSON Patch has failed."""
+    return "gone" if error.status == 404 else "conflict" if error.status in (409, 422) else "error"

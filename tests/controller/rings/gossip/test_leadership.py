@@ -6,17 +6,17 @@ from dataclasses import replace
 
 from tests.controller.rings.gossip.supervisors import GROUP, pod, reported, supervisor
 from tests.controller.rings.members import NOW
+from webhook.controller.rings.gossip.leadership import Leadership, determine_leadership
 from webhook.controller.rings.gossip.repairs import LiveSupervisor
-from webhook.controller.rings.gossip.standing import Standing, standings
 
 ONE, TWO, OPEN = reported(1, 2, 3, leader=1), reported(1, 2, 3, leader=2), reported(1, 2, 3)
 
 
-def judged(*supervisors: LiveSupervisor, marked: int = 0, size: int = 3, handing_over: bool = False) -> Standing:
+def judged(*supervisors: LiveSupervisor, marked: int = 0, size: int = 3, handing_over: bool = False) -> Leadership:
     pods = [pod(n, mark="true" if n == marked else "") for n in range(1, size + 1)]
     by_uid = {p.uid: p for p in pods}
     supervisors = tuple(replace(s, pod=by_uid[s.pod.uid]) for s in supervisors)
-    return dict(standings(supervisors, pods, NOW, handing_over=[GROUP] if handing_over else []))[GROUP]
+    return dict(determine_leadership(supervisors, pods, NOW, handing_over=[GROUP] if handing_over else []))[GROUP]
 
 
 def test_leader_is_who_says_so_with_most_of_the_group() -> None:
@@ -58,9 +58,9 @@ def test_pods_that_have_just_started_or_are_being_deleted_have_no_say() -> None:
     new = {"ready": False, "running_since": NOW - 2, "unready_since": NOW - 3}
     pods = [pod(1), pod(2), *(pod(n, **new) for n in (3, 4, 5)), pod(6, gone=True), pod(7, gone=True)]
     supervisors = [replace(supervisor(p + 1, ONE if p < 2 else OPEN), pod=pods[p]) for p in range(5)]
-    assert dict(standings(supervisors, pods, NOW))[GROUP].leader == pod(1).uid
+    assert dict(determine_leadership(supervisors, pods, NOW))[GROUP].leader == pod(1).uid
     late = [replace(p, running_since=NOW - 60) if p.running_since == NOW - 2 else p for p in pods]
-    assert dict(standings(supervisors, late, NOW))[GROUP].leader == ""
+    assert dict(determine_leadership(supervisors, late, NOW))[GROUP].leader == ""
 
 
 def test_one_report_settles_a_group_whose_leader_has_its_label() -> None:

@@ -19,13 +19,13 @@ from webhook.controller.rings.gossip.reported import ReportedState
 from webhook.controller.rings.pods import Member, groups
 
 MOST_ASKED = 64
-"""Members of one group in one look. They are a majority of up to 127: see `VoteCache`."""
+"""Members of one group in one round. They are a majority of up to 127: see `VoteCache`."""
 
 _REMEMBERED_SECONDS = 30.0
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class Leadership:
     """What is known of a group. Pods are named by their uid.
 
     leader: the pod that leads, "" while that is not certain. refuted: pods that do not lead. ended: pods in which the
@@ -57,14 +57,14 @@ def _joins(pod: Member, now: float) -> bool:
     return not pod.ready and now - started < _JOIN_SECONDS and (unready is None or unready <= started)
 
 
-def standings(
+def determine_leadership(
     supervisors: Sequence[LiveSupervisor],
     pods: Iterable[Member],
     now: float,
     *,
     ended: Collection[str] = (),
     handing_over: Collection[str] = (),
-) -> Iterator[tuple[str, Standing]]:
+) -> Iterator[tuple[str, Leadership]]:
     """Yield what is known of each group with a Supervisor that answers.
 
     pods: of the ring. now: see `electorate`. ended: pods whose Supervisor has ended. handing_over: groups whose leader
@@ -72,10 +72,10 @@ def standings(
     """
     members = groups(pods)
     for group, those in by_group(supervisors).items():
-        yield group, _standing(group, those, members.get(group, ()), now, ended, yields=group in handing_over)
+        yield group, _leadership(group, those, members.get(group, ()), now, ended, yields=group in handing_over)
 
 
-def _standing(
+def _leadership(
     group: str,
     supervisors: Collection[LiveSupervisor],
     pods: Collection[Member],
@@ -83,7 +83,7 @@ def _standing(
     ended: Collection[str],
     *,
     yields: bool,
-) -> Standing:
+) -> Leadership:
     electors = electorate(pods, now)
     said = [(s, e.leader if (e := s.reported.elections.get(group)) else None) for s in supervisors if s.reported]
     counted = [leader for s, leader in said if s.pod.uid in electors]
@@ -100,7 +100,7 @@ def _standing(
     marked = {pod.uid for pod in pods if pod.mark} | ({leader} - {""})
     followed = {s.pod.uid for s in supervisors if s.identity in votes}
     settled = bool(marked) and (marked == {leader} or (marked == followed and None not in votes))
-    return Standing(leader, frozenset(refuted), settled=settled)
+    return Leadership(leader, frozenset(refuted), settled=settled)
 
 
 @dataclass(slots=True)
@@ -122,18 +122,11 @@ class VoteCache:
         if len(supervisors) < 2 * MOST_ASKED:
             self._said = {}
             return supervisors
-        said = {
-            identity: (at, reported)
-            for identity, (at, reported) in self._said.items()
-            if now - at < _REMEMBERED_SECONDS
-        }
-        for supervisor in supervisors:
-            if supervisor.reported:
-                others = {
-                    group: e for group, e in supervisor.reported.elections.items() if e.leader != supervisor.identity
-                }
-                said[supervisor.identity] = now, ReportedState({}, others)
-        self._said = said
+        self._said = said = {i: vote for i, vote in self._said.items() if now - vote[0] < _REMEMBERED_SECONDS}
+        for s in supervisors:
+            if s.reported:
+                others = {group: e for group, e in s.reported.elections.items() if e.leader != s.identity}
+                said[s.identity] = now, ReportedState({}, others)
         return [
-            s if s.reported or s.identity not in said else replace(s, reported=said[s.identity][1]) for s in supervisors
+            replace(s, reported=s.reported or said[s.identity][1]) if s.identity in said else s for s in supervisors
         ]

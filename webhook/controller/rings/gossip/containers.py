@@ -8,26 +8,26 @@ from dataclasses import dataclass, field
 from webhook.controller.rings.pods import Member, groups
 
 _REMEMBERED_SECONDS = 300.0
-"""Longer than a ring takes to be told, with half of it a minute."""
+"""Longer than a ring takes to learn of departures, with half of it a minute."""
 
 
 @dataclass(frozen=True, slots=True)
-class Places:
+class PodSnapshot:
     """What Kubernetes says. ended: addresses where a container has ended; another one may run there by now.
 
-    leaving: addresses of pods that are being deleted and still run. one_pod: the ring has a single pod. Those that have
-    no address yet count, and those that are being deleted: they may still run on an unreachable node.
+    terminating: addresses of terminating pods that still run. one_pod: the ring has a single pod. Those that have
+    no address yet count, and terminating ones: they may still run on an unreachable node.
     groups: by service group, the addresses of its pods whose container runs.
     """
 
     ended: Container[str] = ()
-    leaving: Container[str] = ()
+    terminating: Container[str] = ()
     one_pod: bool = False
     groups: Mapping[str, frozenset[str]] = field(default_factory=dict)
 
 
 @dataclass(slots=True)
-class Ends:
+class ContainerHistory:
     """Of one ring. A controller that begins knows of no end before it."""
 
     _pods: Mapping[str, Member] = field(default_factory=dict)
@@ -42,24 +42,26 @@ class Ends:
             if m.address and m.started and not m.running_since:
                 self._ended.setdefault(m.address, (m, now))
         self._ended = {a: (m, at) for a, (m, at) in self._ended.items() if now - at < _REMEMBERED_SECONDS}
-        leaving, self._pods = self._leaving, present
-        return bool(ended or self._leaving - leaving)
+        terminating, self._pods = self._terminating, present
+        return bool(ended or self._terminating - terminating)
 
     def refuse(self, pod: Member, now: float) -> None:
         """Note that a Supervisor has ended, before Kubernetes reports it: its address refuses connections."""
         self._ended[pod.address] = (pod, now)
 
     @property
-    def _leaving(self) -> set[str]:
+    def _terminating(self) -> set[str]:
         return {m.address for m in self._pods.values() if m.gone and m.running_since is not None}
 
-    def places(self, unclear: Collection[str]) -> Places:
-        """Return what is known now. unclear: addresses of Supervisors that do not say who they are: any member."""
+    def places(self, unidentified: Collection[str]) -> PodSnapshot:
+        """Return what is known now. unidentified: addresses of Supervisors that may be any member."""
         running = {
             group: frozenset(pod.address for pod in pods if pod.running_since is not None)
             for group, pods in groups(self._pods.values()).items()
         }
-        return Places(self._ended.keys() - unclear, self._leaving, one_pod=len(self._pods) == 1, groups=running)
+        return PodSnapshot(
+            self._ended.keys() - unidentified, self._terminating, one_pod=len(self._pods) == 1, groups=running
+        )
 
     def pod_at(self, address: str) -> Member:
         """Return the pod that has the address, or had it last. address: of a pod, or where a container has ended."""
@@ -68,11 +70,11 @@ class Ends:
 
     def is_held(self, address: str) -> bool:
         """Return whether a pod of the ring has the address now, according to Kubernetes."""
-        return address in self._leaving or any(m.live and m.address == address for m in self._pods.values())
+        return address in self._terminating or any(m.live and m.address == address for m in self._pods.values())
 
     def ended_at(self, address: str) -> Member | None:
         """Return the pod whose container has ended there, None for one that is being deleted and still runs."""
-        return None if address in self._leaving or address not in self._ended else self._ended[address][0]
+        return None if address in self._terminating or address not in self._ended else self._ended[address][0]
 
 
 def _still_runs(before: Member, after: Member | None) -> bool:

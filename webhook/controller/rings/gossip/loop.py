@@ -1,6 +1,6 @@
 """Check the gossip of all rings: each right after a change, and otherwise in a slow sweep.
 
-Questions to Supervisors can take seconds, so they have threads of their own. Pods that wait for peers or for a Service
+Probes of Supervisors can take seconds, so they have threads of their own. Pods that wait for peers or for a Service
 are not delayed.
 """
 
@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.rings import Ring
+from webhook.controller.rings.gossip.client import NamespaceLimiter
+from webhook.controller.rings.gossip.connections import LeaderConnections
 from webhook.controller.rings.gossip.healer import Healer, HealResult
-from webhook.controller.rings.gossip.lifelines import Lifelines
-from webhook.controller.rings.gossip.roster import Line
-from webhook.controller.rings.gossip.shares import Shares
+from webhook.controller.rings.gossip.registry import SupervisorClient
 from webhook.controller.rings.pods import Member
 from webhook.kube.queue import WorkQueue
 from webhook.runtime.log import Log, trace
@@ -41,39 +41,38 @@ _LEADER_SWEEP_SECONDS = 5.0
 _RINGS_A_SECOND = 10
 """Of a sweep, at most: with many rings it takes longer."""
 
-_GATHER_SECONDS, _MEMBERS_A_SECOND = 0.05, 500
+_DEBOUNCE_SECONDS, _MEMBERS_A_SECOND = 0.05, 500
 """Containers that start or end together are dealt with together; more of them in a large ring, whose lists are long."""
 
 
 @dataclass(eq=False)
-class Rounds:
-    """The looks at all rings, each by a `Healer`.
+class HealingLoop:
+    """Heals all rings, each with its own `Healer`.
 
-    members: of a ring, now. allowed: whether this process acts. current: as `Healer` has it. looked: told of every
-    look.
+    allowed: whether this process acts. current: see `Healer`. healed: called with the result of each round.
     """
 
-    line: Line
-    members: Callable[[Ring], Iterable[Member]]
+    client: SupervisorClient
+    members: Callable[[Ring], Sequence[Member]]
     allowed: Callable[[], bool]
     current: Callable[[Sequence[Member]], bool]
-    looked: Callable[[Ring, HealResult], None]
+    healed: Callable[[Ring, HealResult], None]
     log: Log
 
     def __post_init__(self) -> None:
         self._queue: WorkQueue[Ring] = WorkQueue()
         self._healers: dict[Ring, Healer] = {}
         self._sizes: dict[Ring, int] = {}
-        self._workers = Shares(_OF_ONE_NAMESPACE)
+        self._workers = NamespaceLimiter(_OF_ONE_NAMESPACE)
         self._stopping = threading.Event()
-        self._lifelines = Lifelines(self.enqueue)
+        self._connections = LeaderConnections(self.enqueue)
         self._askers = ThreadPoolExecutor(_ASKERS, thread_name_prefix="ask")
-        self._asked = Shares(_ASKERS_OF_ONE_NAMESPACE)
+        self._asked = NamespaceLimiter(_ASKERS_OF_ONE_NAMESPACE)
         self._threads = [threading.Thread(target=self._work, name=f"gossip-{n}", daemon=True) for n in range(WORKERS)]
 
     def start(self) -> None:
         """Start. Nothing is asked or sent while `allowed` returns False. Call this only once."""
-        self._lifelines.start()
+        self._connections.start()
         for thread in self._threads:
             thread.start()
 
@@ -83,20 +82,20 @@ class Rounds:
         self._askers.shutdown(cancel_futures=True)
         for thread in self._threads:
             thread.join(5.0)
-        self._lifelines.stop()
+        self._connections.stop()
 
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
         self._healers, self._sizes = {}, {}
-        self._lifelines.clear()
+        self._connections.clear()
 
     def enqueue(self, ring: Ring) -> None:
-        """Look at a ring, because something has happened to it."""
+        """Heal a ring soon, because something has happened to it."""
         if ring.name:
             self._queue.add_after(ring, self._pace(ring))
 
     def _pace(self, ring: Ring) -> float:
-        return _GATHER_SECONDS + self._sizes.get(ring, 0) / _MEMBERS_A_SECOND
+        return _DEBOUNCE_SECONDS + self._sizes.get(ring, 0) / _MEMBERS_A_SECOND
 
     def _work(self) -> None:
         while (ring := self._queue.get()) is not None:
@@ -107,7 +106,7 @@ class Rounds:
                 continue
             try:
                 if self.allowed():
-                    self._look(ring)
+                    self._heal(ring)
                     self._queue.forget(ring)
                 else:  # a lease that is renewed late is back in a moment, without a new beginning
                     self._queue.retry(ring)
@@ -120,20 +119,24 @@ class Rounds:
                 worker.release()
                 self._queue.done(ring)
 
-    def _look(self, ring: Ring) -> None:
-        members = [m for m in self.members(ring) if m.injected]
+    def _heal(self, ring: Ring) -> None:
+        members = self.members(ring)
         healer, now = self._healers.get(ring), time.time()
         # If the clock was set back, the times that a healer waits for are too far away.
-        if healer is None or now < healer.looked_at:
-            healer = self._healers[ring] = Healer(self.line, self._several, self.allowed, self.current)
-        connected, cut_off = self._lifelines.take(ring)
-        look = healer.heal(members, now, cut_off=cut_off, connected=connected)
-        self.looked(ring, look)
-        self._lifelines.hold(ring, members)
+        if healer is None or now < healer.healed_at:
+            healer = self._healers[ring] = Healer(self.client, self._several, self.allowed, self.current)
+        connected, disconnected = self._connections.pop_changes(ring)
+        result = healer.heal(members, now, disconnected=disconnected, connected=connected)
+        self.healed(ring, result)
+        self._connections.update(ring, members)
         if members:
             self._sizes[ring] = len(members)
-            sweep = max(_LEADER_SWEEP_SECONDS if look.standings else _SWEEP_SECONDS, len(self._sizes) / _RINGS_A_SECOND)
-            self._queue.add_after(ring, sweep if look.again is None else max(look.again, self._pace(ring)))
+            sweep = max(
+                _LEADER_SWEEP_SECONDS if result.leadership else _SWEEP_SECONDS, len(self._sizes) / _RINGS_A_SECOND
+            )
+            self._queue.add_after(
+                ring, sweep if result.requeue_after is None else max(result.requeue_after, self._pace(ring))
+            )
         else:
             self._sizes.pop(ring, None)
             self._healers.pop(ring, None)

@@ -1,4 +1,4 @@
-"""Talk to Supervisors: questions to their HTTP gateway, and messages to their gossip port.
+"""Talk to Supervisors: probes of their HTTP gateway, and messages to their gossip port.
 
 A pod can answer anything, as slowly as it likes, so size and time are limited.
 """
@@ -12,14 +12,13 @@ import threading
 import time
 from collections.abc import Callable
 from typing import Any, TypeVar
+from weakref import WeakValueDictionary
 
 import orjson
 
 from webhook.controller.rings.gossip.message import Rumor, endpoint, frame
-from webhook.controller.rings.gossip.push import push
+from webhook.controller.rings.gossip.registry import ProbeError
 from webhook.controller.rings.gossip.reported import ReportedState, Speaker, reported_state, speaker, speaker_alone
-from webhook.controller.rings.gossip.roster import ProbeError
-from webhook.controller.rings.gossip.shares import Shares
 from webhook.controller.rings.pods import Member
 
 CONNECT_SECONDS = 1.0
@@ -38,21 +37,37 @@ _LARGE_OF_ONE_NAMESPACE = 2
 
 _CHUNK = 64 * 1024
 
+# The gossip port is a ZeroMQ PULL socket (ZMTP 3.0, mechanism NULL).
+_GREETING = b"\xff" + bytes(8) + b"\x7f" + b"\x03\x00" + b"NULL".ljust(20, b"\0") + bytes(32)
+_READY = b"\x05READY\x0bSocket-Type\x00\x00\x00\x04PUSH"
+_COMMAND, _LONG = 4, 2
+_SHORT_FRAME = 255
+
 T = TypeVar("T")
 
 
-class KeyUnknownError(Exception):
-    """The ring has a key that the controller does not know."""
+class NamespaceLimiter:
+    """Divides what all namespaces use, so that one cannot keep the others waiting. most: places for each."""
+
+    def __init__(self, most: int) -> None:
+        self._most = most
+        self._lock = threading.Lock()
+        self._of: WeakValueDictionary[str, threading.BoundedSemaphore] = WeakValueDictionary()
+
+    def of(self, namespace: str) -> threading.BoundedSemaphore:
+        """Return the places of a namespace. Keep the result while you have one: unused ones are forgotten."""
+        with self._lock:
+            return self._of.setdefault(namespace, threading.BoundedSemaphore(self._most))
 
 
-class Network:
-    """A `Line`. key: a pod's ring key, None for none; raises KeyUnknownError. count: gets each probe's result."""
+class HttpGossipClient:
+    """A `SupervisorClient`. key: returns a pod's ring key, None if it is unknown. count: gets each probe's result."""
 
     def __init__(self, key: Callable[[Member], bytes | None], count: Callable[[object], None] = lambda _: None) -> None:
         self._key = key
         self._count = count
         self._large = threading.BoundedSemaphore(_LARGE_ANSWERS)
-        self._shares = Shares(_LARGE_OF_ONE_NAMESPACE)
+        self._shares = NamespaceLimiter(_LARGE_OF_ONE_NAMESPACE)
         self._decoding = threading.Lock()  # decoded, a large answer takes ten times its memory: one at a time
         # Its certificate is for the clients of the service, by names that the controller does not know.
         self._tls = ssl._create_unverified_context()  # noqa: S323, SLF001
@@ -68,10 +83,11 @@ class Network:
         return answer
 
     def send(self, pod: Member, rumor: Rumor) -> ProbeError | None:
-        try:
-            push(endpoint(pod.address), frame(rumor, self._key(pod)), timeout=CONNECT_SECONDS)
-        except KeyUnknownError:
+        key = self._key(pod)
+        if pod.keyed and key is None:
             return ProbeError.KEY
+        try:
+            push(endpoint(pod.address), frame(rumor, key), timeout=CONNECT_SECONDS)
         except OSError:
             return ProbeError.UNREACHABLE
         return None
@@ -127,3 +143,55 @@ class Network:
                     raise ValueError("no ring is so large")
                 connection.settimeout(left)
         return found
+
+
+def push(address: tuple[str, int], frame: bytes, *, timeout: float) -> None:
+    """Deliver a frame. Raises OSError when it is not accepted; a Supervisor never says what it made of one.
+
+    timeout: seconds for the connection, and again for all that follows: a pod could answer without an end.
+    """
+    with connect(address, timeout=timeout) as connection:
+        until = time.monotonic() + timeout
+        connection.sendall(_part(0, frame))
+        connection.shutdown(socket.SHUT_WR)
+        while _receive(connection, 4096, until):  # it closes once it has read everything
+            pass
+
+
+def connect(address: tuple[str, int], *, timeout: float) -> socket.socket:
+    """Return a connection over which frames can be sent. Raises OSError if the peer takes none."""
+    connection = socket.create_connection(address, timeout=timeout)
+    try:
+        until = time.monotonic() + timeout
+        connection.sendall(_GREETING + _part(_COMMAND, _READY))
+        if not _read(connection, len(_GREETING), until).startswith(_GREETING[:1]):
+            raise ConnectionError("no ZeroMQ socket")
+        _, size = _read(connection, 2, until)  # of its READY: less than 256 bytes
+        _read(connection, size, until)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+def _receive(connection: socket.socket, most: int, until: float) -> bytes:
+    left = until - time.monotonic()
+    if left <= 0:
+        raise TimeoutError
+    connection.settimeout(left)
+    return connection.recv(most)
+
+
+def _read(connection: socket.socket, size: int, until: float) -> bytes:
+    found = b""
+    while len(found) < size:
+        if not (more := _receive(connection, size - len(found), until)):
+            raise ConnectionError("no ZeroMQ socket, or it does not take this one")
+        found += more
+    return found
+
+
+def _part(flags: int, body: bytes) -> bytes:
+    if len(body) <= _SHORT_FRAME:
+        return bytes((flags, len(body))) + body
+    return bytes((flags | _LONG,)) + len(body).to_bytes(8) + body

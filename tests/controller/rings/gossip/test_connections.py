@@ -1,0 +1,83 @@
+"""Connections that show the end of a leader at once."""
+
+from __future__ import annotations
+
+import contextlib
+import queue
+import socket
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from unittest.mock import patch
+
+import pytest
+
+from tests.controller.rings.gossip.supervisors import pod
+from tests.controller.rings.members import RING
+from webhook.annotations.rings import Ring
+from webhook.controller.rings.gossip.connections import LeaderConnections
+from webhook.controller.rings.leaders import LEADS
+from webhook.controller.rings.pods import Member
+
+SECONDS = 60.0
+READY = b"\x04\x1a\x05READY\x0bSocket-Type\x00\x00\x00\x04PULL"
+
+
+class Bench:
+    """Four leaders behind one gossip port, and a controller that may open four files."""
+
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        self.stack, self.ended = stack, queue.Queue[Ring]()
+        self.listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        self.listener.settimeout(SECONDS)
+        self.leaders = [pod(n, mark=LEADS, address=f"127.0.0.1:{self.listener.getsockname()[1]}") for n in range(4)]
+        with patch("resource.getrlimit", return_value=(4, 4096)):
+            self.connections = LeaderConnections(self.ended.put)
+        self.connections.start()
+        stack.callback(self.connections.stop)
+
+    def update(self, *pods: Member, accept: int = 0) -> list[socket.socket]:
+        """Return the Supervisors' ends of so many new connections."""
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(self.connections.update, RING, pods)
+            return [self._greet() for _ in range(accept)]
+
+    def _greet(self) -> socket.socket:
+        connection = self.stack.enter_context(self.listener.accept()[0])
+        connection.settimeout(SECONDS)
+        connection.sendall(b"\xff" + bytes(63) + READY)
+        return connection
+
+
+@pytest.fixture
+def bench() -> Iterator[Bench]:
+    with contextlib.ExitStack() as stack:
+        yield Bench(stack)
+
+
+def test_end_of_a_leader_is_noticed_at_once_also_while_its_pod_is_deleted(bench: Bench) -> None:
+    leader, other = bench.leaders[0], replace(bench.leaders[1], mark="")
+    [supervisor] = bench.update(leader, other, accept=1)
+    bench.update(replace(leader, mark="", gone=True), other)
+    assert (bench.connections.pop_changes(RING), bench.ended.empty()) == (({leader.uid}, set()), True)
+    supervisor.close()
+    assert bench.ended.get(timeout=SECONDS) == RING
+    assert [bench.connections.pop_changes(RING) for _ in range(2)] == [(set(), {leader.uid}), (set(), set())]
+
+
+def test_former_leader_and_unreachable_leader_have_no_connection(bench: Bench) -> None:
+    [supervisor] = bench.update(bench.leaders[0], accept=1)
+    bench.listener.close()
+    bench.connections.update(RING, [replace(bench.leaders[0], mark=""), bench.leaders[1]])
+    while supervisor.recv(4096):  # its greeting; then the connection is closed
+        pass
+    assert (bench.connections.pop_changes(RING), bench.ended.empty()) == ((set(), set()), True)
+
+
+def test_connections_leave_half_of_the_files_to_others(bench: Bench) -> None:
+    bench.update(*bench.leaders[:3], accept=2)
+    bench.update(*bench.leaders)
+    bench.listener.setblocking(False)
+    with pytest.raises(BlockingIOError):
+        bench.listener.accept()
+    assert len(bench.connections.pop_changes(RING)[0]) == 2

@@ -1,0 +1,92 @@
+"""Healing many rings at a time."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+from collections.abc import Iterator
+from functools import partial
+from itertools import product
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from tests.controller.rings.members import RING, member
+from webhook.annotations.rings import Ring
+from webhook.controller.rings.gossip import loop
+from webhook.controller.rings.gossip.client import NamespaceLimiter
+from webhook.controller.rings.gossip.loop import HealingLoop
+from webhook.controller.rings.gossip.registry import ProbeError
+from webhook.controller.rings.pods import Member
+from webhook.runtime.log import Log
+
+SECONDS = 30.0
+
+
+@contextlib.contextmanager
+def running(
+    identify: Any, *, pods: int = 1, allowed: Any = lambda: True
+) -> Iterator[tuple[HealingLoop, threading.Event]]:
+    """Heal rings of so many pods. The event is set when our ring has been healed."""
+    healed = threading.Event()
+    healing = HealingLoop(
+        Mock(identify=identify),
+        lambda ring: [member(n, namespace=ring.namespace, ring=ring) for n in range(pods)],
+        allowed=allowed,
+        current=lambda _: True,
+        healed=lambda ring, _: healed.set() if ring == RING else None,
+        log=Log("error"),
+    )
+    healing.start()
+    try:
+        yield healing, healed
+    finally:
+        healed.set()
+        healing.stop()
+
+
+@pytest.mark.parametrize(
+    ("namespaces", "rings", "pods", "waiting"), [(60, 1, 4, 200), (1, 2 * loop.WORKERS, 1, 16), (1, 1, 300, 64)]
+)
+def test_ring_is_healed_while_the_probes_of_other_namespaces_hang(
+    namespaces: int, rings: int, pods: int, waiting: int
+) -> None:
+    probes = threading.Semaphore(0)
+
+    def identify(pod: Member) -> ProbeError:
+        if pod.namespace != RING.namespace:
+            probes.release()
+            healed.wait()
+        return ProbeError.UNREACHABLE
+
+    with running(identify, pods=pods) as (healing, healed):
+        for namespace, ring in product(range(namespaces), range(rings)):
+            healing.enqueue(Ring(f"slow-{namespace}", f"ring-{ring}"))
+        assert all(probes.acquire(timeout=SECONDS) for _ in range(waiting))
+        healing.enqueue(RING)
+        assert healed.wait(SECONDS)
+
+
+def test_ring_is_healed_after_a_late_renewal_of_the_lease() -> None:
+    """Leadership does not begin again, so nothing else queues the ring."""
+    with running(lambda _: ProbeError.CLOSED, allowed=partial(next, iter([False]), True)) as (healing, healed):
+        healing.enqueue(RING)
+        assert healed.wait(SECONDS)
+
+
+def test_supervisor_that_starts_is_probed_again_though_the_clock_was_set_back(monkeypatch: pytest.MonkeyPatch) -> None:
+    probes = threading.Semaphore(0)
+    monkeypatch.setattr(loop, "time", Mock(time=partial(next, iter([member(0).running_since]), 0.0)))
+    with running(lambda _: probes.release() or ProbeError.CLOSED) as (healing, _):
+        healing.enqueue(RING)
+        assert all(probes.acquire(timeout=SECONDS) for _ in range(2))
+
+
+def test_namespaces_that_use_nothing_are_forgotten() -> None:
+    """They come and go for months."""
+    shares = NamespaceLimiter(1)
+    for number in range(100):
+        with shares.of(f"review-{number}"):
+            pass
+    assert len(shares._of) == 0

@@ -1,0 +1,134 @@
+"""The real controller with an API server in memory. Tests call it instead of its threads."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from tests.controller.rings.members import RING
+from tests.kube.conftest import KeptLog
+from webhook.annotations.rings import Ring
+from webhook.controller.process import Context
+from webhook.controller.rings import service
+from webhook.controller.rings.controller import Controller
+from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.rings.pods import Member
+from webhook.controller.rings.reconcile import Outcome
+from webhook.controller.settings import ControllerSettings
+from webhook.kube.client import ApiError
+from webhook.kube.queue import WorkQueue
+
+Object = dict[str, Any]
+
+
+class Api:
+    """objects: by resource, then by "namespace/name". refusals: the error for calls that contain a text.
+
+    calls: such as "create secrets shop/key". patches: the pod's name and the operations, of those that have succeeded.
+    """
+
+    def __init__(self) -> None:
+        self.objects: dict[str, dict[str, Object]] = defaultdict(dict)
+        self.refusals: dict[str, ApiError] = {}
+        self.calls: list[str] = []
+        self.patches: list[tuple[str, list[Object]]] = []
+
+    def _call(self, verb: str, path: str, name: str = "") -> tuple[dict[str, Object], str]:
+        namespace, resource, name, *_ = *path.split("/")[4:], name
+        self.calls.append(call := f"{verb} {resource} {namespace}/{name}")
+        for text, error in self.refusals.items():
+            if text in call:
+                raise error
+        return self.objects[resource], f"{namespace}/{name}"
+
+    def get(self, path: str) -> Object:
+        objects, key = self._call("get", path)
+        if key not in objects:
+            raise ApiError(404, "NotFound", key)
+        return objects[key]
+
+    def list(self, path: str, *, fields: str, **_: bool) -> Iterator[tuple[Any, str]]:
+        objects, key = self._call("list", path, fields.removeprefix("metadata.name="))
+        yield [objects[key]] if key in objects else [], ""
+
+    def create(self, path: str, body: Object, *, dry_run: bool = False, **_: str) -> Object:
+        objects, key = self._call("probe" if dry_run else "create", path, body["metadata"]["name"])
+        if key in objects:
+            raise ApiError(409, "AlreadyExists", key)
+        if not dry_run:
+            objects[key] = body = body | {"metadata": body["metadata"] | {"uid": "1"}}
+        return body
+
+    def replace(self, path: str, body: Object, **_: str) -> Object:
+        objects, key = self._call("replace", path)
+        objects[key] = body
+        return body
+
+    def delete(self, path: str, *, uid: str) -> None:
+        objects, key = self._call("delete", path)
+        assert objects.pop(key)["metadata"]["uid"] == uid
+
+    def patch(self, path: str, operations: Any, **_: str) -> Object:
+        """Only a pod that is among the objects has a version to compare."""
+        objects, key = self._call("patch", path)
+        tested = [o["value"] for o in operations if o["path"] == "/metadata/resourceVersion"]
+        if key in objects and tested not in ([], [objects[key]["metadata"]["resourceVersion"]]):
+            raise ApiError(422, "Invalid", key)
+        self.patches.append((key.partition("/")[2], operations))
+        return {}
+
+    def add_service(self, ring: Ring, annotations: dict[str, str] | None = None) -> Object:
+        made = self.objects["services"][f"{ring.namespace}/{ring.service}"] = service.desired(ring)
+        made["metadata"] |= {"uid": "1", "annotations": annotations or {}}
+        return made
+
+    def annotation(self, ring: Ring, name: str) -> str | None:
+        return self.objects["services"][f"{ring.namespace}/{ring.service}"]["metadata"]["annotations"].get(name)
+
+
+class Event(NamedTuple):
+    about: str
+    kind: str
+    reason: str
+    note: str
+
+
+class Harness:
+    """A controller that leads. api: that of an earlier one, or a client. settings: see ControllerSettings."""
+
+    def __init__(self, api: Any = None, **settings: Any) -> None:
+        self.api, self.leading = api or Api(), True
+        self.events: list[Event] = []
+        self.metrics, self.log = ControllerMetrics(), KeptLog()
+        made = ControllerSettings(shared_rings="shared.infra", **settings)
+        context = Context(
+            self.api, made, "habitat-webhook", lambda: self.leading, "one", self.metrics.exposition, self.log
+        )
+        self.controller = Controller(context, self.metrics)
+        self.controller._queue = self.queue = WorkQueue(clock=time.monotonic)
+        self.controller._events.event = lambda about, *rest: self.events.append(Event(about["kind"], *rest))
+        self.controller._acting.set()
+        self.parts = self.controller._reconciler
+
+    def watch(self, *pods: Member, ring: Ring = RING) -> None:
+        """Have the watches show these pods of a ring and no others, and the Services as they are now."""
+        for old in self.controller._index.members(ring):
+            if old.uid not in {pod.uid for pod in pods}:
+                self.controller._pod(old, None)
+        for pod in pods:
+            self.controller._pod(None, pod)
+        self.parts.services.store = {k: v for k, v in self.api.objects["services"].items() if service.is_ours(v)}
+
+    def reconcile(self, *pods: Member, ring: Ring = RING) -> Outcome:
+        ring = self.controller._index.ring_of(pods[0]) if pods else ring
+        self.watch(*pods, ring=ring)
+        return self.parts.reconcile(ring)
+
+    def metric(self, name: str, **labels: str) -> float | None:
+        return self.metrics.exposition.registry.get_sample_value(f"habitat_webhook_{name}", labels)
+
+    def on_service(self) -> list[Event]:
+        """Return the Events on Services, except those about their creation."""
+        return [event for event in self.events if event.about == "Service" and event.reason != "RingFormed"]

@@ -1,0 +1,161 @@
+"""What the Supervisors of a ring report becomes a text on its Service, Events and metrics."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import zip_longest
+from typing import Any
+
+import pytest
+
+from tests.controller.rings.gossip.supervisors import GROUP, pod, reported
+from tests.controller.rings.harness import Harness
+from tests.controller.rings.members import NOW, RING, member
+from tests.supervisor.running.clock import Clock
+from webhook.annotations.rings import Ring
+from webhook.controller.rings import service
+from webhook.controller.rings.gossip.findings import findings
+from webhook.controller.rings.gossip.healer import HealResult
+from webhook.controller.rings.gossip.message import Health
+from webhook.controller.rings.gossip.registry import ProbeError
+from webhook.controller.rings.gossip.repairs import LiveSupervisor
+from webhook.controller.rings.gossip.view import Names, View, from_text, to_text
+from webhook.controller.rings.pods import Member
+
+PODS = [pod(n, managed=False) for n in range(1, 6)]
+STRANGER = member(9, namespace="bank", ring=Ring("bank", "default"))
+WHOLE = reported(1, 2, 3, 4, 5, leader=1)
+SPLIT = reported(1, 2, 3, dead=dict.fromkeys((4, 5), Health.CONFIRMED), leader=1)
+LOST, LAST = Names(2, ("web-4", "web-5")), Names(1, ("web-5",))
+
+
+def observe(harness: Harness, *reports: Any, pods: Sequence[Member] = PODS, failed: Any = None) -> View | None:
+    """Return the state after a round in which the first pods have reported. failed: the ProbeError by pod number."""
+    ring, failed = pods[0].ring, {pod(n).uid: why for n, why in (failed or {}).items()}
+    answering = zip_longest([p for p in pods if p.uid not in failed], reports)
+    supervisors = [LiveSupervisor(p, f"id{int(p.uid[1:])}", reported=state) for p, state in answering]
+    harness.watch(*pods, ring=ring)
+    harness.controller._healed(ring, HealResult(supervisors, unreachable=failed))
+    return from_text(harness.parts.states.state(ring) or "")
+
+
+@pytest.mark.parametrize(
+    ("reports", "expected"),
+    [
+        ([reported(2, 3, 4, 5, leader=1)], View(5, {GROUP: "web-1"})),  # a Supervisor need not list itself
+        ([SPLIT, None, None, reported(4, 5, leader=1)], View(3, {GROUP: "web-1"}, lost=LOST)),
+        ([reported(1, leader=1), SPLIT], View(3, {GROUP: "web-1"}, lost=LOST)),
+        ([reported(1, 2, 3, 4, leader=1)], View(4, {GROUP: "web-1"}, unmet=LAST)),
+        ([WHOLE, reported(1, 2, 3, 4, 5)], View(5, {GROUP: ""})),
+        ([WHOLE, reported(1, 2, 3, 4, 5, leader=2)], View(5, {GROUP: ""})),
+    ],
+)
+def test_state_is_that_of_the_largest_part_whatever_the_order_of_pods(
+    harness: Harness, reports: Any, expected: View
+) -> None:
+    assert observe(harness, *reports) == expected
+    assert observe(Harness(), *(reports + [None] * 5)[4::-1], pods=PODS[::-1]) == expected
+
+
+def test_state_gives_a_pod_time_to_join_and_to_answer(harness: Harness, clock: Clock) -> None:
+    pods, without = [*PODS[:4], pod(5, running_since=NOW, ready=False)], reported(1, 2, 3, 4, leader=1)
+    for age, unmet, silent in ((5, Names(), {}), (11, LAST, {}), (31, LAST, {ProbeError.CLOSED: LAST})):
+        clock.now = NOW + age
+        assert observe(harness, without, pods=pods).unmet == unmet
+        assert observe(harness, without, pods=pods, failed={5: ProbeError.CLOSED}).silent == silent
+
+
+def test_state_misses_an_unreachable_pod_only_if_no_member_has_its_address(harness: Harness) -> None:
+    for state, unmet in ((WHOLE, Names()), (reported(1, 2, 3, 4), LAST)):
+        seen = observe(harness, state, failed={5: ProbeError.TOKEN})
+        assert (seen.unmet, seen.silent) == (unmet, {ProbeError.TOKEN: LAST})
+
+
+def test_state_of_a_single_pod_is_known_once_it_answers_and_until_it_ends(harness: Harness) -> None:
+    assert observe(harness, pods=[pod(5, running_since=NOW, ready=False)], failed={5: ProbeError.CLOSED}) is None
+    assert observe(harness, pods=PODS[4:]) == View(1)
+    assert observe(harness, pods=PODS[3:], failed={5: ProbeError.UNREACHABLE}).members == 0
+    assert observe(harness, pods=[pod(5, keyed=True)]) == View(1, silent={ProbeError.KEY: LAST})
+    assert harness.metric("silent_rings", reason="key") == 1
+    harness.watch()
+    harness.controller._healed(RING, HealResult())
+    assert harness.parts.states.state(RING) is None
+
+
+def test_split_is_counted_once_and_ends_when_the_ring_stays_whole(harness: Harness, clock: Clock) -> None:
+    """Members that are introduced across a broken network count as alive until they have missed some pings."""
+    harness.api.add_service(RING)
+    for state in (SPLIT, WHOLE, SPLIT, None, WHOLE, WHOLE):
+        assert observe(harness, state).lost == LOST
+        clock.now += 10
+    assert (harness.metric("ring_splits_total"), harness.metric("split_rings"), harness.events) == (1, 1, [])
+    assert observe(harness, WHOLE).whole
+    assert (harness.metric("ring_heal_seconds_sum"), harness.metric("split_rings")) == (40, 0)
+    [event] = harness.on_service()
+    assert event[2:] == ("RingHealed", f"The ring {RING} was split, and is whole again after 40 seconds.")
+
+
+def test_state_asks_for_a_reconciliation_only_when_it_changes(harness: Harness) -> None:
+    result = HealResult([LiveSupervisor(PODS[0], "id1", reported=WHOLE)])
+    assert [harness.parts.states.observed(RING, PODS, result) for _ in range(3)] == [True, False, False]
+
+
+@pytest.mark.parametrize("victim", [{"uid": "u77"}, {"keyed": True}], ids=["another id", "a ring key"])
+def test_state_does_not_show_whose_address_an_invented_member_has(harness: Harness, victim: Any) -> None:
+    state = reported(1, 2, 3, 4, 5, 9, leader=9)
+    before = observe(harness, state)
+    observe(harness, pods=[replace(STRANGER, **victim)])
+    assert (observe(harness, state), harness.metric("merged_rings")) == (before, 0)
+
+
+def test_member_is_outside_unless_it_is_a_supervisor_of_another_ring(harness: Harness) -> None:
+    observe(harness, pods=[STRANGER])
+    seen = observe(harness, reported(1, 2, 3, 4, 5, 8, 9, leader=9))
+    assert (seen.merged, seen.outside) == (Names(1, ("10.0.0.9",)), Names(1, ("10.0.0.8",)))
+    assert (seen.leaders, harness.metric("merged_rings")) == ({GROUP: "10.0.0.9"}, 1)
+
+
+def publish(harness: Harness, clock: Clock, *states: tuple[float, View]) -> list[float | None]:
+    """Reconcile after each delay with its state, and return the seconds until the next write is due."""
+    due = []
+    for seconds, seen in states:
+        clock.now += seconds
+        harness.parts.states.state = lambda _, seen=seen: to_text(seen)
+        due.append(harness.reconcile(member(1)).again)
+    return due
+
+
+def test_state_is_written_once_it_has_differed_for_five_seconds(harness: Harness, clock: Clock) -> None:
+    harness.api.add_service(RING)
+    assert publish(harness, clock, (0, View(2)), (2, View(3)), (3, View(3)), (10, View(3))) == [5, 3, None, None]
+    assert publish(harness, clock, (10, View(2)), (4, View(3)), (4, View(2))) == [5, None, 5]
+    harness.reconcile()
+    assert publish(harness, clock, (3, View(2))) == [5], "the ring was empty for a moment"
+    assert harness.api.annotation(RING, service.RING_STATE) == to_text(View(3))
+    assert sum("replace" in call for call in harness.api.calls) == 1
+
+
+@pytest.mark.parametrize(
+    ("seen", "events"),
+    [
+        (View(silent={ProbeError.TOKEN: LAST}), [("Normal", "GatewayGuarded")]),
+        (View(silent={ProbeError.UNREACHABLE: LAST}), [("Warning", "ControllerBlocked")]),
+        (View(2, {GROUP: ""}, lost=LAST), []),
+    ],
+)
+def test_state_causes_one_event_unless_the_controller_repairs_it(
+    harness: Harness, clock: Clock, seen: View, events: Any
+) -> None:
+    harness.api.add_service(RING)
+    publish(harness, clock, *[(10, seen)] * 2, *[(10, replace(seen, members=9))] * 2)
+    assert [event[1:3] for event in harness.on_service()] == events
+    assert all(next(findings(RING, seen)).advice in event.note for event in harness.events)
+
+
+def test_state_is_removed_if_gossip_is_off(clock: Clock) -> None:
+    harness = Harness(gossip="none")
+    harness.api.add_service(RING, {service.RING_STATE: to_text(View(3))})
+    clock.now += harness.reconcile(member(1)).again
+    harness.reconcile(member(1))
+    assert harness.api.annotation(RING, service.RING_STATE) is None

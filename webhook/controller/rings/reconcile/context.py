@@ -1,0 +1,52 @@
+"""What the parts of the reconciler share, and the checks that all their writes go through."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import TypeVar
+
+from webhook.controller.rings.index import Index
+from webhook.controller.rings.metrics import ControllerMetrics, Kind, Result
+from webhook.controller.rings.pods import Member
+from webhook.controller.settings import ControllerSettings
+from webhook.kube.client import ApiError, Client
+from webhook.kube.election import NotLeadingError
+from webhook.kube.events import EventType, Recorder
+from webhook.runtime.log import Log
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class RingContext:
+    """namespace: the controller's own. allowed: whether this process may write now."""
+
+    client: Client
+    settings: ControllerSettings
+    namespace: str
+    index: Index
+    allowed: Callable[[], bool]
+    metrics: ControllerMetrics
+    events: Recorder
+    log: Log
+
+    def check_leading(self) -> None:
+        if not self.allowed():
+            raise NotLeadingError
+
+    def write(self, kind: Kind, call: Callable[[], T], result_of: Callable[[ApiError], Result]) -> T:
+        """Make a write if this process leads, and count it. Raises ApiError, NotLeadingError."""
+        self.check_leading()
+        try:
+            answer = call()
+        except ApiError as error:
+            self.metrics.writes[kind, result_of(error)].inc()
+            raise
+        self.metrics.writes[kind, "ok"].inc()
+        return answer
+
+    def event_on_owners(self, pods: Iterable[Member], kind: EventType, reason: str, note: str) -> None:
+        owners = {(m.namespace, m.owner) for m in pods}
+        for namespace, owner in sorted(owners, key=lambda pair: (pair[0], pair[1].kind, pair[1].name)):
+            self.events.event(owner.reference(namespace), kind, reason, note)
