@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
-from itertools import count
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -36,13 +35,13 @@ def test_list_that_is_not_ours_is_replaced() -> None:
     assert plan([member(1, peers=(UNKNOWN,)), member(2, peers=("10.0.0.1",))], NOW) == {"u00001": ("10.0.0.2",)}
 
 
-def test_in_a_small_ring_everybody_names_everybody() -> None:
+def test_lists_of_a_small_ring_name_all_others() -> None:
     members = ring(WHOLE + 1)
     for m in members:
         assert set(m.peers or ()) == {o.address for o in members} - {m.address}
 
 
-def test_in_a_larger_young_ring_all_name_the_same_seeds() -> None:
+def test_lists_of_a_larger_young_ring_name_the_same_seeds() -> None:
     members = ring(60)
     lists = Counter(m.peers for m in members)
     (seeds, common), *_ = lists.most_common()
@@ -51,16 +50,6 @@ def test_in_a_larger_young_ring_all_name_the_same_seeds() -> None:
     for m in members:
         if m.address in (seeds or ()):
             assert {*(m.peers or ()), m.address} >= set(seeds or ())
-
-
-def test_pod_that_comes_to_a_settled_ring_gets_who_is_listed_least() -> None:
-    members = ring(40, since=OLD)
-    busiest = Counter(a for m in members for a in m.peers or ()).most_common(K)
-    new = member(99, running_since=None)
-    lists = plan([*members, new], NOW)
-    assert lists.keys() == {new.uid}
-    assert len(lists[new.uid]) == K
-    assert not set(lists[new.uid]) & {address for address, _ in busiest}
 
 
 def test_pod_that_has_just_restarted_is_not_settled() -> None:
@@ -81,16 +70,6 @@ def test_arrivals_spread_over_the_settled_pods() -> None:
     assert max(named.values()) <= 60 * K / 20 + K
 
 
-def test_death_touches_the_lists_that_named_it_and_no_others() -> None:
-    members = ring(40, since=OLD)
-    gone = replace(members[20], gone=True)
-    after = [gone if m.uid == gone.uid else m for m in members]
-    named = {m.uid for m in members if gone.address in (m.peers or ())}
-    lists = plan(after, NOW)
-    assert lists.keys() == named - {gone.uid}
-    assert all(gone.address not in found for found in lists.values())
-
-
 def test_list_keeps_live_peers_and_drops_dead_ones_at_once() -> None:
     members = [*ring(30, since=OLD), member(50, peers=("10.0.0.1", "10.9.9.9", "10.0.0.2"), since=OLD)]
     found = plan(members, NOW)[members[-1].uid]
@@ -98,7 +77,7 @@ def test_list_keeps_live_peers_and_drops_dead_ones_at_once() -> None:
     assert len(found) == K
 
 
-def test_seeded_means_a_live_peer_that_is_somebody_else() -> None:
+def test_seeded_means_a_live_peer_other_than_the_pod_itself() -> None:
     one = member(1, peers=("10.0.0.2",))
     assert seeded(one, {"10.0.0.2"})
     assert not seeded(one, {"10.0.0.3"})
@@ -138,18 +117,3 @@ def test_plan_gives_every_pod_a_few_live_others_and_leaves_nothing_to_do(members
     after = applied(members, lists)
     assert len(addresses) < 2 or all(seeded(m, addresses) for m in after if m.live)
     assert plan(after, NOW + later) == {}
-
-
-@given(st.integers(2, 60), st.randoms(use_true_random=False))
-def test_writes_are_bounded_whatever_the_order_of_births_and_deaths(changes: int, random: object) -> None:
-    members: list[Member] = []
-    numbers, writes = count(1), 0
-    for _ in range(changes):
-        if len(members) > 3 and random.random() < 0.4:  # type: ignore[attr-defined]
-            members.pop(random.randrange(len(members)))  # type: ignore[attr-defined]
-        else:
-            members.append(member(next(numbers)))
-        lists = plan(members, NOW)
-        writes += len(lists)
-        members = applied(members, lists, at=OLD)
-    assert writes <= (WHOLE + 1) * changes

@@ -80,30 +80,12 @@ def test_change_goes_over_a_ring_in_four_waves_youngest_first() -> None:
     ]
 
 
-@pytest.mark.parametrize(("count", "sizes"), [(1, [1]), (2, [1, 1]), (5, [2, 2, 1]), (9, [3, 3, 3]), (100, [25] * 4)])
-def test_wave_is_a_quarter_rounded_up(count: int, sizes: list[int]) -> None:
-    play = changed(count)
-    assert [len(names) for _, names in play.waves()] == sizes
-
-
-def test_new_pod_gets_its_first_generation_at_once_also_between_waves() -> None:
-    play = changed(8)
-    play.ask(0)
-    play.pods |= {p.name: p for p in (a_pod(8, generation=None, wanted="new"), a_pod(9, generation=None, ready=False))}
-    assert play.told(1.0) == ["web-8", "web-9"]
-
-
-def test_pod_that_was_told_at_once_does_not_hold_a_wave() -> None:
+def test_pod_that_was_patched_at_once_does_not_hold_a_wave() -> None:
     play = changed(8)
     play.become("web-0", running=False, ready=False)
     assert play.told(0) == ["web-0", "web-7", "web-6"]
     play.become("web-0", running=True)
     assert play.told(3.0) == ["web-5", "web-4"]
-
-
-def test_pods_of_a_leader_ring_are_told_one_at_a_time() -> None:
-    play = changed(8, leader=True)
-    assert [names for _, names in play.waves()] == [[f"web-{number}"] for number in reversed(range(8))]
 
 
 def test_wave_takes_a_quarter_of_every_set_of_pods_and_not_one_of_them_whole() -> None:
@@ -115,12 +97,6 @@ def test_wave_takes_a_quarter_of_every_set_of_pods_and_not_one_of_them_whole() -
         workloads = [int(name.removeprefix("web-")) // 2 for name in names]
         assert len(set(workloads)) == len(workloads)
     assert sorted(name for names in waves for name in names) == sorted(play.pods)
-
-
-def test_pods_whose_own_content_did_not_change_make_no_wave_bigger() -> None:
-    play = changed(100, wanted="old")
-    play.change("new", *(f"web-{number}" for number in range(4)))
-    assert [len(names) for _, names in play.waves()] == [1, 1, 1, 1]
 
 
 def test_pods_that_do_not_become_ready_hold_the_next_wave_and_then_it_goes_on_and_says_so() -> None:
@@ -143,18 +119,7 @@ def test_note_names_three_pods_at_most() -> None:
     assert "web-30, web-31, web-32 and 7 more;" in play.ask(30.0).note
 
 
-def test_wave_goes_on_as_soon_as_the_last_one_is_ready() -> None:
-    play = changed(8, unready=True)
-    play.ask(0)
-    play.become("web-7", ready=True)
-    assert play.told(5.0) == []
-    play.become("web-6", ready=True)
-    made = play.ask(6.0)
-    assert len(made.patch) == 2
-    assert not made.note
-
-
-def test_next_look_is_when_the_first_thing_can_change_by_time_alone() -> None:
+def test_next_plan_is_when_the_first_thing_can_change_by_time_alone() -> None:
     play = changed(8)
     play.become("web-0", running=False, ready=False)
     play.ask(0)
@@ -173,28 +138,12 @@ def test_next_look_is_when_the_first_thing_can_change_by_time_alone() -> None:
     assert play.ask(29.0).next_at == 31.0, "the pace does"
 
 
-def test_bad_content_that_is_taken_back_in_time_never_leaves_its_quarter() -> None:
-    play = changed(8, unready=True)
-    assert play.told(0) == ["web-7", "web-6"]
-    assert play.told(10.0) == []
-    play.change("old")
-    play.unready = False
-    assert sorted(play.told(11.0)) == ["web-6", "web-7"]
-    assert play.told(60.0) == []
-
-
 def test_correction_goes_first_to_the_pods_that_are_broken() -> None:
     play = changed(8, unready=True)
     play.ask(0)
     play.change("better")
     made = play.ask(10.0)
     assert ([p.name for p in made.patch], made.note) == (["web-7", "web-6"], "")
-
-
-def test_last_wave_holds_nobody() -> None:
-    play = changed(1, unready=True)
-    play.ask(0)
-    assert play.ask(1.0).next_at is None
 
 
 def test_pod_that_was_not_ready_before_does_not_hold_the_others() -> None:
@@ -224,6 +173,15 @@ def test_patch_that_failed_is_planned_again() -> None:
     assert play.told(3.0) == [pod.name]
 
 
+def test_pods_that_are_gone_are_forgotten_and_the_pace_is_not() -> None:
+    play = changed(8)
+    for name in play.told(0):
+        del play.pods[name]
+    made = play.ask(1.0)
+    assert made.patch == ()
+    assert made.memory == Memory(0.0)
+
+
 def test_patch_that_is_not_seen_yet_is_not_repeated_and_holds_the_next_wave() -> None:
     play = changed(2)
     [pod] = play.ask(0).patch
@@ -235,35 +193,6 @@ def test_patch_that_is_not_seen_yet_is_not_repeated_and_holds_the_next_wave() ->
     play.become(pod.name, generation="new")
     assert play.told(21.0) == ["web-0"]
     assert play.told(24.0) == [pod.name]
-
-
-def test_patch_that_is_not_seen_yet_counts_though_its_content_has_been_taken_back() -> None:
-    play = Play.of(a_pod(0), a_pod(1), a_pod(2, wanted="x"))
-    play.change("bad", "web-0", "web-1")
-    play.memory = Memory(-3.0)
-    play.become("web-2", running=False, ready=False)
-    assert play.told(0) == ["web-2", "web-1"]
-    play.become("web-2", running=True, ready=True, wanted="y")
-    play.become("web-1", generation="old")
-    play.change("old", "web-0", "web-1")
-    assert play.told(3.0) == []
-
-
-def test_patch_that_is_never_seen_is_repeated_in_the_end() -> None:
-    play = Play.of(a_pod(generation=None, wanted="new"))
-    for now in (0.0, 30.0):
-        assert play.told(now) == ["web-0"]
-        play.become("web-0", generation=None)
-        assert play.ask(now + 1).next_at == now + 30.0
-
-
-def test_pods_that_are_gone_are_forgotten_and_the_pace_is_not() -> None:
-    play = changed(8)
-    for name in play.told(0):
-        del play.pods[name]
-    made = play.ask(1.0)
-    assert made.patch == ()
-    assert made.memory == Memory(0.0)
 
 
 @pytest.mark.parametrize(

@@ -172,7 +172,7 @@ def test_large_answers_in_memory_are_limited_until_they_are_decoded(monkeypatch:
     more_than_buffers_hold = b" " * 32_000_000
 
     def second(connection: socket.socket) -> None:
-        http(200, more_than_buffers_hold)(connection)
+        http(404, more_than_buffers_hold)(connection)
         received.set()
 
     with answering(http(200, b"[" + b" " * 100_000 + b"]")) as one, answering(second) as other:

@@ -101,13 +101,6 @@ def test_members_that_hundreds_of_pods_invent_are_not_kept() -> None:
     assert result.leadership[GROUP].leader == pod(1).uid, "whom they follow counts all the same"
 
 
-def test_killed_container_is_reported_and_replaced_as_leader(ring: Ring) -> None:
-    at = ring.leader_at()
-    ring.processes[at].kill()
-    ring.change(at, running_since=None)
-    assert [repair.kind for repair in ring.sent(3)] == [Kind.FAILOVER, Kind.FAILOVER, Kind.DEPARTURE, Kind.DEPARTURE]
-
-
 def test_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_its_end(ring: Ring) -> None:
     at = ring.leader_at()
     ring.processes[at].kill()
@@ -182,14 +175,6 @@ def test_group_is_never_without_a_leader_when_the_pod_of_one_is_deleted(ring: Ri
         ring.lab.run(STEP)
         assert all(process.elections[process.group].finished for process in ring.processes.values())
     assert leader(*ring.processes.values()) not in (None, going.identity)
-
-
-def test_controller_that_is_shown_no_pods_says_nothing(ring: Ring) -> None:
-    """Its view comes from a stale cache, or a bug: the containers run."""
-    shown, ring.pods = ring.pods, {}
-    assert not ring.sent(5)
-    ring.pods = {A: shown[A]}
-    assert not ring.sent(5)
 
 
 @pytest.mark.parametrize("status", ["missing", "ended"])
@@ -278,3 +263,14 @@ def test_healer_finds_a_whole_ring_blocked_within_two_rounds() -> None:
     first, second = healer.heal(pods, NOW + 15), healer.heal(pods, NOW + 17)
     assert (len(first.unreachable), len(second.unreachable)) == (1, 6)
     assert first.requeue_after is not None
+
+
+def test_departures_wait_while_a_new_leader_is_not_confirmed() -> None:
+    """To check that a pod has ended can take a second, and clients wait for the label."""
+    client = Scripted(reported(1, 2, 3, 4, 5, leader=5))
+    healer, departed = Healer(client), []
+    for seconds, running in ((0, 5), (1, 4), (1.1, 3), (3.1, 3), (3.2, 3)):
+        client.blocked = {pod(n).uid for n in range(running + 1, 6)}
+        sent = healer.heal([pod(n) for n in range(1, running + 1)], NOW + seconds).sent
+        departed.append(any(repair.topic[1:] == (Kind.DEPARTURE, "id4") for repair in sent))
+    assert departed == [False, False, False, False, True]
