@@ -11,22 +11,11 @@ from webhook.runtime.settings import SettingError
 
 
 def test_leaf_is_for_the_service_in_its_namespace_and_for_what_else_is_named() -> None:
-    settings = ControllerSettings(
-        service="hooks", cluster_domain="k8s.example", tls_names="127.0.0.1, webhook.example.com ,"
-    )
+    settings = ControllerSettings(service="hooks", cluster_domain="k8s.example", tls_names="127.0.0.1, a.example ,")
     settings.validate()
     policy = settings.certificate_policy("habitat")
-    assert list(policy.names) == [
-        "hooks.habitat.svc",
-        "hooks.habitat.svc.k8s.example",
-        "127.0.0.1",
-        "webhook.example.com",
-    ]
-    assert (policy.authority, policy.leaf, policy.settle) == (
-        timedelta(days=365),
-        timedelta(days=30),
-        timedelta(seconds=60),
-    )
+    assert list(policy.names) == ["hooks.habitat.svc", "hooks.habitat.svc.k8s.example", "127.0.0.1", "a.example"]
+    assert (policy.authority, policy.leaf, policy.settle) == (timedelta(365), timedelta(30), timedelta(seconds=60))
 
 
 @pytest.mark.parametrize(

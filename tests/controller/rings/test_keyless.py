@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import io
 import threading
-from typing import Any, cast
+from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -13,7 +14,6 @@ from tests.controlplane.client import wait_for
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import service
 from webhook.controller.rings.keyless import KeylessRings, runs_without_key
-from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
 from webhook.objects import keyless
 from webhook.runtime.log import Log
@@ -55,40 +55,29 @@ def test_list_always_fits_into_a_config_map() -> None:
     assert len(str(keyless.data(rings))) < 1024 * 1024
 
 
-class Api:
-    """An API server with the ConfigMap alone. errors: what it answers first."""
-
-    def __init__(self, *errors: ApiError) -> None:
-        self.errors = [*errors]
-        self.written: list[frozenset[str] | None] = []
-
-    def patch(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        assert path == "/api/v1/namespaces/habitat-webhook/configmaps/keyless"
-        if self.errors:
-            raise self.errors.pop(0)
-        self.written.append(keyless.read(body))
-        return body
-
-
 @pytest.mark.parametrize("errors", [[], [ApiError(404, "NotFound", "no"), ApiError(500, "", "no")]])
 def test_list_is_written_when_leadership_begins_and_when_it_changes(errors: list[ApiError]) -> None:
     """Also an empty one: new webhook pods wait for it."""
-    api, leading = Api(*errors), threading.Event()
+    api, leading = Mock(), threading.Event()
+    api.patch.side_effect = [*errors, {}, {}]
     said = io.BytesIO()
-    made = KeylessRings(
-        cast("Client", api), "habitat-webhook", "keyless", check=60, allowed=leading.is_set, log=Log("info", said)
-    )
+    made = KeylessRings(api, "home", "keyless", check=60, allowed=leading.is_set, log=Log("info", said))
+
+    def written() -> list[frozenset[str] | None]:
+        return [keyless.read(call.args[1]) for call in api.patch.call_args_list[len(errors) :]]
+
     thread = threading.Thread(target=made.run)
     thread.start()
     try:
         made.put(RING, listed=True)
         leading.set()
         made.begin([])
-        wait_for("the list", lambda: api.written == [frozenset()])
+        wait_for("the list", lambda: written() == [frozenset()])
         made.put(RING, listed=False)
         made.put(RING, listed=True)
-        wait_for("the list", lambda: api.written == [frozenset(), {"shared.infra"}])
+        wait_for("the list", lambda: written() == [frozenset(), {"shared.infra"}])
     finally:
         made.stop()
         thread.join()
+    assert api.patch.call_args.args[0] == "/api/v1/namespaces/home/configmaps/keyless"
     assert (b"upgrade the installation" in said.getvalue()) == bool(errors)

@@ -71,9 +71,8 @@ class Controller:
         home, allowed = context.namespace, self._allowed
         shared = RingContext(client, settings, home, self._index, allowed, metrics, self._events, log)
         self._reconciler = Reconciler(shared, services, versions, self._heal)
-        self._keyless = KeylessRings(
-            client, home, settings.keyless_rings, check=settings.key_check, allowed=allowed, log=log
-        )
+        name, check = settings.keyless_rings, settings.key_check
+        self._keyless = KeylessRings(client, home, name, check=check, allowed=allowed, log=log)
         self._healing = HealingLoop(
             HttpGossipClient(self._reconciler.keys.material, metrics.probed),
             self._index.members,

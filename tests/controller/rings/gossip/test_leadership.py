@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from tests.controller.rings.gossip.supervisors import GROUP, pod, reported, supervisor
+from tests.controller.rings.gossip.supervisors import pod, reported, supervisor
 from tests.controller.rings.members import NOW
 from webhook.controller.rings.gossip.leadership import Leadership, determine_leadership
 from webhook.controller.rings.gossip.repairs import LiveSupervisor
@@ -12,23 +12,16 @@ from webhook.controller.rings.gossip.repairs import LiveSupervisor
 ONE, TWO, OPEN = reported(1, 2, 3, leader=1), reported(1, 2, 3, leader=2), reported(1, 2, 3)
 
 
-def judged(*supervisors: LiveSupervisor, marked: int = 0, size: int = 3, handing_over: bool = False) -> Leadership:
+def judged(*supervisors: LiveSupervisor, marked: int = 0, size: int = 3, yields: bool = False) -> Leadership:
     pods = [pod(n, mark="true" if n == marked else "") for n in range(1, size + 1)]
-    by_uid = {p.uid: p for p in pods}
-    supervisors = tuple(replace(s, pod=by_uid[s.pod.uid]) for s in supervisors)
-    return dict(determine_leadership(supervisors, pods, NOW, handing_over=[GROUP] if handing_over else []))[GROUP]
+    return determine_leadership(supervisors, pods, NOW, (), yields=yields)
 
 
-def test_leader_is_who_says_so_with_most_of_the_group() -> None:
+def test_pod_leads_if_it_says_so_and_most_of_its_group_agree() -> None:
     assert judged(supervisor(1, ONE), supervisor(2, ONE), supervisor(3)).leader == pod(1).uid
-
-
-def test_pod_does_not_lead_by_the_reports_of_others_alone() -> None:
     assert judged(supervisor(1), supervisor(2, ONE), supervisor(3, ONE)).leader == ""
-
-
-def test_part_of_a_group_is_no_majority_though_it_agrees() -> None:
-    assert judged(supervisor(1, ONE), supervisor(2, ONE), size=5).leader == ""
+    for agreeing, size, leader in ((2, 5, ""), (64, 127, pod(1).uid), (64, 128, "")):
+        assert judged(*(supervisor(n + 1, ONE) for n in range(agreeing)), size=size).leader == leader
 
 
 def test_pod_is_refuted_by_itself_or_by_most_of_the_group() -> None:
@@ -48,9 +41,9 @@ def test_silent_leader_is_refuted_once_most_of_its_group_elect() -> None:
 def test_next_leader_waits_until_the_former_one_has_noticed() -> None:
     notices_late = (supervisor(1, ONE), supervisor(2, TWO), supervisor(3, TWO))
     assert judged(*notices_late, marked=1).leader == pod(2).uid
-    found = judged(*notices_late, marked=1, handing_over=True)
+    found = judged(*notices_late, marked=1, yields=True)
     assert (found.leader, found.refuted & {pod(1).uid}) == ("", set())
-    found = judged(supervisor(1, TWO), supervisor(2, TWO), supervisor(3, ONE), marked=1, handing_over=True)
+    found = judged(supervisor(1, TWO), supervisor(2, TWO), supervisor(3, ONE), marked=1, yields=True)
     assert (found.leader, found.refuted & {pod(1).uid}) == (pod(2).uid, {pod(1).uid})
 
 
@@ -58,9 +51,9 @@ def test_pods_that_have_just_started_or_are_being_deleted_have_no_say() -> None:
     new = {"ready": False, "running_since": NOW - 2, "unready_since": NOW - 3}
     pods = [pod(1), pod(2), *(pod(n, **new) for n in (3, 4, 5)), pod(6, gone=True), pod(7, gone=True)]
     supervisors = [replace(supervisor(p + 1, ONE if p < 2 else OPEN), pod=pods[p]) for p in range(5)]
-    assert dict(determine_leadership(supervisors, pods, NOW))[GROUP].leader == pod(1).uid
+    assert determine_leadership(supervisors, pods, NOW, (), yields=False).leader == pod(1).uid
     late = [replace(p, running_since=NOW - 60) if p.running_since == NOW - 2 else p for p in pods]
-    assert dict(determine_leadership(supervisors, late, NOW))[GROUP].leader == ""
+    assert determine_leadership(supervisors, late, NOW, (), yields=False).leader == ""
 
 
 def test_one_report_settles_a_group_whose_leader_has_its_label() -> None:
@@ -68,12 +61,4 @@ def test_one_report_settles_a_group_whose_leader_has_its_label() -> None:
     assert not judged(supervisor(1), supervisor(2, ONE), supervisor(3)).settled
     assert not judged(supervisor(1), supervisor(2, TWO), supervisor(3), marked=1).settled
     assert not judged(supervisor(1), supervisor(2, OPEN), supervisor(3), marked=1).settled
-
-
-def test_group_that_follows_a_dead_leader_is_not_settled() -> None:
-    assert not judged(supervisor(2, ONE), supervisor(3, ONE)).settled
-
-
-def test_half_of_a_very_large_group_elects_nobody() -> None:
-    assert judged(*(supervisor(n, ONE) for n in range(1, 65)), size=127).leader == pod(1).uid
-    assert judged(*(supervisor(n, ONE) for n in range(1, 65)), size=128).leader == ""
+    assert not judged(supervisor(2, ONE), supervisor(3, ONE)).settled, "they follow a dead leader"

@@ -154,10 +154,8 @@ class Installation:
 
     def scale(self, namespace: str, name: str, replicas: int) -> None:
         path = f"/apis/apps/v1/namespaces/{namespace}/deployments/{name}/scale"
-        _, found = self.cluster.request("GET", path)
-        found["spec"]["replicas"] = replicas
-        del found["metadata"]["resourceVersion"]  # its status is written all the time
-        status, answer = self.cluster.request("PUT", path, found)
+        body = {"metadata": {"name": name, "namespace": namespace}, "spec": {"replicas": replicas}}
+        status, answer = self.cluster.request("PUT", path, body)
         assert status == 200, answer
 
 

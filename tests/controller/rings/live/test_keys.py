@@ -67,10 +67,6 @@ def states(rings: Installation, namespace: str) -> set[str]:
 def run(rings: Installation, namespace: str) -> None:
     """Lets held pods run, and waits until all do."""
     rings.cluster.kubectl("annotate", "pods", "--all", f"--namespace={namespace}", f"{HOLD}-")
-    running(rings, namespace)
-
-
-def running(rings: Installation, namespace: str) -> None:
     rings.wait("all pods to run", lambda: states(rings, namespace) == {"running"}, seconds=30)
 
 
@@ -102,7 +98,7 @@ def test_deleted_key_comes_back_unless_the_master_key_is_lost(
     """The next controller makes another master key, but a running ring keeps its key."""
     make(rings, namespace, 2)
     found = made(rings, namespace)
-    running(rings, namespace)
+    run(rings, namespace)
     delete_key(rings, namespace)
     assert made(rings, namespace)["data"] == found["data"]
     found, known = secret(rings, namespace), ring_keys.read(found).revision

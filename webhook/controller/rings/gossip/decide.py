@@ -3,17 +3,17 @@
 Kubernetes knows which pods are alive. Supervisors that have lost each other do not find out by themselves
 (docs/notes/supervisor.md#gossip). There are three kinds of messages:
 
-1. **Introductions.** One Supervisor, the *core*, is told of every live one that it does not know or takes for dead. It
+1. **Introductions.** One Supervisor, the *core*, learns of every live one that it does not know or takes for dead. It
    contacts that one, and both learn what the other knows. This joins new pods, and repairs a split. A pod of a leader
    group is introduced to the leader of its group, so that it does not start an election of its own. It hears of the
    leader first: if it heard who leads before it knows this member, it would take it for dead, and have all elect again.
-   The only pod of a ring is introduced to itself and told that it leads, because a Supervisor without members waits for
+   The only pod of a ring is introduced to itself and named leader, because a Supervisor without members waits for
    a quorum.
 2. **Elections** that do not end, or whose leader is gone: see elections.py.
-3. **Departures.** The others are told of members whose container has ended: the Supervisor at the pod's address now has
+3. **Departures.** The others learn of members whose container has ended: the Supervisor at the pod's address now has
    another id, or the pod is gone. At most half of a ring is reported within a minute, because a ring that loses too
    many members at once falls apart for good. Those whose address has a new Supervisor do not count, because they have
-   certainly ended. A single pod is told of all, because there is nothing to fall apart.
+   certainly ended. A single pod learns of all, because there is nothing to fall apart.
 """
 
 from __future__ import annotations
@@ -45,17 +45,17 @@ def decide(
     departed: the members that were reported so within the last minute. relieved: see `planned_successor`. led: by
     service group, the member that led last. now: seconds since the epoch.
     """
-    believed = {i: known for s in supervisors if s.reported for i, known in s.reported.members.items()}
+    listed = {i: known for s in supervisors if s.reported for i, known in s.reported.members.items()}
     live, addresses = {s.identity for s in supervisors}, {s.pod.address for s in supervisors}
-    replaced = {i for i, known in believed.items() if known.address in addresses} - live
-    gone = replaced | ({i for i, known in believed.items() if known.address in places.ended} - live)
-    terminating = {i for i, known in believed.items() if known.address in places.terminating}
+    replaced = {i for i, known in listed.items() if known.address in addresses} - live
+    gone = replaced | ({i for i, known in listed.items() if known.address in places.ended} - live)
+    terminating = {i for i, known in listed.items() if known.address in places.terminating}
     elected = list(elections(supervisors, gone, terminating, places, relieved, led, now))
-    # A leader's departure opens an election among those that follow it, so all have to be told of the next one first.
-    told = {m.to.identity for m in elected if not m.grace_period}
-    followed = set() if told == live else {m.replaces for m in elected if not m.grace_period}
+    # A leader's departure opens an election among those that follow it, so all have to learn of the next one first.
+    notified = {m.to.identity for m in elected if not m.grace_period}
+    followed = set() if notified == live else {m.replaces for m in elected if not m.grace_period}
     certain = gone if places.one_pod else replaced
-    departures = _departures(supervisors, believed, gone - followed, certain, set(departed) - replaced)
+    departures = _departures(supervisors, listed, gone - followed, certain, set(departed) - replaced)
     return [*_introductions(supervisors), *_bootstrap_single_pod(supervisors, places), *elected, *departures]
 
 
@@ -89,7 +89,7 @@ def _introductions(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
                     supervisor.reported.members.get(leader.identity) if supervisor.reported else None,
                 )
             yield _introduction(leader or core, supervisor, known)
-        # The core may have been told of it while no message reached it, and it does not call the core by itself.
+        # The core may have learned of it while no message reached it, and it does not call the core by itself.
         held = supervisor.reported and supervisor.reported.members.get(core.identity)
         if held and not held.lives:
             yield _introduction(supervisor, core, held)
@@ -112,12 +112,12 @@ def _introduction(to: LiveSupervisor, about: LiveSupervisor, known: Known | None
 
 def _departures(
     supervisors: Sequence[LiveSupervisor],
-    believed: Mapping[str, Known],
+    listed: Mapping[str, Known],
     gone: set[str],
     certain: set[str],
     departed: set[str],
 ) -> Iterator[Repair]:
-    """Tell every Supervisor that was asked, because elections wait for it, and rumors take seconds to spread.
+    """Notify every Supervisor that was probed, because elections wait for it, and rumors take seconds to spread.
 
     Omit one that knows the member at another address, because no container is known to have ended there.
     """
@@ -125,7 +125,7 @@ def _departures(
         members = supervisor.reported.members if supervisor.reported else {}
         staying = {identity: known for identity, known in members.items() if known.health != Health.DEPARTED}
         most = len(staying.keys() | departed | {supervisor.identity}) // 2
-        found = {i for i in staying.keys() & gone if staying[i].address == believed[i].address}
+        found = {i for i in staying.keys() & gone if staying[i].address == listed[i].address}
         for identity in sorted(found)[:_DEPARTURES]:
             if identity in certain or identity in departed or len(departed) < most:
                 departed |= {identity} - certain

@@ -1,6 +1,6 @@
 """Decide who leads each group, if its members do not agree by themselves (docs/notes/supervisor.md#gossip).
 
-A member that hangs in an election, or has another result than the others, is told their result in its own term. If no
+A member that hangs in an election, or has another result than the others, gets their result in its own term. If no
 member has a result, the live member with the most votes leads. If the container of a leader has ended, or its pod is
 being deleted, a ready member leads without an election, also where one has begun. A leader that is being deleted still
 works, so the group is never without one. Nodes are not watched: to know of a drain a moment earlier would take the
@@ -50,7 +50,7 @@ def elections(
     lost = gone | terminating
     for group, of_group in sorted(by_group(supervisors).items()):
         members = {s.identity: s for s in of_group}
-        said = [(s, e) for s in members.values() if s.reported and (e := s.reported.elections.get(group))]
+        said = [(s, e) for s in members.values() if (e := s.election)]
         leader = _chosen(members, (e for _, e in said if e.finished))
         # A leader without a quorum steps down. Those that it cannot reach follow it until they take it for dead.
         cut_off = {s.identity for s, e in said if not e.finished and not _quorum(s, gone, places)}

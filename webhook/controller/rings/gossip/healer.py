@@ -31,7 +31,7 @@ from webhook.controller.rings.gossip.repairs import (
     by_group,
 )
 from webhook.controller.rings.gossip.reported import ReportedState, Speaker
-from webhook.controller.rings.pods import Member
+from webhook.controller.rings.pods import Member, groups
 
 ASKED_AT_ONCE = 8
 """How many Supervisors are asked in one round while something is wrong. The others follow in later rounds."""
@@ -54,7 +54,7 @@ _PROMPT_ROUNDS = 8
 """From one round to the next while a group waits for its leader; after that many, later each time."""
 
 _MOST_SECONDS = 5.0
-"""Between two looks at a ring that stays split: the network may be whole again at any time."""
+"""Between two rounds of a ring that stays split: the network may be whole again at any time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,17 +146,10 @@ class Healer:
             if self._appointed:  # to check that a pod is gone can take a second
                 wanted = [m for m in wanted if m.kind is not Kind.DEPARTURE]
             sent, failed = self._send(self._history.due(wanted, now)[:_SENT_AT_ONCE], members, now)
-            self._schedule(
-                len(supervisors), len(asked), wrong=bool(wanted or lost) or self._leaders_differ(supervisors)
-            )
-            heard, supervisors = self._votes.with_cached_votes(supervisors, now), whole
-            found = dict(determine_leadership(heard, members, now, ended=dead, handing_over=self._appointed))
-            crashed = self._crashed_leaders(members)
-            found = {group: replace(known, ended=crashed) for group, known in found.items()}
-            terminating = [m for m in members if m.gone and m.uid in connected and m.service in self._appointed]
-            found |= {
-                group: replace(found[group], leader="") for group in self._still_led(terminating) if group in found
-            }
+            wrong = bool(wanted or lost) or self._leaders_differ(supervisors)
+            self._schedule(len(supervisors), len(asked), wrong=wrong)
+            found = self._leadership(supervisors, members, now, dead, connected)
+            supervisors = whole
         self._await_leaders(found, now, fresh=ended or answered or bool(sent))
         return HealResult(supervisors, sent, self._registry.unreachable | failed, found, self._requeue_after(now))
 
@@ -209,9 +202,9 @@ class Healer:
     def _electors(self, supervisors: Sequence[LiveSupervisor], now: float) -> list[LiveSupervisor]:
         """Choose most members of each group whose leader is not certain, and those that may lead it."""
         found: list[LiveSupervisor] = []
-        groups = by_group(supervisors)
+        members = by_group(supervisors)
         for group in self._unsettled:
-            of_group = groups.get(group, [])
+            of_group = members.get(group, [])
             electors = electorate((s.pod for s in of_group), now)
             leader = self._leaders.get(group)
             known = {s.identity for s in of_group if s.pod.mark or s.identity == leader}
@@ -222,17 +215,24 @@ class Healer:
                 break
         return found
 
-    def _still_led(self, terminating: Sequence[Member]) -> Iterator[str]:
-        """Yield the groups whose former leader has not noticed yet that another one leads, and may take writes.
-
-        leaving: pods that are being deleted.
-        """
+    def _leadership(
+        self, probed: list[LiveSupervisor], pods: list[Member], now: float, dead: set[str], connected: Collection[str]
+    ) -> dict[str, Leadership]:
+        """Determine the leader of each group. There is none while a terminating one still leads and may take writes."""
+        self._led_in = {m.uid: self._led_in[m.uid] for m in pods if m.uid in self._led_in and not m.gone}
+        crashed = frozenset(uid for uid, former in self._led_in.items() if self._registry.has_ended(former))
+        found, members = {}, groups(pods)
+        for group, those in by_group(self._votes.with_cached_votes(probed, now)).items():
+            known = determine_leadership(those, members.get(group, ()), now, dead, yields=group in self._appointed)
+            found[group] = replace(known, ended=crashed)
+        terminating = [m for m in pods if m.gone and m.uid in connected and m.service in self._appointed]
         answers = self._registry.fetch_states(terminating)
         for pod in terminating:
             answer = answers[pod.uid]
             election = answer.elections.get(pod.service) if isinstance(answer, ReportedState) else None
-            if election and election.leader == self._appointed[pod.service].replaces:
-                yield pod.service
+            if election and election.leader == self._appointed[pod.service].replaces and pod.service in found:
+                found[pod.service] = replace(found[pod.service], leader="")
+        return found
 
     def _probe(
         self, supervisors: Sequence[LiveSupervisor], pods: Sequence[Member], now: float
@@ -250,29 +250,25 @@ class Healer:
     ) -> set[str]:
         """Return the pods of leaders that refuse connections now: their Supervisor has ended."""
         for group, members in by_group(supervisors).items():
-            said = [e.leader for s in members if s.reported and (e := s.reported.elections.get(group)) and e.leader]
-            if said:
+            if said := [s.follows for s in members if s.follows]:
                 [(self._led[group], _)] = Counter(said).most_common(1)
         led = set(self._led.values())
         leaders = {s.pod.uid: LiveSupervisor(s.pod, s.identity) for s in supervisors if s.identity in led}
         self._led_in |= leaders
         # A leader that seems to have stepped down may be another Supervisor, after a restart that is not reported yet.
-        self._registry.verify([s for s in supervisors if s.identity in led and _denies_leading(s)], now)
+        self._registry.verify(
+            [s for s in supervisors if s.identity in led and s.reported and s.follows != s.identity], now
+        )
         dead = [s.pod for uid, s in leaders.items() if lost.get(uid) is ProbeError.CLOSED]
         for pod in dead:
             self._containers.refuse(pod, now)
         return {pod.uid for pod in dead}
 
-    def _crashed_leaders(self, members: Iterable[Member]) -> frozenset[str]:
-        """Return the pods in which the Supervisor that led has ended. Another one may run there already."""
-        self._led_in = {m.uid: self._led_in[m.uid] for m in members if m.uid in self._led_in and not m.gone}
-        return frozenset(uid for uid, former in self._led_in.items() if self._registry.has_ended(former))
-
     def _leaders_differ(self, supervisors: Sequence[LiveSupervisor]) -> bool:
         """Return whether one follows another leader than the one that was asked before: a calm round asks only one."""
-        groups = by_group(supervisors)
+        present = by_group(supervisors)
         said = [s.reported.elections for s in supervisors if s.reported]
-        leaders = {group: held[group].leader for held in said for group in groups if group in held}
+        leaders = {group: held[group].leader for held in said for group in present if group in held}
         before, self._leaders = self._leaders, leaders
         return any(before.get(group, leader) != leader for group, leader in leaders.items())
 
@@ -350,11 +346,6 @@ class Healer:
         if isinstance(answer, ProbeError) and self._containers.is_held(message.rumor.at):
             return answer in (ProbeError.CLOSED, ProbeError.UNREACHABLE)
         return not _still_runs(message.rumor.member, pod, answer)
-
-
-def _denies_leading(supervisor: LiveSupervisor) -> bool:
-    election = supervisor.reported and supervisor.reported.elections.get(supervisor.pod.service)
-    return supervisor.reported is not None and not (election and election.leader == supervisor.identity)
 
 
 def _still_runs(identity: str, pod: Member, answer: Speaker | ProbeError) -> bool:

@@ -11,12 +11,12 @@ new one is not the leader here, though most of the group may say so: both would 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from webhook.controller.rings.gossip.repairs import LiveSupervisor, by_group
+from webhook.controller.rings.gossip.repairs import LiveSupervisor
 from webhook.controller.rings.gossip.reported import ReportedState
-from webhook.controller.rings.pods import Member, groups
+from webhook.controller.rings.pods import Member
 
 MOST_ASKED = 64
 """Members of one group in one round. They are a majority of up to 127: see `VoteCache`."""
@@ -58,40 +58,20 @@ def _joins(pod: Member, now: float) -> bool:
 
 
 def determine_leadership(
-    supervisors: Sequence[LiveSupervisor],
-    pods: Iterable[Member],
-    now: float,
-    *,
-    ended: Collection[str] = (),
-    handing_over: Collection[str] = (),
-) -> Iterator[tuple[str, Leadership]]:
-    """Yield what is known of each group with a Supervisor that answers.
-
-    pods: of the ring. now: see `electorate`. ended: pods whose Supervisor has ended. handing_over: groups whose leader
-    was named just now.
-    """
-    members = groups(pods)
-    for group, those in by_group(supervisors).items():
-        yield group, _leadership(group, those, members.get(group, ()), now, ended, yields=group in handing_over)
-
-
-def _leadership(
-    group: str,
-    supervisors: Collection[LiveSupervisor],
-    pods: Collection[Member],
-    now: float,
-    ended: Collection[str],
-    *,
-    yields: bool,
+    supervisors: Sequence[LiveSupervisor], pods: Sequence[Member], now: float, ended: Collection[str], *, yields: bool
 ) -> Leadership:
+    """Return what is known of one group.
+
+    ended: pods whose Supervisor has ended. yields: its leader was named just now. now: see `electorate`.
+    """
     electors = electorate(pods, now)
-    said = [(s, e.leader if (e := s.reported.elections.get(group)) else None) for s in supervisors if s.reported]
+    said = [(s, s.follows) for s in supervisors if s.reported]
     counted = [leader for s, leader in said if s.pod.uid in electors]
     needed, votes = len(electors) // 2 + 1, Counter(counted)
     refuted = {s.pod.uid for s, leader in said if leader != s.identity} | set(ended)
     leading = {s.pod.uid for s, leader in said if leader == s.identity}
     votes_for = {s.pod.uid: votes[s.identity] for s in supervisors}
-    # The member id of a silent pod is not known, so each vote for an unknown member may be for this pod.
+    # The member id of an unreachable pod is not known, so each vote for an unknown member may be for this pod.
     unknown = len(counted) - votes[None] - sum(votes_for.values())
     outvoted = {pod.uid for pod in pods if len(counted) - votes_for.get(pod.uid, unknown) >= needed}
     refuted |= outvoted - leading if yields else outvoted

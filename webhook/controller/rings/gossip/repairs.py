@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from webhook.controller.rings.gossip.message import ElectionRumor, Rumor
-from webhook.controller.rings.gossip.reported import ReportedState
+from webhook.controller.rings.gossip.reported import Election, ReportedState
 from webhook.controller.rings.pods import Member
 
 SETTLE_SECONDS = 2.5
@@ -40,6 +40,16 @@ class LiveSupervisor:
     identity: str
     chooses: bool = False
     reported: ReportedState | None = None
+
+    @property
+    def election(self) -> Election | None:
+        """What it has reported of the election in its own group."""
+        return self.reported.elections.get(self.pod.service) if self.reported else None
+
+    @property
+    def follows(self) -> str | None:
+        """The member that leads according to its report."""
+        return election.leader if (election := self.election) else None
 
 
 @dataclass(frozen=True, slots=True)
