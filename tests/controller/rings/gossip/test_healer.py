@@ -148,20 +148,16 @@ def test_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> Non
     assert leads_after_a_while(ring, third) != third
 
 
-def test_leader_whose_pod_is_deleted_leads_until_it_has_noticed(ring: Ring) -> None:
-    at = ring.leader_at()
-    going = ring.pods[at] = replace(ring.pods[at], gone=True)
-    ring.heal()
-    for _ in range(40):
-        ring.lab.run(STEP)
-        result = ring.heal(connected={going.uid})
-        (known,) = result.leadership.values()
-        _, shown = ring.processes[at].shown
-        if known.leader:
-            break
-        assert not result.sent
-    assert known.leader
-    assert shown[ring.processes[at].group].leader != ring.processes[at].identity
+def test_next_leader_is_not_certain_until_the_terminating_one_has_noticed() -> None:
+    """Both would take writes."""
+    before, after = reported(1, 2, 3, leader=3), reported(1, 2, 3, leader=1)
+    client = Scripted(before)
+    healer, pods = Healer(client), [pod(1), pod(2), pod(3, gone=True)]
+    assert {repair.kind for repair in healer.heal(pods, NOW).sent} == {Kind.FAILOVER}
+    for seconds, former, expected in ((0.1, before, ""), (0.2, after, pod(1).uid)):
+        client.fetch_state = lambda there, former=former: former if there.gone else after
+        result = healer.heal(pods, NOW + seconds, connected={pod(3).uid})
+        assert (result.leadership[GROUP].leader, result.sent) == (expected, [])
 
 
 def test_group_is_never_without_a_leader_when_the_pod_of_one_is_deleted(ring: Ring) -> None:

@@ -42,30 +42,31 @@ def running(
     try:
         yield healing, healed
     finally:
-        healed.set()
         healing.stop()
 
 
 @pytest.mark.parametrize(
-    ("namespaces", "rings", "pods", "waiting"), [(60, 1, 4, 200), (1, 2 * loop.WORKERS, 1, 16), (1, 1, 300, 64)]
+    ("namespaces", "rings", "pods", "waiting"), [(60, 1, 4, 240), (1, 2 * loop.WORKERS, 1, 16), (1, 1, 300, 64)]
 )
 def test_ring_is_healed_while_the_probes_of_other_namespaces_hang(
     namespaces: int, rings: int, pods: int, waiting: int
 ) -> None:
-    probes = threading.Semaphore(0)
+    probes, over = threading.Semaphore(0), threading.Event()
 
     def identify(pod: Member) -> ProbeError:
         if pod.namespace != RING.namespace:
             probes.release()
-            healed.wait()
+            over.wait()
         return ProbeError.UNREACHABLE
 
-    with running(identify, pods=pods) as (healing, healed):
+    with running(identify, pods=pods) as (healing, healed), contextlib.ExitStack() as stack:
+        stack.callback(over.set)
         for namespace, ring in product(range(namespaces), range(rings)):
             healing.enqueue(Ring(f"slow-{namespace}", f"ring-{ring}"))
         assert all(probes.acquire(timeout=SECONDS) for _ in range(waiting))
         healing.enqueue(RING)
         assert healed.wait(SECONDS)
+        assert not probes.acquire(blocking=False), "a namespace has more than its share"
 
 
 def test_ring_is_healed_after_a_late_renewal_of_the_lease() -> None:

@@ -18,7 +18,7 @@ TEXT = st.text(st.characters(codec="ascii", categories=("L", "N")), min_size=1, 
 NUMBER = st.integers(0, 2**64 - 1)
 
 
-@pytest.mark.parametrize("key", KEYS)
+@pytest.mark.parametrize("key", KEYS, ids=["plain", "sealed"])
 @given(name=TEXT, incarnation=NUMBER, health=st.sampled_from(Health), port=st.integers(1, 65535))
 def test_supervisor_reads_who_lives(name: str, incarnation: int, health: Health, port: int, key: bytes | None) -> None:
     at = "10.1.2.3" if port == 9638 else f"10.1.2.3:{port}"
@@ -27,7 +27,7 @@ def test_supervisor_reads_who_lives(name: str, incarnation: int, health: Health,
     assert all(read(said, other) is None for other in {None, bytes(32)} - {key})
 
 
-@pytest.mark.parametrize("key", KEYS)
+@pytest.mark.parametrize("key", KEYS, ids=["plain", "sealed"])
 @given(leader=TEXT, term=NUMBER, votes=st.lists(TEXT, max_size=9).map(tuple))
 def test_supervisor_reads_who_leads(leader: str, term: int, votes: tuple[str, ...], key: bytes | None) -> None:
     said = frame(ElectionRumor(leader, "web.default@acme", term, votes), key)
