@@ -1,6 +1,6 @@
 """Decide who leads each group, if its members do not agree by themselves (docs/notes/supervisor.md#gossip).
 
-A member that hangs in an election, or has another result than the others, is told their result in its own term. If no
+A member that hangs in an election, or has another result than the others, gets their result in its own term. If no
 member has a result, the live member with the most votes leads. If the container of a leader has ended, or its pod is
 being deleted, a ready member leads without an election, also where one has begun. A leader that is being deleted still
 works, so the group is never without one. Nodes are not watched: to know of a drain a moment earlier would take the
@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from webhook.controller.rings.gossip.ends import Places
+from webhook.controller.rings.gossip.containers import PodSnapshot
 from webhook.controller.rings.gossip.message import ElectionRumor, Health
 from webhook.controller.rings.gossip.repairs import (
     CHOICE_SECONDS,
@@ -37,20 +37,20 @@ from webhook.controller.rings.pods import Member
 def elections(
     supervisors: Sequence[LiveSupervisor],
     gone: set[str],
-    leaving: set[str],
-    places: Places,
+    terminating: set[str],
+    places: PodSnapshot,
     relieved: Collection[str],
     led: Mapping[str, str],
     now: float,
 ) -> Iterator[Repair]:
-    """Tell those who follow a lost leader, hang in an election or have another result than most of their group.
+    """Yield results for members that follow a lost leader, hang in an election or have another result than most.
 
-    leaving: terminating members. relieved: see `planned_successor`. led: by group, the member that led last.
+    relieved: see `planned_successor`. led: by group, the member that led last.
     """
-    lost = gone | leaving
+    lost = gone | terminating
     for group, of_group in sorted(by_group(supervisors).items()):
         members = {s.identity: s for s in of_group}
-        said = [(s, e) for s in members.values() if s.reported and (e := s.reported.elections.get(group))]
+        said = [(s, e) for s in members.values() if (e := s.election)]
         leader = _chosen(members, (e for _, e in said if e.finished))
         # A leader without a quorum steps down. Those that it cannot reach follow it until they take it for dead.
         cut_off = {s.identity for s, e in said if not e.finished and not _quorum(s, gone, places)}
@@ -101,10 +101,10 @@ def _chosen(members: Mapping[str, LiveSupervisor], elections: Iterable[Election]
     return members[min(votes, key=lambda identity: (-votes[identity], identity))] if votes else None
 
 
-def _quorum(supervisor: LiveSupervisor, gone: set[str], places: Places) -> bool:
+def _quorum(supervisor: LiveSupervisor, gone: set[str], places: PodSnapshot) -> bool:
     """Return whether it sees most of its ring, as a Supervisor counts, and of its group, as Kubernetes lists it.
 
-    Half of a split ring gets no leader from us. The same look introduces a lone Supervisor to itself.
+    Half of a split ring gets no leader from us. The same round introduces a lone Supervisor to itself.
     """
     members = supervisor.reported.members if supervisor.reported else {}
     staying = {identity for identity, known in members.items() if known.health != Health.DEPARTED}

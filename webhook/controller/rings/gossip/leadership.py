@@ -11,21 +11,21 @@ new one is not the leader here, though most of the group may say so: both would 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from webhook.controller.rings.gossip.repairs import LiveSupervisor, by_group
+from webhook.controller.rings.gossip.repairs import LiveSupervisor
 from webhook.controller.rings.gossip.reported import ReportedState
-from webhook.controller.rings.pods import Member, groups
+from webhook.controller.rings.pods import Member
 
 MOST_ASKED = 64
-"""Members of one group in one look. They are a majority of up to 127: see `VoteCache`."""
+"""Members of one group in one round. They are a majority of up to 127: see `VoteCache`."""
 
 _REMEMBERED_SECONDS = 30.0
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class Leadership:
     """What is known of a group. Pods are named by their uid.
 
     leader: the pod that leads, "" while that is not certain. refuted: pods that do not lead. ended: pods in which the
@@ -57,41 +57,21 @@ def _joins(pod: Member, now: float) -> bool:
     return not pod.ready and now - started < _JOIN_SECONDS and (unready is None or unready <= started)
 
 
-def standings(
-    supervisors: Sequence[LiveSupervisor],
-    pods: Iterable[Member],
-    now: float,
-    *,
-    ended: Collection[str] = (),
-    handing_over: Collection[str] = (),
-) -> Iterator[tuple[str, Standing]]:
-    """Yield what is known of each group with a Supervisor that answers.
+def determine_leadership(
+    supervisors: Sequence[LiveSupervisor], pods: Sequence[Member], now: float, ended: Collection[str], *, yields: bool
+) -> Leadership:
+    """Return what is known of one group.
 
-    pods: of the ring. now: see `electorate`. ended: pods whose Supervisor has ended. handing_over: groups whose leader
-    was named just now.
+    ended: pods whose Supervisor has ended. yields: its leader was named just now. now: see `electorate`.
     """
-    members = groups(pods)
-    for group, those in by_group(supervisors).items():
-        yield group, _standing(group, those, members.get(group, ()), now, ended, yields=group in handing_over)
-
-
-def _standing(
-    group: str,
-    supervisors: Collection[LiveSupervisor],
-    pods: Collection[Member],
-    now: float,
-    ended: Collection[str],
-    *,
-    yields: bool,
-) -> Standing:
     electors = electorate(pods, now)
-    said = [(s, e.leader if (e := s.reported.elections.get(group)) else None) for s in supervisors if s.reported]
+    said = [(s, s.follows) for s in supervisors if s.reported]
     counted = [leader for s, leader in said if s.pod.uid in electors]
     needed, votes = len(electors) // 2 + 1, Counter(counted)
     refuted = {s.pod.uid for s, leader in said if leader != s.identity} | set(ended)
     leading = {s.pod.uid for s, leader in said if leader == s.identity}
     votes_for = {s.pod.uid: votes[s.identity] for s in supervisors}
-    # The member id of a silent pod is not known, so each vote for an unknown member may be for this pod.
+    # The member id of an unreachable pod is not known, so each vote for an unknown member may be for this pod.
     unknown = len(counted) - votes[None] - sum(votes_for.values())
     outvoted = {pod.uid for pod in pods if len(counted) - votes_for.get(pod.uid, unknown) >= needed}
     refuted |= outvoted - leading if yields else outvoted
@@ -100,7 +80,7 @@ def _standing(
     marked = {pod.uid for pod in pods if pod.mark} | ({leader} - {""})
     followed = {s.pod.uid for s in supervisors if s.identity in votes}
     settled = bool(marked) and (marked == {leader} or (marked == followed and None not in votes))
-    return Standing(leader, frozenset(refuted), settled=settled)
+    return Leadership(leader, frozenset(refuted), settled=settled)
 
 
 @dataclass(slots=True)
@@ -122,18 +102,11 @@ class VoteCache:
         if len(supervisors) < 2 * MOST_ASKED:
             self._said = {}
             return supervisors
-        said = {
-            identity: (at, reported)
-            for identity, (at, reported) in self._said.items()
-            if now - at < _REMEMBERED_SECONDS
-        }
-        for supervisor in supervisors:
-            if supervisor.reported:
-                others = {
-                    group: e for group, e in supervisor.reported.elections.items() if e.leader != supervisor.identity
-                }
-                said[supervisor.identity] = now, ReportedState({}, others)
-        self._said = said
+        self._said = said = {i: vote for i, vote in self._said.items() if now - vote[0] < _REMEMBERED_SECONDS}
+        for s in supervisors:
+            if s.reported:
+                others = {group: e for group, e in s.reported.elections.items() if e.leader != s.identity}
+                said[s.identity] = now, ReportedState({}, others)
         return [
-            s if s.reported or s.identity not in said else replace(s, reported=said[s.identity][1]) for s in supervisors
+            replace(s, reported=s.reported or said[s.identity][1]) if s.identity in said else s for s in supervisors
         ]
