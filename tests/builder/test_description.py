@@ -22,7 +22,13 @@ def described(**answer: Any) -> Description:
 @pytest.mark.parametrize(
     ("source", "binds"),
     [
-        ("", {}),
+        ("pkg_name=web", {}),
+        ("", None),
+        ("pkg_scaffolding=core/scaffolding-ruby", None),
+        ("pkg_binds=([a]=x)\npkg_binds[b]=y", None),
+        ("declare -A pkg_binds=([a]=x)", None),
+        ("[[ -n $DB ]] && pkg_binds=([a]=x)", None),
+        ("pkg_binds_optional[b]=y", {}),
         ("pkg_binds=()", {}),
         ("pkg_binds=([a]=port)", {"a": "port"}),
         (

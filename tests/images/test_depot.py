@@ -71,6 +71,19 @@ def test_token_is_sent_for_private_packages(depot):
     assert image(depot, HAB_AUTH_TOKEN=TOKEN).exit_code == 0
 
 
+@pytest.mark.parametrize(
+    ("status", "token", "advice"),
+    [
+        (401, "", "401 Unauthorized; it needs a personal access token in HAB_AUTH_TOKEN"),
+        (401, TOKEN, "401 Unauthorized; check the address of Builder and HAB_AUTH_TOKEN"),
+        (403, TOKEN, "403 Forbidden; if it needs a license key, add one to the profile that the token belongs to"),
+    ],
+)
+def test_download_that_needs_a_license_key_says_what_is_missing(depot, status, token, advice):
+    depot.cuts = [lambda request: request.send(status, b"")] * 1000
+    assert advice in image(depot, HAB_AUTH_TOKEN=token).stderr
+
+
 def test_forged_package_is_refused(depot, cache):
     depot.origins.package(REDIS, SERVICE, signer="chef")
     assert "is signed with chef-20160810182414, which is not a key of core" in image(depot).stderr

@@ -10,6 +10,7 @@ from typing import Any
 from urllib.parse import quote
 
 from webhook.annotations.problems import shown
+from webhook.annotations.situation import DOCS_URL
 from webhook.builder.defaults import TARGETS
 from webhook.builder.release import Package, Release, TagError
 from webhook.builder.web import Answer, NoAnswerError, Web
@@ -263,6 +264,13 @@ class Builder:
         place = answer.headers.get("Location", "")
         if answer.status in range(300, 400) and place:
             return BuilderError(f"{self.url} redirects to {shown(place)}; use the address of Builder itself")
+        # Builder restricts downloads in this way (builder-api, server/resources/pkgs.rs, `download_package`).
+        has_token, more = "Authorization" in self._headers, f"{DOCS_URL}/image-from-a-package.md#before-you-begin"
+        if answer.status == HTTPStatus.UNAUTHORIZED and not has_token:
+            return BuilderError(f"{status}; it needs a personal access token in {self._setting} ({more})")
+        if answer.status == HTTPStatus.FORBIDDEN and has_token:
+            advice = "if it needs a license key, add one to the profile that the token belongs to"
+            return BuilderError(f"{status}; {advice} ({more})")
         return BuilderError(f"{status}; check the address of Builder and {self._setting}")
 
     def location(self, *path: str) -> tuple[str, dict[str, str]]:

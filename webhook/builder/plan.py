@@ -26,9 +26,12 @@ class Plan:
         return cls(manifest.partition(_HEADING)[2])
 
     @property
-    def sources_another(self) -> bool:
-        """Whether declarations may come from another file, which Builder does not show."""
-        return bool(_SOURCES_ANOTHER.search(self.source))
+    def is_complete(self) -> bool:
+        """Whether Builder shows all declarations. It does not show those of other files, or of a scaffolding.
+
+        The one for Ruby adds a bind (habitat-sh/core-plans, scaffolding-ruby/CHANGELOG.md, 0.8.0).
+        """
+        return bool(self.source) and not _SOURCES_ANOTHER.search(self.source) and not self.has("pkg_scaffolding")
 
     def has(self, name: str) -> bool:
         """Return whether the plan sets a variable to more than ""."""
@@ -46,16 +49,16 @@ class Plan:
 
     def words(self, name: str) -> tuple[str, ...] | None:
         """Return the words of `name=(…)`, None if they are unclear, or may be declared in another file."""
-        found: list[str] = []
-        declared = False
-        for match in re.finditer(rf"^[ \t]*{name}(\+?)=\(", self.source, re.MULTILINE):
-            declared = True
+        found: list[str] | None = [] if self.is_complete else None
+        for match in re.finditer(rf"^([^#\n]*?)\b{name}(\+?=\(|\[[^]\n]{{1,100}}\]=)", self.source, re.MULTILINE):
+            if match[1].strip() or not match[2].endswith("("):  # a part of a command, or a single entry
+                return None
             try:
                 words = list(_words(self.source[match.end() :][:_LONGEST]))
             except ValueError:
                 return None
-            found = [*found, *words] if match[1] else words
-        return tuple(found) if declared or not self.sources_another else None
+            found = [*(found or ()), *words] if match[2].startswith("+") else words
+        return None if found is None else tuple(found)
 
     def entries(self, name: str) -> Mapping[str, str] | None:
         """Return the entries of `name=([key]=value …)`, None as for `words`."""

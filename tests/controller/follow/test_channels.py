@@ -14,6 +14,7 @@ from tests.builder.standin import StandIn, standin
 from tests.controller.follow.clock import Clock
 from tests.kube.server import Request, scripted
 from tests.support.tls import Files
+from webhook.annotations.situation import DOCS_URL
 from webhook.builder.client import BuilderError, NoReleaseError, Question
 from webhook.builder.release import Package, Release
 from webhook.controller.follow import schedule
@@ -160,7 +161,8 @@ def test_refused_token_is_reported_for_each_package(builder: StandIn, clock: Clo
     builder.faults += [lambda request: request.send(401, b"")] * 2
     asked = Asking(builder, clock)
     asked.ask([WEB])
-    why = f"{builder.url} answered 401 Unauthorized; check the address of Builder and follow.builderTokenSecret"
+    why = f"{builder.url} answered 401 Unauthorized; it needs a personal access token in follow.builderTokenSecret"
+    why += f" ({DOCS_URL}/image-from-a-package.md#before-you-begin)"
     assert asked.latest(WEB) == Unanswered(why)
     asked.ask([WEB, (Package("acme", "api"), "stable")], 60)
     assert len(builder.asked) == 2, "the second request is about both"
