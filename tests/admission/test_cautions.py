@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from tests.admission.workloads import CASES, LEADER, MISTAKES, SERVICE, workload
+from tests.inject.making import patched
 from tests.policy.making import policy
 from tests.support.reviews import encoded, review
-from tests.unit.making import patched
 from webhook.admission.advice import answer
 from webhook.admission.review import Answer, ReviewError, read_workload
 from webhook.annotations.situation import Situation

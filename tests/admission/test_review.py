@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod
 from tests.policy.making import text_of
 from tests.support.reviews import SERVICE, answered, encoded, pod, review
-from tests.unit.making import a_pod
 from webhook.admission.review import MOST_VALUES, Answer, ReviewError, TooMuchError, read
 from webhook.admission.situations import SituationBuilder
 from webhook.annotations.options import PREFIX

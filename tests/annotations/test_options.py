@@ -6,8 +6,8 @@ import re
 
 import pytest
 
+from tests.inject.making import a_pod, problems, with_redis
 from tests.support.annotation_sets import BAD
-from tests.unit.making import a_pod, problems, with_redis
 from webhook.annotations.options import REGISTRY, Option
 from webhook.annotations.situation import DOCS_URL
 from webhook.annotations.workload import workload_settings

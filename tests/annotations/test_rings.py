@@ -8,8 +8,8 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from tests.inject.making import a_pod, env, injected, patched, with_redis
 from tests.support.annotation_sets import BAD
-from tests.unit.making import a_pod, env, injected, patched, with_redis
 from webhook.annotations.kinds import RING
 from webhook.annotations.rings import Ring, shared_rings
 from webhook.annotations.situation import Layer, Rules

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from tests.inject.making import a_pod
 from tests.supervisor.startup import Image, Ready, Running, container_named, judge
-from tests.unit.making import a_pod
 from webhook.inject import Outcome, Pod, Reason, apply, inject
 
 IMAGE = Image(ident="core/web")

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from tests.contract.making import outcome_of, ready
+from tests.inject.making import a_pod, env, injected, mounts, problems, variable, with_redis
 from tests.support.pod_parts import HARDENED
 from tests.support.pod_security import violations
-from tests.unit.making import a_pod, env, injected, mounts, problems, variable, with_redis
 
 USERS = ("", "0:0", "1000", "42", "1000:0", "42:0", "42:42", "1000:1000")
 STORAGE = (

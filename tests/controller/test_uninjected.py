@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, patched
 from tests.policy.making import policy
 from tests.support.allocations import allocated
 from tests.support.reviews import SERVICE, pod
-from tests.unit.making import a_pod, patched
 from webhook.controller.uninjected import WebhookScope, uninjected
 
 ENABLED = {"habitat.sh/injection": "enabled"}

@@ -10,7 +10,7 @@ import pytest
 
 from tests import ROOT
 from tests.convert.cases import found
-from tests.unit.making import env
+from tests.inject.making import env
 from webhook.convert import FIELDS, Conversion, convert
 from webhook.convert.fields import Fate
 from webhook.inject import apply, inject

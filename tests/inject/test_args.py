@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.making import a_pod, injected, patched, problems, with_redis
+from tests.inject.making import a_pod, injected, patched, problems, with_redis
 from webhook.inject import Pod, inject, uninject
 
 SCRIPT = 'exec /init.sh "$@"'

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.making import a_pod, with_redis
+from tests.inject.making import a_pod, with_redis
 from webhook.annotations.situation import EngineSettings
 from webhook.inject import Situation, inject
 from webhook.inject.budget import ITEMS

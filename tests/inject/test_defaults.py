@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.unit.making import a_pod, in_shop, injected, with_redis
+from tests.inject.making import a_pod, in_shop, injected, with_redis
 from webhook.annotations.options import BY_NAME, REGISTRY, Option
 from webhook.annotations.problems import Problem
 from webhook.annotations.situation import Layer

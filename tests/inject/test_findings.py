@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.making import a_pod, injected, problems, variable, with_redis
+from tests.inject.making import a_pod, injected, problems, variable, with_redis
 from webhook.inject import Pod
 from webhook.inject.budget import ANNOTATIONS, CONTAINERS, ITEMS
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.unit.making import a_pod, env, from_secret, injected, problems, variable, with_redis
+from tests.inject.making import a_pod, env, from_secret, injected, problems, variable, with_redis
 from webhook.inject import EngineSettings, Situation
 
 

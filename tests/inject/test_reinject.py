@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, env, in_shop, injected, mounts, patched, variable, with_redis
 from tests.support.alike import alike
 from tests.support.pods import fill_in_defaults
 from tests.support.work import counted, steps
-from tests.unit.making import a_pod, env, in_shop, injected, mounts, patched, variable, with_redis
 from webhook.annotations.options import INJECTED, PEERS
 from webhook.inject import Pod, Reason, inject, uninject
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, env, in_shop, injected, patched, problems, with_redis
 from tests.policy.making import policy, under
-from tests.unit.making import a_pod, env, in_shop, injected, patched, problems, with_redis
 from webhook.inject import EngineSettings, Pod, Situation
 
 MANAGED = {"secretKeyRef": {"name": "habitat-ring-default-key", "key": "ring-key"}}

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, env, from_secret, injected, variable, with_redis
 from tests.policy.making import policy, problems, under
-from tests.unit.making import a_pod, env, from_secret, injected, variable, with_redis
 from webhook.annotations.situation import Layer, Situation
 from webhook.inject import Pod, Reason, apply, inject
 

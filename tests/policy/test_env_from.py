@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, with_redis
 from tests.policy.making import problems, under
 from tests.supervisor.startup import Image, Ready, World, judge
 from tests.supervisor.startup.expansion import environment
-from tests.unit.making import a_pod, with_redis
 from webhook.inject import Reason, apply
 
 FROM = {"envFrom": [{"configMapRef": {"name": "common"}}]}

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, with_redis
 from tests.policy.making import decided, policy, problems
 from tests.support.allocations import allocated
-from tests.unit.making import a_pod, with_redis
 from webhook.inject import Reason
 
 

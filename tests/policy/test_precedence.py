@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, with_redis
 from tests.policy.making import policy
-from tests.unit.making import a_pod, with_redis
 from webhook.annotations.situation import Layer, Situation
 from webhook.inject import Outcome, Reason, inject
 from webhook.policy.precedence import REFUSED, Level, Row, table

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from tests.inject.making import a_pod, with_redis
 from tests.policy.making import decided, policy, problems, under
-from tests.unit.making import a_pod, with_redis
 from webhook.annotations.situation import Situation
 from webhook.inject import EngineSettings, Reason, inject
 

@@ -8,9 +8,9 @@ from typing import Any
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from tests.inject.making import a_pod
 from tests.support.annotation_sets import PREFIX
 from tests.support.pods import Pod, wild_pods
-from tests.unit.making import a_pod
 from webhook.annotations.options import REGISTRY
 from webhook.inject import Reason, apply, inject, uninject
 

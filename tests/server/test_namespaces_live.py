@@ -16,6 +16,7 @@ import pytest
 from tests.controller.rings.live.installation import deployment
 from tests.controlplane.admission import ENABLED, injected
 from tests.controlplane.cluster import RunningControlPlane
+from tests.inject.making import a_pod
 from tests.server.audited import USER, Audited
 from tests.support import audit
 from tests.support.controller_rights import NAMESPACE, SERVE, SERVE_ACCOUNT, Installed, installed_as_shipped
@@ -23,7 +24,6 @@ from tests.support.inpod import InPod
 from tests.support.reviews import SERVICE, encoded, pod, review
 from tests.support.server import WebhookServer
 from tests.support.webhook_config import registration
-from tests.unit.making import a_pod
 from webhook.admission.events import POLICY_REFUSED, WARNED
 from webhook.inject import apply
 from webhook.objects import keyless

@@ -9,11 +9,11 @@ from typing import Any
 
 from tests.admission.workloads import workload
 from tests.controlplane.client import wait_for
+from tests.inject.making import a_pod, with_redis
 from tests.policy.making import text_of
 from tests.policy.test_loaded import BAD, Mounted
 from tests.support.reviews import encoded, review
 from tests.support.server import WebhookServer, repeating
-from tests.unit.making import a_pod, with_redis
 
 
 def generation(name: str) -> str:

@@ -13,7 +13,7 @@ RESULTS: dict[Result, str] = {
     "started": "The image was changed to the release in the channel.",
     "undone": "The image was changed back, because the rollout failed or the release was demoted meanwhile.",
     "noted": "Only the state was written.",
-    "conflict": "The workload was changed or deleted meanwhile. The controller looks at it again.",
+    "conflict": "The workload was changed or deleted meanwhile. The controller tries again.",
     "error": "The API server refused the write or did not answer.",
 }
 

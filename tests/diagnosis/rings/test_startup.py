@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.controller.rings.test_report import HERE, KEY, couple, finds
+from tests.diagnosis.rings.test_report import HERE, KEY, couple, finds
 from tests.support.ring_pods import NOW, a_member, injected_pod, stored
 from webhook.controller.rings.pods import member
 from webhook.diagnosis.rings import startup
