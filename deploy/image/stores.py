@@ -78,7 +78,7 @@ class Registry:
         """Return the answer with a part of the image."""
         host = self._repository.host
         try:
-            answer = self._repository.patiently(attempt)
+            answer = self._repository.with_retries(attempt)
         except RegistryError as error:
             raise RegistryError(f"{error}, or name a mirror or an archive by BASE") from None
         if answer.status == HTTPStatus.OK:

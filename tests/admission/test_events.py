@@ -31,7 +31,7 @@ def events_of(
     obj["metadata"]["ownerReferences"] = list(owners)
     asked = read(encoded(review(obj, **request)))
     sink = Recorder()
-    OwnerEvents(sink).tell(asked, answer(asked, Situation(namespace=asked.namespace)).decision)
+    OwnerEvents(sink).record(asked, answer(asked, Situation(namespace=asked.namespace)).decision)
     return sink.events
 
 

@@ -102,7 +102,7 @@ def test_no_text_of_a_forged_review_is_in_an_event(name: str, monkeypatch: pytes
         with contextlib.suppress(ReviewError):
             request = read(encoded(forged))
             situation = RULES.about(Situation(namespace=request.namespace), request.pod)
-            OwnerEvents(sink).tell(request, answer(request, situation).decision)
+            OwnerEvents(sink).record(request, answer(request, situation).decision)
     assert len(sink.events) > 100
     notes = {note for _, _, _, note in sink.events}
     assert [note for note in notes if "urgent" in note.lower() or "curl" in note.lower()] == []

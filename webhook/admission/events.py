@@ -67,7 +67,7 @@ class OwnerEvents:
     def __init__(self, sink: Sink) -> None:
         self._sink = sink
 
-    def tell(self, request: ReviewRequest, decision: Decision) -> None:
+    def record(self, request: ReviewRequest, decision: Decision) -> None:
         """Write at most one Event. Never blocks and never raises.
 
         Dry runs must have no side effects. Refused pods already get an Event, and users who create a pod directly see

@@ -16,7 +16,7 @@ from webhook.cli.answer import EXIT_STATUS, answer, output_option
 from webhook.cli.connection import connection_options, namespace_option, wait_option
 from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
-from webhook.cli.installation import connected, said
+from webhook.cli.installation import api_errors, connected
 from webhook.diagnosis.certificates import CertificateReport, as_json, as_text, examine, signer
 from webhook.diagnosis.findings import timestamp
 from webhook.kube.client import Client
@@ -110,7 +110,7 @@ class _Cluster:
         self.serving = Secret(client, namespace, tls_secret, "kubernetes.io/tls")
 
     def report(self) -> CertificateReport:
-        with said(self._client, "read the Secrets of the certificates and list webhook configurations"):
+        with api_errors(self._client, "read the Secrets of the certificates and list webhook configurations"):
             return examine(self._client, *self._names)
 
     def request(self, store: Secret, found: Stored | None) -> None:
@@ -123,7 +123,7 @@ class _Cluster:
         if not found.ours:
             raise Failure(f"{store.name} was not created by {PROGRAM}, which leaves it alone")
         annotations = {REQUESTED: timestamp(datetime.now(UTC))}
-        with said(self._client, f"patch {store.name}"):
+        with api_errors(self._client, f"patch {store.name}"):
             self._client.patch(store.path, {"metadata": {"annotations": annotations}})
 
     def wait(self, seconds: int, done: Callable[[CertificateReport], bool]) -> None:

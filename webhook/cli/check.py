@@ -11,7 +11,7 @@ import click
 from webhook.cli.answer import EXIT_STATUS, answer, output_option
 from webhook.cli.connection import connection_options, namespace_option, wait_option
 from webhook.cli.group import PROGRAM, Command
-from webhook.cli.installation import connected, said
+from webhook.cli.installation import api_errors, connected
 from webhook.diagnosis.check import before, checks
 from webhook.diagnosis.check.seen import ClusterSnapshot
 from webhook.diagnosis.findings import as_json, as_lines, has_errors, total
@@ -53,7 +53,7 @@ def check(
     """
     if pre and try_in:
         raise click.UsageError("--try-in needs an installation, so it cannot be used with --pre")
-    with connected(kubeconfig, context) as client, said(client, "check the installation"):
+    with connected(kubeconfig, context) as client, api_errors(client, "check the installation"):
         deadline = time.monotonic() + wait
         while True:
             snapshot = ClusterSnapshot(client, namespace, try_in)

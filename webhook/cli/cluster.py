@@ -16,8 +16,8 @@ from webhook.annotations.options import FOLLOWED
 from webhook.annotations.rings import Ring
 from webhook.cli.connection import connection_options, namespace_option, shared_option, together
 from webhook.cli.errors import Failure
+from webhook.cli.installation import api_errors
 from webhook.cli.installation import connected as client_connected
-from webhook.cli.installation import said
 from webhook.cli.podlogs import PodLogs
 from webhook.controller.follow.rollout import KINDS
 from webhook.controller.rings import service
@@ -188,7 +188,7 @@ class Cluster:
         where, advice = f"namespace {self.scope.namespace}", " list and watch pods and Services"
         if not self.scope.namespace:
             where, advice = "all namespaces", advice + ", or select one namespace with -n NAME"
-        return said(self.client, f"list the pods of {where}", advice)
+        return api_errors(self.client, f"list the pods of {where}", advice)
 
 
 @contextmanager

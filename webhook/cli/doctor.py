@@ -17,7 +17,7 @@ from webhook.cli.cluster import Cluster, RingOptions
 from webhook.cli.connection import connection_options, namespace_option
 from webhook.cli.errors import Failure
 from webhook.cli.group import PROGRAM, Command
-from webhook.cli.installation import Installation, connected, installation, said
+from webhook.cli.installation import Installation, api_errors, connected, installation
 from webhook.controller.rings.findings import Code
 from webhook.diagnosis.doctor.examine import Examiner, has_ready_endpoint
 from webhook.diagnosis.doctor.findings import RESTARTED
@@ -127,7 +127,7 @@ def _examined(client: Client, found: Installation, namespace: str) -> DoctorRepo
 def _namespaces(client: Client, namespace: str, report: DoctorReport) -> dict[str, Namespace]:
     """Return the namespaces that you may read, by name."""
     found: dict[str, Namespace] = {}
-    with said(client, "get namespaces"), _unless_forbidden("the labels of namespaces", report):
+    with api_errors(client, "get namespaces"), _unless_forbidden("the labels of namespaces", report):
         if not namespace:
             every = items(client, "/api/v1/namespaces", metadata_only=True)
             found = {raw["metadata"]["name"]: Namespace.of(raw) for raw in every}
@@ -139,7 +139,7 @@ def _namespaces(client: Client, namespace: str, report: DoctorReport) -> dict[st
 
 
 def _each(client: Client, resource: Resource, namespace: str, report: DoctorReport) -> Iterator[dict[str, Any]]:
-    with said(client, f"list {resource.plural}"), _unless_forbidden(resource.plural, report):
+    with api_errors(client, f"list {resource.plural}"), _unless_forbidden(resource.plural, report):
         yield from items(client, resource.collection(namespace))
 
 
@@ -158,7 +158,10 @@ def _endpoints(client: Client, entry: Entry, examiner: Examiner, report: DoctorR
     namespace, slash, name = entry.service.partition("/")
     if entry.service.startswith("https:") or not slash:
         return  # a URL may lead outside the cluster
-    with said(client, f"look at Service {entry.service}"), _unless_forbidden(f"the endpoints of {entry.name}", report):
+    with (
+        api_errors(client, f"look at Service {entry.service}"),
+        _unless_forbidden(f"the endpoints of {entry.name}", report),
+    ):
         slices = path_to("/apis/discovery.k8s.io/v1/namespaces", namespace, "endpointslices")
         if not any(map(has_ready_endpoint, items(client, slices, f"kubernetes.io/service-name={name}"))):
             path = path_to("/api/v1/namespaces", namespace, "services", name)

@@ -18,7 +18,7 @@ from webhook.cli.connection import connection_options, domain_option, namespace_
 from webhook.cli.errors import Failure
 from webhook.cli.explaintext import VERSION, as_json, as_text
 from webhook.cli.group import PROGRAM, Command
-from webhook.cli.installation import Installation, connected, installation, said
+from webhook.cli.installation import Installation, api_errors, connected, installation
 from webhook.cli.manifestoptions import FILE, policy_options, recursive_option
 from webhook.cli.transform import misshapen, readable
 from webhook.diagnosis.explain.entries import CONFIGURATION, KINDS, Entry, entries
@@ -203,7 +203,7 @@ def _namespace(
     """
     raw, labels = written, query.labels
     if client is not None:
-        with said(client, f"get namespace {name}"):
+        with api_errors(client, f"get namespace {name}"):
             stored = unless(lambda: unless(lambda: read_namespace(client, name), 404) or written, 403)
         if stored is None and labels is None:
             return None
@@ -244,7 +244,7 @@ def _written(found: Sequence[KubeObject], usual: str) -> Iterator[Subject]:
 
 
 def _named(resource: Resource, name: str, client: Client, namespace: str) -> Subject:
-    with said(client, f"get {resource.plural} of namespace {namespace}"):
+    with api_errors(client, f"get {resource.plural} of namespace {namespace}"):
         raw = unless(lambda: client.get(resource.path(namespace, name)), 404)
     if raw is None:
         raise Failure(f"namespace {namespace} has no {resource.kind} {name}; -n names another one")

@@ -64,7 +64,7 @@ def connected(kubeconfig: Path | None, context: str, advice: str = "") -> Iterat
 
 
 @contextmanager
-def said(client: Client, what: str, advice: str = "") -> Iterator[None]:
+def api_errors(client: Client, what: str, advice: str = "") -> Iterator[None]:
     """Turn an ApiError into a Failure. what: such as "list webhook configurations"."""
     try:
         yield
@@ -104,7 +104,7 @@ def installation(client: Client, try_in: str = "", *, assume: bool = False) -> I
     try_in: as in ClusterSnapshot. assume: if you may not list webhook configurations, return those of this version.
     """
     seen = ClusterSnapshot(client, "", try_in)
-    with said(client, "list webhook configurations", "; `habitat-webhook status` does not need it"):
+    with api_errors(client, "list webhook configurations", "; `habitat-webhook status` does not need it"):
         try:
             found = seen.entries
         except ApiError as error:
@@ -121,7 +121,7 @@ def installation(client: Client, try_in: str = "", *, assume: bool = False) -> I
             f"Install it: {DOCS_URL}/install.md"
         )
     around, note, exact, agrees = UNKNOWN, "", False, None
-    with said(client, "read the settings of the webhook, and create a test pod as a dry run"):
+    with api_errors(client, "read the settings of the webhook, and create a test pod as a dry run"):
         trial = seen.trial
         try:
             around = seen.settings

@@ -9,7 +9,7 @@ from pathlib import Path
 from webhook.annotations.problems import one_line
 from webhook.cli.connection import as_arguments
 from webhook.cli.explaintext import problems
-from webhook.cli.installation import connected, installation, said
+from webhook.cli.installation import api_errors, connected, installation
 from webhook.diagnosis.explain.explanation import Result, Subject, explain
 from webhook.diagnosis.explain.resources import DEPLOYMENT
 from webhook.diagnosis.reading import read_namespace
@@ -34,7 +34,7 @@ def lacking(manifest: str, namespace: str, kubeconfig: Path | None, context: str
     with connected(kubeconfig, context, "; or use --offline") as client:
         name = namespace or client.namespace
         kubectl = f"kubectl{as_arguments(kubeconfig, context)}"
-        with said(client, f"get namespace {name}", "; or use --offline"):
+        with api_errors(client, f"get namespace {name}", "; or use --offline"):
             raw = unless(lambda: read_namespace(client, name), 404)
         if raw is None:
             yield f"there is no namespace {name}: {kubectl} create namespace {name}"

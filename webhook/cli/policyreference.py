@@ -48,7 +48,7 @@ def _precedence() -> Iterator[str]:
         won = [row.weaker.title for row in rows if row.stronger is level and row.result != REFUSED]
         refused = [row.weaker.title for row in rows if row.stronger is level and row.result == REFUSED]
         text = ", ".join(won) + "".join(f"; a {title} with another value is refused" for title in refused)
-        cells.append((level.title, level.said, text))
+        cells.append((level.title, level.written_as, text))
     yield from markdown_table(("source", "written as", "overrides"), cells)
 
 
@@ -69,7 +69,7 @@ def _rows(made: Object, path: str, described: set[str]) -> Iterator[tuple[str, .
     for name, key in made.keys.items():
         needed, example = " (needed)" if key.required else "", f"`{key.example}`" if key.example else ""
         doc = markdown_cell(key.doc).replace("*", "\\*")
-        yield f"`{path}{name}`{needed}", markdown_cell(key.shape.said), doc, example
+        yield f"`{path}{name}`{needed}", markdown_cell(key.shape.title), doc, example
         if (below := _below(key.shape)) and below.name not in described:
             yield from _rows(below, f"{path}{name}{'[]' if isinstance(key.shape, Many) else ''}.", described)
 

@@ -84,7 +84,7 @@ class Repository:
 
     def has(self, digest: str) -> bool:
         """Return whether there is a blob."""
-        answer = self.patiently(partial(self.send, "HEAD", f"{self.url}/blobs/{digest}"))
+        answer = self.with_retries(partial(self.send, "HEAD", f"{self.url}/blobs/{digest}"))
         # Registries that redirect to their storage check first that the blob exists.
         if answer.status == HTTPStatus.OK or answer.status in range(300, 400):
             return True
@@ -101,19 +101,19 @@ class Repository:
 
         Where tags are immutable, such as in ECR, Harbor and Docker Hub if the user wants it, it cannot be stored again.
         """
-        answer = self.patiently(partial(self.send, "HEAD", self._manifest(tag), {"Accept": kind}))
+        answer = self.with_retries(partial(self.send, "HEAD", self._manifest(tag), {"Accept": kind}))
         return answer.status == HTTPStatus.OK and answer.headers.get("Docker-Content-Digest") == digest(manifest)
 
     def manifest(self, tag: str, kind: str, method: str = "GET") -> Answer:
         """Return an answer with a manifest, or one that there is none."""
-        answer = self.patiently(partial(self.send, method, self._manifest(tag), {"Accept": kind}))
+        answer = self.with_retries(partial(self.send, method, self._manifest(tag), {"Accept": kind}))
         if answer.status not in (HTTPStatus.OK, HTTPStatus.NOT_FOUND):
             raise self.refused(answer)
         return answer
 
     def store(self, tag: str, manifest: bytes, kind: str) -> Answer:
         """Store a manifest. tag: its name, or its digest."""
-        answer = self.patiently(partial(self.send, "PUT", self._manifest(tag), {"Content-Type": kind}, manifest))
+        answer = self.with_retries(partial(self.send, "PUT", self._manifest(tag), {"Content-Type": kind}, manifest))
         if answer.status not in _STORED:
             raise self.refused(answer)
         return answer
@@ -122,7 +122,7 @@ class Repository:
         if self.stop.is_set():
             raise StoppedError
 
-    def patiently(self, attempt: Callable[[], Answer], position: Callable[[], int] = lambda: 0) -> Answer:
+    def with_retries(self, attempt: Callable[[], Answer], position: Callable[[], int] = lambda: 0) -> Answer:
         """Repeat an attempt while the registry cannot answer. Raises RegistryError.
 
         position: how much has arrived. An attempt that sent something new is followed by the first pause.

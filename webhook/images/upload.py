@@ -48,10 +48,10 @@ def upload(repository: Repository, blob: Blob, origin: str, advance: Callable[[i
     advance: called with the number of bytes that have arrived. It is negative if they have to be sent again.
     """
     work = _Upload(repository, blob, origin, advance)
-    answer = repository.patiently(work.attempt, lambda: work.offset)
+    answer = repository.with_retries(work.attempt, lambda: work.offset)
     while answer.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and work.length > _LEAST_REQUEST:
         repository.most = max(work.length // 4, _LEAST_REQUEST)
-        answer = repository.patiently(work.attempt, lambda: work.offset)
+        answer = repository.with_retries(work.attempt, lambda: work.offset)
     if answer.status not in _STORED:
         raise repository.refused(answer)
     return work.mounted

@@ -88,7 +88,7 @@ class Suite:
 
 @dataclass(frozen=True, slots=True)
 class _Anything:
-    said: str = "an object of Kubernetes"
+    title: str = "an object of Kubernetes"
     schema: Mapping[str, Any] = field(default_factory=lambda: {"type": "object"})
 
     def read(self, node: Node, report: Mistakes) -> Any:

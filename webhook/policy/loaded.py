@@ -31,7 +31,7 @@ class LoadedPolicy:
         self._missing = ""
         self._reading: threading.Thread | None = None
 
-    def look(self) -> None:
+    def reload(self) -> None:
         """Read the file if it has changed. This takes a stat call; a changed file is read in another thread."""
         if self._reading is not None and self._reading.is_alive():
             return

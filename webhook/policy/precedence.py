@@ -25,7 +25,7 @@ class Level(Enum):
         return self.value[0]
 
     @property
-    def said(self) -> str:
+    def written_as(self) -> str:
         return self.value[1]
 
 

@@ -62,7 +62,7 @@ class Shape(Protocol):
     """One kind of node."""
 
     @property
-    def said(self) -> str:
+    def title(self) -> str:
         """Return what it is, such as "a text"."""
 
     @property
@@ -105,7 +105,7 @@ def check_decimal(node: Node, report: Mistakes, advice: str) -> None:
 class Text:
     """A text. check: raises ValueError with what is wrong. allowed: what to write instead."""
 
-    said: str
+    title: str
     allowed: str
     check: Callable[[str], object]
     schema: Mapping[str, Any]
@@ -117,7 +117,7 @@ class Text:
         if node.kind != "scalar" or not isinstance(value, str):
             quote = "quote it" if node.kind == "scalar" and value is not None else "write one"
             report.wrong(
-                node, f"here has to be {self.said}, and this is {_described(node)}", f"{quote} ({self.allowed})"
+                node, f"here has to be {self.title}, and this is {_described(node)}", f"{quote} ({self.allowed})"
             )
             return None
         try:
@@ -128,10 +128,10 @@ class Text:
         return value
 
 
-def text(said: str, pattern: str, allowed: str, *, limit: int = 0) -> Text:
+def text(title: str, pattern: str, allowed: str, *, limit: int = 0) -> Text:
     """Return the shape of a text that matches a regular expression."""
-    kind = matching(pattern, said, allowed, limit=limit, flags=re.UNICODE)
-    return Text(said, allowed, kind.parse, kind.schema)
+    kind = matching(pattern, title, allowed, limit=limit, flags=re.UNICODE)
+    return Text(title, allowed, kind.parse, kind.schema)
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +141,7 @@ class Word:
     words: tuple[str | bool, ...]
 
     @property
-    def said(self) -> str:
+    def title(self) -> str:
         return " or ".join(map(_word, self.words))
 
     @property
@@ -170,7 +170,7 @@ def _word(word: str | bool) -> str:  # noqa: FBT001 - a value of the file, no sw
 class Number:
     """A whole number from 0."""
 
-    said: str = "a whole number"
+    title: str = "a whole number"
     schema: Mapping[str, Any] = field(default_factory=lambda: {"type": "integer", "minimum": 0})
 
     def read(self, node: Node, report: Mistakes) -> int | None:
@@ -194,8 +194,8 @@ class Many:
     empty: bool = False
 
     @property
-    def said(self) -> str:
-        return f"list of {self.item.said.removeprefix('a ').removeprefix('an ')}"
+    def title(self) -> str:
+        return f"list of {self.item.title.removeprefix('a ').removeprefix('an ')}"
 
     @property
     def schema(self) -> Mapping[str, Any]:
@@ -248,7 +248,7 @@ class Object:
     make: Callable[[Mapping[str, Any], Place, Mistakes], Any]
 
     @property
-    def said(self) -> str:
+    def title(self) -> str:
         return f"a {self.name}"
 
     @property
@@ -259,16 +259,16 @@ class Object:
         return made | ({"required": required} if required else {})
 
     def read(self, node: Node, report: Mistakes) -> Any:
-        found = entries(node, report, self.said)
+        found = entries(node, report, self.title)
         if found is None:
             return None
         for name, (written, _) in found.items():
             if name not in self.keys:
-                report.wrong(written, f"{self.said} has no key {shown(name)}", near(name, tuple(self.keys)))
+                report.wrong(written, f"{self.title} has no key {shown(name)}", near(name, tuple(self.keys)))
         values = {name: key.shape.read(found[name][1], report) for name, key in self.keys.items() if name in found}
         for name, key in self.keys.items():
             if key.required and name not in found:
-                report.wrong(node, f"{self.said} needs the key {name}", f"write {name}: {key.example}".rstrip(": "))
+                report.wrong(node, f"{self.title} needs the key {name}", f"write {name}: {key.example}".rstrip(": "))
         return self.make(values, Place(node, {name: value for name, (_, value) in found.items()}), report)
 
 
@@ -279,13 +279,13 @@ class Map:
     entry: returns the shape of a value, or raises ValueError(what is wrong, advice).
     """
 
-    said: str
+    title: str
     entry: Callable[[str], Shape]
     schema: Mapping[str, Any]
     empty: bool = False
 
     def read(self, node: Node, report: Mistakes) -> dict[str, Any] | None:
-        found = entries(node, report, self.said)
+        found = entries(node, report, self.title)
         if found is None:
             return None
         if not found and not self.empty:
@@ -302,12 +302,12 @@ class Map:
         return values
 
 
-def entries(node: Node, report: Mistakes, said: str) -> dict[str, tuple[Node, Node]] | None:
+def entries(node: Node, report: Mistakes, title: str) -> dict[str, tuple[Node, Node]] | None:
     """Return the nodes of each key and its value. Report a node that is not a map, and invalid or repeated keys."""
     if not plain(node, report):
         return None
     if node.kind != "mapping":
-        report.wrong(node, f"here has to be {said}, and this is {_described(node)}", "write key: value")
+        report.wrong(node, f"here has to be {title}, and this is {_described(node)}", "write key: value")
         return None
     found: dict[str, tuple[Node, Node]] = {}
     for key, value in node.pairs:

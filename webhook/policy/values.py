@@ -65,7 +65,7 @@ class OptionValue:
     option: Option
 
     @property
-    def said(self) -> str:
+    def title(self) -> str:
         return self.option.kind.name
 
     @property
@@ -92,7 +92,7 @@ class OptionGlob:
     """One entry of a list in `allow` or `deny`: a value or a pattern."""
 
     option: Option
-    said: str = "a value or pattern"
+    title: str = "a value or pattern"
 
     @property
     def schema(self) -> Mapping[str, Any]:
@@ -140,7 +140,7 @@ class OptionSet:
     """The values of an option in `allow` or `deny`: a list of values and patterns, or a range of numbers."""
 
     option: Option
-    said: str = "a list of values"
+    title: str = "a list of values"
 
     @property
     def schema(self) -> Mapping[str, Any]:

@@ -146,7 +146,7 @@ class Admission:
         seconds = time.perf_counter() - began
         self._record(endpoint, result.decision, seconds)
         if self.events is not None and endpoint.name == "mutate":
-            self.events.tell(request, result.decision)
+            self.events.record(request, result.decision)
         return result.status, result.body
 
     def _decide(self, endpoint: Endpoint, request: ReviewRequest, asked: Future[Namespace | None] | None) -> Answer:

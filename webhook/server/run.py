@@ -180,7 +180,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
         self.certificate.current()
         self.metrics.refresh()
         if self.policy is not None:
-            self.policy.look()
+            self.policy.reload()
         if self.namespaces is not None:
             self.namespaces.report()
 

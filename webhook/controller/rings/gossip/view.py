@@ -199,18 +199,18 @@ def to_text(seen: View) -> str:
 
 
 def _json(seen: View, named: int) -> str:
-    def said(names: Names) -> dict[str, Any]:
+    def summary(names: Names) -> dict[str, Any]:
         return {"count": names.count, "first": [name for name in names.first[:named] if _WORD.fullmatch(name)]}
 
     open_first = sorted(seen.leaders.items(), key=lambda pair: (bool(pair[1]), pair))
     found = {
         "members": seen.members,
         "leaders": dict(open_first[: 2 * named]),
-        "lost": said(seen.lost) if seen.lost else None,
-        "unmet": said(seen.unmet) if seen.unmet else None,
-        "merged": said(seen.merged) if seen.merged else None,
-        "outside": said(seen.outside) if seen.outside else None,
-        "silent": {why.value: said(names) for why, names in seen.silent.items()},
+        "lost": summary(seen.lost) if seen.lost else None,
+        "unmet": summary(seen.unmet) if seen.unmet else None,
+        "merged": summary(seen.merged) if seen.merged else None,
+        "outside": summary(seen.outside) if seen.outside else None,
+        "silent": {why.value: summary(names) for why, names in seen.silent.items()},
     }
     return orjson.dumps({name: value for name, value in found.items() if value}).decode()
 
