@@ -94,6 +94,7 @@ def test_commands_in_the_help_of_certs_dev_work_as_typed(tmp_path: Path) -> None
 
 def test_help_lists_settings_in_their_order_with_their_types() -> None:
     shown = dict(re.findall(r"^  (--[\w-]+) (\S*)", run("controller", "--help").stdout, re.MULTILINE))
+    shown.pop("--help", None)  # click caches it, without -h if an earlier test ran the command outside of its group
     assert list(shown) == [flag(setting.name) for setting in fields(ControllerSettings)]
     assert (shown["--kubeconfig"], shown["--namespace"], shown["--follow"]) == ("PATH", "TEXT", "")
 
