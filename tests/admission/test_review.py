@@ -221,7 +221,8 @@ def test_values_of_every_kind_count(value: str) -> None:
 
 @pytest.mark.parametrize("text", ["1,", '{"a":[1,2]},', "\\", '"', '\\",'])
 def test_text_in_strings_counts_as_one_value(text: str) -> None:
-    read(encoded(review(pod(SERVICE | {"example.com/data": text * MOST_VALUES}))))
+    sent = pod(SERVICE | {"example.com/data": text * MOST_VALUES})
+    assert read(encoded(review(sent))).pod == sent
 
 
 @pytest.mark.parametrize(("count", "matched"), [(CONTAINERS, ("a",)), (CONTAINERS + 1, ())])

@@ -118,7 +118,7 @@ class Story:
         elif draw < 0.90:
             self.restore()
         elif draw < 0.97:
-            # So long no keeper runs, and then all have caught up.
+            # No keeper runs during this time, and afterwards all have caught up.
             self.advance(3600 * self.chance.uniform(1, 60))
         else:
             self.world.advance(0, jump=40 * DAY)

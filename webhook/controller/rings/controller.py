@@ -81,7 +81,7 @@ class Controller:
             healed=self._healed,
             log=log,
         )
-        self._threads = [threading.Thread(target=self._work, name=f"look-{n}", daemon=True) for n in range(WORKERS)]
+        self._threads = [threading.Thread(target=self._work, name=f"ring-{n}", daemon=True) for n in range(WORKERS)]
         self._threads.append(threading.Thread(target=self._count, name="count", daemon=True))
         self._threads.append(threading.Thread(target=self._keyless.run, name="keyless rings", daemon=True))
         metrics.depth.set_function(lambda: len(self._queue))

@@ -26,7 +26,7 @@ from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.services import Services
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.kube.client import ApiError
-from webhook.kube.errors import NO_ANSWER
+from webhook.kube.errors import NO_ANSWER, unless
 from webhook.kube.paths import path_to
 
 _MANY = 100
@@ -191,12 +191,7 @@ class Keys:
             return master
 
     def _get(self, namespace: str, name: str, *, absent: Collection[int]) -> dict[str, Any] | None:
-        try:
-            return self.context.client.get(path_to(_secrets(namespace), name))
-        except ApiError as error:
-            if error.status not in absent:
-                raise
-            return None
+        return unless(lambda: self.context.client.get(path_to(_secrets(namespace), name)), *absent)
 
 
 def _secrets(namespace: str) -> str:
