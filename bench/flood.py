@@ -22,9 +22,12 @@ _ADDRESS = "127.0.0.2"
 """The client's. Others on this machine have 127.0.0.1."""
 
 
-def client_hello() -> bytes:
+def client_hello(group: str) -> bytes:
+    """Return the first message of a TLS handshake that offers one group for the key exchange."""
     incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-    client = ssl.create_default_context().wrap_bio(incoming, outgoing, server_hostname="localhost")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.set_ecdh_curve(group)
+    client = context.wrap_bio(incoming, outgoing, server_hostname="localhost")
     with contextlib.suppress(ssl.SSLWantReadError):
         client.do_handshake()
     return outgoing.read()
@@ -45,10 +48,11 @@ def flooded(ports: Sequence[int]) -> Iterator[None]:
 
 
 def _flood(port: int) -> None:
-    """Send nothing, a byte, half a head, or half a TLS handshake, in turn, until this process is killed."""
+    """Send nothing, a byte, half a head, or the beginning of a TLS handshake, in turn, until this process is killed."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-    hello = client_hello()
+    hello = client_hello("prime256v1")
+    kinds = (b"", b"G", b"GET /livez HTTP/1.1\r\nHost: x", hello, hello[:100], client_hello("ffdhe8192"))
     open_ones: deque[socket.socket] = deque()
     began = time.monotonic()
     for number in itertools.count():
@@ -59,5 +63,5 @@ def _flood(port: int) -> None:
             began = time.monotonic()
         client = socket.create_connection(("127.0.0.1", port), timeout=30, source_address=(_ADDRESS, 0))
         with contextlib.suppress(OSError):  # the server may have closed it
-            client.sendall((b"", b"G", b"GET /livez HTTP/1.1\r\nHost: x", hello, hello[:100])[number % 5])
+            client.sendall(kinds[number % len(kinds)])
         open_ones.append(client)

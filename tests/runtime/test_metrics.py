@@ -13,7 +13,6 @@ from webhook.controller.certificates import metrics as certificates
 from webhook.controller.rings import metrics as ring
 from webhook.inject.reasons import Reason
 from webhook.runtime.metrics import Exposition, Metric
-from webhook.server import metrics as server
 
 ALL = [metric for declared in roles().values() for metric in declared.values()]
 
@@ -21,7 +20,6 @@ ALL = [metric for declared in roles().values() for metric in declared.values()]
 @pytest.mark.parametrize(
     ("type_", "texts"),
     [
-        (server.ErrorKind, server.ERRORS),
         (ring.Kind, ring.KINDS),
         (ring.Result, ring.RESULTS),
         (certificates.Situation, certificates.SITUATIONS),

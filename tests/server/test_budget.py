@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 
+from tests.controlplane.client import wait_for
 from tests.support.reviews import encoded, padded, pod, review
-from tests.support.server import WebhookServer
+from tests.support.server import WebhookServer, answer_to, request_bytes
 from webhook.admission.review import MOST_VALUES
+from webhook.server.app import INLINE_ITEMS
 from webhook.server.bodies import MAX_BODY
 
 
@@ -20,6 +24,24 @@ def test_engine_that_never_ends_is_interrupted_and_the_next_review_answered(faul
         assert line["exception"].endswith("OverBudgetError")
         assert faulty.answers()
     assert all(line["pid"] == faulty.worker for line in faulty.lines() if "pid" in line), "the worker lives"
+
+
+MANY = [f"a{number}" for number in range(INLINE_ITEMS)]
+COSTLY = {
+    "bytes": padded(100_000),
+    "args": pod() | {"spec": {"containers": [{"name": "app", "args": MANY}]}},
+    "command": pod() | {"spec": {"containers": [{"name": "app", "command": MANY}]}},
+    "annotations": pod() | {"metadata": {"annotations": dict.fromkeys(MANY, "")}},
+}
+
+
+@pytest.mark.parametrize("many", COSTLY)
+def test_costly_review_keeps_no_ordinary_one_waiting(tmp_path: Path, many: str) -> None:
+    with WebhookServer(tmp_path, faulty=True) as server, server.connect() as costly:
+        costly.sendall(request_bytes(encoded(review(COSTLY[many], uid="held"))))
+        wait_for("the review to begin", lambda: server.metric("in_flight_requests") == 1)
+        assert server.answers(uid="release")
+        answer_to(costly, "held")
 
 
 def test_object_of_very_many_values_is_refused_unread(faulty: WebhookServer) -> None:

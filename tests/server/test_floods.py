@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import ssl
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -43,3 +44,11 @@ def test_answered_connections_of_one_address_do_not_take_the_place_of_others(ser
             ask(flood.enter_context(server.connect(source=POD)))
         ask(kept)
         assert server.answers()
+
+
+@pytest.mark.parametrize("group", ["secp384r1", "secp521r1", "X448", "ffdhe2048", "ffdhe8192"])
+def test_client_cannot_choose_a_key_exchange_that_takes_the_server_long(server: WebhookServer, group: str) -> None:
+    server.trust.set_ecdh_curve(group)
+    with pytest.raises(ssl.SSLError):
+        server.connect().close()
+    server.wait_for_line("connection failed during its handshake: NO_SUITABLE_KEY_SHARE")

@@ -1,13 +1,14 @@
 """`habitat-webhook serve` with an engine that misbehaves for reviews whose uid asks for it; wired here, in tests, only.
 
 uid "fail…": the engine raises. uid "slow…": it takes half a second. uid "loop…": it never ends, and is interrupted
-sooner than in a real server. uid "wait…": its
-namespace has to be asked for, and the answer comes with the review "free…". Any other: the real engine.
+sooner than in a real server. uid "wait…": its namespace has to be asked for, and the answer comes with the review
+"free…". uid "held…": the engine waits for the review "release…". Any other: the real engine.
 """
 
 from __future__ import annotations
 
 import functools
+import threading
 import time
 from concurrent.futures import Future
 from typing import Any
@@ -23,12 +24,18 @@ from webhook.server import run
 
 SLOW_SECONDS = 0.5
 
+_RELEASED = threading.Event()
+
 
 def engine(request: ReviewRequest, situation: Situation) -> Answer:
     if request.uid.startswith("fail"):
         raise RuntimeError(f"quoting {request.uid}")
     if request.uid.startswith("slow"):
         time.sleep(SLOW_SECONDS)
+    if request.uid.startswith("held"):
+        _RELEASED.wait()
+    if request.uid.startswith("release"):
+        _RELEASED.set()
     while request.uid.startswith("loop"):
         pass
     return answer(request, situation)

@@ -34,7 +34,15 @@ def size(pod: Mapping[str, Any]) -> int:
 
 
 def _entries(containers: list[Any]) -> int:
-    return sum([len(container.get(name) or ()) for container in containers for name in _OF_CONTAINERS])
+    lists = [c.get(name) for c in containers if isinstance(c, dict) for name in _OF_CONTAINERS]
+    return sum([len(entries) for entries in lists if isinstance(entries, list)])
+
+
+def items(pod: Mapping[str, Any]) -> int:
+    """Return the number that ITEMS limits. The pod may be malformed."""
+    metadata, containers = mapping(pod, "metadata"), containers_of(pod)
+    named = len(mapping(metadata, "annotations")) + len(mapping(metadata, "labels"))
+    return named + len(sequence(mapping(pod, "spec"), "volumes")) + len(containers) + _entries(containers)
 
 
 def too_many_containers(pod: Mapping[str, Any]) -> bool:
@@ -44,8 +52,7 @@ def too_many_containers(pod: Mapping[str, Any]) -> bool:
 
 def over_budget(pod: Mapping[str, Any]) -> Problem | None:
     """Return a problem if the pod is too large to inject."""
-    metadata, spec = mapping(pod, "metadata"), mapping(pod, "spec")
-    annotations = mapping(metadata, "annotations")
+    annotations = annotations_of(pod)
     size = sum(map(len, annotations)) + sum(map(len, annotations.values()))
     if size > ANNOTATIONS:
         what = f"names and values have {size} characters in total"
@@ -62,9 +69,7 @@ def over_budget(pod: Mapping[str, Any]) -> Problem | None:
             what = f"{shown(name)} is too long or used twice"
             return Problem("spec.containers", what, f"use unique names of at most {_NAME_LENGTH} characters")
         seen.add(name)
-    count = len(containers) + len(annotations) + len(mapping(metadata, "labels")) + len(sequence(spec, "volumes"))
-    count += _entries(containers)
-    if count > ITEMS:
+    if (count := items(pod)) > ITEMS:
         lists = "containers, command, args, env, ports, mounts, volumes, labels, annotations"
         what = f"its lists have {count} entries ({lists})"
         return Problem("spec", what, f"at most {ITEMS} are allowed: move settings into files")

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import gc
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from concurrent.futures import Future
@@ -31,22 +32,27 @@ from webhook.admission.review import (
     read_workload,
 )
 from webhook.annotations.situation import Situation
+from webhook.inject.budget import items
 from webhook.objects.namespaces import Namespace
 from webhook.runtime.log import Log, trace
 from webhook.server.bodies import INLINE_BYTES, Bodies, Receive, announced
-from webhook.server.errors import JSON, RequestError, error_body, error_kind
-from webhook.server.metrics import EndpointName, ErrorKind, ServeMetrics
+from webhook.server.errors import JSON, ErrorKind, RequestError
+from webhook.server.metrics import EndpointName, ServeMetrics
 
 Scope: TypeAlias = Mapping[str, Any]
 Send: TypeAlias = Callable[[Mapping[str, Any]], Awaitable[None]]
 ASGI: TypeAlias = Callable[[Scope, Receive, Send], Awaitable[None]]
 Engine: TypeAlias = Callable[[ReviewRequest, Situation], Answer]
+Asked: TypeAlias = Future[Namespace | None] | None
+
+INLINE_ITEMS = 500
+"""A pod with more args, variables and other items is reviewed in a thread: 8,000 fit into 64 KiB, and take 25 ms."""
 
 
 class SituationSource(Protocol):
     """Finds the situation of a review. `serve` uses `webhook.admission.situations.SituationBuilder`."""
 
-    def of(self, request: ReviewRequest, asked: Future[Namespace | None] | None = None) -> Situation:
+    def of(self, request: ReviewRequest, asked: Asked = None) -> Situation:
         """Return the situation of a review for the engine."""
 
 
@@ -57,6 +63,10 @@ class Endpoint:
     name: EndpointName
     read: Callable[[bytes], ReviewRequest]
     engine: Callable[[Any, Situation], Answer]
+
+
+class _ManyItemsError(Exception):
+    """A pod has more than INLINE_ITEMS."""
 
 
 class Admission:
@@ -99,63 +109,68 @@ class Admission:
                 with self.bodies.room(length) as large:
                     status, body = await self._answer(path, await self.bodies.read(receive, large))
         except RequestError as error:
-            status, body = self._error(error.status, str(error), kind=error.kind, client=scope["client"][0])
+            status, body = self._error(error, client=scope["client"][0])
         await respond(send, status, body, JSON, *([(b"connection", b"close")] if status == 408 else ()))
 
     async def _answer(self, path: str, body: bytes) -> tuple[int, bytes]:
         """Answer a review. Large ones are answered in a thread, while other clients are served."""
         began = time.perf_counter()
-        asked = None
+        asked, inline = None, len(body) <= INLINE_BYTES
         while True:
             try:
-                if len(body) <= INLINE_BYTES:
-                    return self.review(path, body, began, asked)
-                return await asyncio.get_running_loop().run_in_executor(None, self.review, path, body, began, asked)
+                if inline:
+                    return self.review(path, body, began, asked, inline=True)
+                return await asyncio.to_thread(_without_collection, self.review, path, body, began, asked)
+            except _ManyItemsError:
+                inline = False
             except NamespacePending as pending:
                 asked = pending.answer
                 with contextlib.suppress(NamespaceError):  # the next call raises it again
                     await asyncio.wrap_future(asked)
 
     def review(
-        self, path: str, body: bytes, began: float, asked: Future[Namespace | None] | None = None
+        self, path: str, body: bytes, began: float, asked: Asked = None, *, inline: bool = False
     ) -> tuple[int, bytes]:
         """Return the HTTP status and the answer to the review in a body.
 
         began: when the body was complete.
         asked: the future from an earlier NamespacePending, which this raises if the namespace must be read first.
+        inline: whether this runs in the event loop. It then raises _ManyItemsError instead of taking long.
         """
         endpoint = self.endpoints[path]
         try:
             request = endpoint.read(body)
         except ReviewError as error:
-            return self._error(400, str(error))
+            return self._error(RequestError(ErrorKind.BAD_REQUEST, str(error)))
         except TooMuchError as error:
-            self.metrics.errors["too_large"].inc()
+            self.metrics.errors[ErrorKind.TOO_LARGE].inc()
             self.log("warning", str(error), status=200)
             return 200, error.body
+        if inline and items(request.pod) > INLINE_ITEMS:
+            raise _ManyItemsError
         about: dict[str, Any] = {"uid": request.uid, "namespace": request.namespace, "owner": request.owner}
         try:
             result = self.budget.run(self._decide, endpoint, request, asked)
         except NamespacePending:
             raise
         except NamespaceError as error:
-            return self._error(503, str(error), kind="namespace", **about)
+            return self._error(RequestError(ErrorKind.NAMESPACE, str(error)), **about)
         except Exception as error:  # noqa: BLE001 - any exception is a bug, and the API server needs an answer
             message = f"habitat-webhook failed to review request {request.uid}; search its log for this uid"
-            return self._error(500, message, **about, exception=trace(error))
+            return self._error(RequestError(ErrorKind.INTERNAL, message), **about, exception=trace(error))
         seconds = time.perf_counter() - began
         self._record(endpoint, result.decision, seconds)
         if self.events is not None and endpoint.name == "mutate":
             self.events.record(request, result.decision)
         return result.status, result.body
 
-    def _decide(self, endpoint: Endpoint, request: ReviewRequest, asked: Future[Namespace | None] | None) -> Answer:
+    def _decide(self, endpoint: Endpoint, request: ReviewRequest, asked: Asked) -> Answer:
         return endpoint.engine(request, self.surroundings.of(request, asked))
 
-    def _error(self, status: int, message: str, *, kind: ErrorKind | None = None, **fields: Any) -> tuple[int, bytes]:
-        self.metrics.errors[kind or error_kind(status)].inc()
-        self.log("error" if status >= 500 else "warning", message, status=status, **fields)
-        return status, error_body(status, message)
+    def _error(self, error: RequestError, **fields: Any) -> tuple[int, bytes]:
+        self.metrics.errors[error.kind].inc()
+        self.log("error" if error.status >= 500 else "warning", str(error), status=error.status, **fields)
+        return error.status, error.body()
 
     def _record(self, endpoint: Endpoint, decision: Decision, seconds: float) -> None:
         self.metrics.duration[endpoint.name].observe(seconds)
@@ -188,6 +203,15 @@ class Admission:
         )
 
 
+def _without_collection(review: Callable[..., tuple[int, bytes]], *args: Any) -> tuple[int, bytes]:
+    """Pause garbage collection, which would stop the event loop for 10 ms to visit the objects of a large review."""
+    gc.disable()
+    try:
+        return review(*args)
+    finally:
+        gc.enable()
+
+
 async def respond(send: Send, status: int, body: bytes, content_type: bytes = JSON, *more: tuple[bytes, bytes]) -> None:
     """Send an answer.
 
@@ -204,12 +228,12 @@ async def _misdirected(scope: Scope, send: Send, metrics: ServeMetrics, method: 
     method: the one that all of the paths have.
     """
     asked = scope["path"]
-    status = HTTPStatus.METHOD_NOT_ALLOWED if asked in paths else HTTPStatus.NOT_FOUND
-    metrics.errors[error_kind(status)].inc()
+    kind = ErrorKind.METHOD if asked in paths else ErrorKind.NOT_FOUND
+    metrics.errors[kind].inc()
     there = ", ".join(f"{method} {path}" for path in paths)
-    body = error_body(status, f"{status.phrase}: {scope['method']} {asked[:60]}; available: {there}")
-    allow = ((b"allow", method.encode()),) if status == HTTPStatus.METHOD_NOT_ALLOWED else ()
-    await respond(send, status, body, JSON, *allow)
+    error = RequestError(kind, f"{HTTPStatus(kind.status).phrase}: {scope['method']} {asked[:60]}; available: {there}")
+    allow = ((b"allow", method.encode()),) if kind is ErrorKind.METHOD else ()
+    await respond(send, error.status, error.body(), JSON, *allow)
 
 
 class Readiness:

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from webhook.server.errors import JSON, RequestError
+from webhook.server.errors import JSON, ErrorKind, RequestError
 
 Receive = Callable[[], Awaitable[Mapping[str, Any]]]
 
@@ -30,13 +30,13 @@ def announced(headers: Iterable[tuple[bytes, bytes]]) -> int:
     values = dict(headers)
     length = values.get(b"content-length", b"")
     if not length.isdigit():
-        raise RequestError(411, "the request has no Content-Length; send the length of the body")
+        raise RequestError(ErrorKind.LENGTH, "the request has no Content-Length; send the length of the body")
     if int(length) > MAX_BODY:
-        raise RequestError(413, f"the body has {int(length)} bytes; allowed: {MAX_BODY}")
+        raise RequestError(ErrorKind.TOO_LARGE, f"the body has {int(length)} bytes; allowed: {MAX_BODY}")
     content_type = values.get(b"content-type", b"")
     if content_type != JSON and content_type.partition(b";")[0].strip().lower() != JSON:
         got = content_type[:60].decode("latin-1")
-        raise RequestError(415, f"the Content-Type is {got!r}; allowed: {JSON.decode()}")
+        raise RequestError(ErrorKind.MEDIA_TYPE, f"the Content-Type is {got!r}; allowed: {JSON.decode()}")
     return int(length)
 
 
@@ -89,13 +89,13 @@ class Bodies:
                 while more:
                     message = await receive()
                     if message["type"] == "http.disconnect":
-                        raise RequestError(400, f"the body ended after {sum(map(len, parts))} bytes", "truncated")
+                        raise RequestError(ErrorKind.TRUNCATED, f"the body ended after {sum(map(len, parts))} bytes")
                     parts.append(message["body"])
                     more = message["more_body"]
         except TimeoutError:
             if deadline.when() == 0:
                 raise _too_many() from None
-            raise RequestError(408, f"the request was not complete after {self._seconds:g} s") from None
+            raise RequestError(ErrorKind.TIMEOUT, f"the request was not complete after {self._seconds:g} s") from None
         finally:
             if large:
                 large.deadline = None
@@ -103,4 +103,4 @@ class Bodies:
 
 
 def _too_many() -> RequestError:
-    return RequestError(503, "there are too many large reviews at the same time; try again")
+    return RequestError(ErrorKind.OVERLOADED, "there are too many large reviews at the same time; try again")

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Literal
 
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
-from webhook.server.errors import JSON, RequestError, error_body
+from webhook.server.errors import JSON, ErrorKind, RequestError
 
 if TYPE_CHECKING:
     from webhook.server.listener import Listener
@@ -54,14 +54,14 @@ class Connection(HttpToolsProtocol):
     def expire(self) -> None:
         """End a phase that took too long."""
         if self.phase == "handshake":
-            self.listener.failed("timeout", self, "the client is too slow")
+            self.listener.failed(ErrorKind.TIMEOUT, self, "the client is too slow")
             self.abort()
         elif self.phase == "head":
             seconds = self.listener.settings.client_timeout
-            self.refuse(RequestError(408, f"the request was not complete after {seconds:g} s"))
+            self.refuse(RequestError(ErrorKind.TIMEOUT, f"the request was not complete after {seconds:g} s"))
         elif self.flow.write_paused:
             self.phase = "answer"
-            self.listener.failed("timeout", self, "the client is too slow")
+            self.listener.failed(ErrorKind.TIMEOUT, self, "the client is too slow")
             self.transport.abort()
         elif self.phase == "idle":
             self.close()
@@ -87,7 +87,7 @@ class Connection(HttpToolsProtocol):
     def refuse(self, error: RequestError) -> None:
         """Answer a request that does not reach the application, and close the connection."""
         self.listener.refused(error, self)
-        body = error_body(error.status, str(error))
+        body = error.body()
         head = f"HTTP/1.1 {error.status} {HTTPStatus(error.status).phrase}\r\nContent-Type: {JSON.decode()}\r\n"
         head += f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
         self.transport.write(head.encode() + body)
@@ -106,7 +106,7 @@ class Connection(HttpToolsProtocol):
         if self.phase == "head":
             self._head_size += len(data)
             if self._head_size > MAX_HEAD:
-                self.refuse(RequestError(431, f"the request's head is over {MAX_HEAD} bytes"))
+                self.refuse(RequestError(ErrorKind.BAD_REQUEST, f"the request's head is over {MAX_HEAD} bytes", 431))
 
     def pause_writing(self) -> None:
         super().pause_writing()
@@ -120,7 +120,7 @@ class Connection(HttpToolsProtocol):
     def connection_lost(self, exc: Exception | None) -> None:
         super().connection_lost(exc)
         if self.phase == "head":
-            self.listener.failed("truncated", self, "the request ended within its head")
+            self.listener.failed(ErrorKind.TRUNCATED, self, "the request ended within its head")
         self.listener.lost(self)
 
     # called by the parser and by uvicorn
@@ -148,4 +148,4 @@ class Connection(HttpToolsProtocol):
             self._enter("idle", settings.client_timeout if self.cycle.more_body else settings.keep_alive)
 
     def send_400_response(self, msg: str) -> None:  # noqa: ARG002 - uvicorn's message says less
-        self.refuse(RequestError(400, "the request is not valid HTTP/1.1"))
+        self.refuse(RequestError(ErrorKind.BAD_REQUEST, "the request is not valid HTTP/1.1"))

@@ -2,54 +2,46 @@
 
 from __future__ import annotations
 
+from enum import Enum
 from http import HTTPStatus
 
 import orjson
 
-from webhook.server.metrics import ErrorKind
-
 JSON = b"application/json"
 
-_KINDS: dict[int, ErrorKind] = {
-    400: "bad_request",
-    404: "not_found",
-    405: "method",
-    408: "timeout",
-    411: "length",
-    413: "too_large",
-    415: "media_type",
-    500: "internal",
-    503: "overloaded",
-}
 
+class ErrorKind(Enum):
+    """Why a request or a connection failed: the usual HTTP status, and the description for the metrics."""
 
-def error_kind(status: int) -> ErrorKind:
-    """Return the label under which an HTTP status is counted."""
-    return _KINDS.get(status, "bad_request" if status < 500 else "internal")
+    INTERNAL = 500, "A bug, answered with HTTP 500, so the failure policy decides. Worth an alert."
+    BAD_REQUEST = 400, "The request was not an AdmissionReview or not valid HTTP: 400, 431."
+    NOT_FOUND = 404, "The path does not exist: 404."
+    METHOD = 405, "The path does not support the method: 405."
+    LENGTH = 411, "The request had no Content-Length: 411."
+    TOO_LARGE = 413, "The body had more than 7 MiB (413), or more than 100,000 values (refused)."
+    MEDIA_TYPE = 415, "The Content-Type was not application/json: 415."
+    TRUNCATED = 400, "The client disconnected during a request or an answer."
+    TIMEOUT = 408, "The client was too slow: 408, or the connection was closed during the handshake."
+    TLS = 400, "The TLS handshake failed, usually because the caBundle does not match the certificate."
+    OVERLOADED = 503, "There were too many connections or too many large requests: 503."
+    NAMESPACE = 503, "A new namespace could not be read from the API: 503."
 
-
-def error_body(status: int, message: str) -> bytes:
-    """Return a metav1.Status. The API server shows its message to the user; any other body would be "unknown"."""
-    return orjson.dumps(
-        {
-            "kind": "Status",
-            "apiVersion": "v1",
-            "metadata": {},
-            "status": "Failure",
-            "reason": HTTPStatus(status).phrase.replace(" ", ""),
-            "message": message,
-            "code": status,
-        }
-    )
+    def __init__(self, status: int, meaning: str) -> None:
+        self.label = self.name.lower()
+        self.status = status
+        self.meaning = meaning
 
 
 class RequestError(Exception):
-    """A request that gets an HTTP error.
+    """A request that gets an HTTP error. status: another one than that of its kind."""
 
-    kind: the label under which it is counted.
-    """
-
-    def __init__(self, status: int, message: str, kind: ErrorKind | None = None) -> None:
+    def __init__(self, kind: ErrorKind, message: str, status: int | None = None) -> None:
         super().__init__(message)
-        self.status = status
-        self.kind = kind or error_kind(status)
+        self.kind = kind
+        self.status = status or kind.status
+
+    def body(self) -> bytes:
+        """Return a metav1.Status. The API server shows its message to the user; any other body would be "unknown"."""
+        failure = {"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure"}
+        reason = HTTPStatus(self.status).phrase.replace(" ", "")
+        return orjson.dumps({**failure, "reason": reason, "message": str(self), "code": self.status})

@@ -18,8 +18,7 @@ from uvicorn.server import ServerState
 
 from webhook.server.app import ASGI
 from webhook.server.connection import Connection
-from webhook.server.errors import RequestError
-from webhook.server.metrics import ErrorKind
+from webhook.server.errors import ErrorKind, RequestError
 from webhook.server.transport import Receiver
 
 if TYPE_CHECKING:
@@ -140,7 +139,7 @@ class Listener:
                 await asyncio.wait([opening], timeout=_TURN_SECONDS)
             await asyncio.shield(opening)
         except ssl.SSLError as error:
-            self.failed("tls", connection, getattr(error, "reason", None) or error.args[-1])
+            self.failed(ErrorKind.TLS, connection, getattr(error, "reason", None) or error.args[-1])
         except OSError:
             pass  # the client has disconnected, as port checks do
         finally:
@@ -163,7 +162,7 @@ class Listener:
         Many clients that have not sent a complete request are a flood, which ends its own connections. Otherwise, the
         address with the most idle connections loses those that have been idle longest.
         """
-        self._server.metrics.errors["overloaded"].inc()
+        self._server.metrics.errors[ErrorKind.OVERLOADED].inc()
         crowd = list(self.unserved)
         if len(crowd) <= len(self.connections) // 10:
             crowd = sorted((one for one in self.connections if one.phase == "idle"), key=lambda one: one.expires)

@@ -14,38 +14,10 @@ from webhook.admission.review import Decision
 from webhook.annotations.demands import Action
 from webhook.inject.reasons import Reason
 from webhook.runtime.metrics import Exposition
+from webhook.server.errors import ErrorKind
 
 if TYPE_CHECKING:
     from webhook.admission.namespaces import Namespaces
-
-ErrorKind = Literal[
-    "internal",
-    "bad_request",
-    "not_found",
-    "method",
-    "length",
-    "too_large",
-    "media_type",
-    "truncated",
-    "timeout",
-    "tls",
-    "overloaded",
-    "namespace",
-]
-ERRORS: dict[ErrorKind, str] = {
-    "internal": "A bug, answered with HTTP 500, so the failure policy decides. Worth an alert.",
-    "bad_request": "The request was not an AdmissionReview or not valid HTTP: 400, 431.",
-    "not_found": "The path does not exist: 404.",
-    "method": "The path does not support the method: 405.",
-    "length": "The request had no Content-Length: 411.",
-    "too_large": "The body had more than 7 MiB (413), or more than 100,000 values (refused).",
-    "media_type": "The Content-Type was not application/json: 415.",
-    "truncated": "The client disconnected during a request or an answer.",
-    "timeout": "The client was too slow: 408, or the connection was closed during the handshake.",
-    "tls": "The TLS handshake failed, usually because the caBundle does not match the certificate.",
-    "overloaded": "There were too many connections or too many large requests: 503.",
-    "namespace": "A new namespace could not be read from the API: 503.",
-}
 
 EndpointName = Literal["mutate", "validate"]
 ENDPOINTS: dict[EndpointName, str] = {"mutate": "A pod.", "validate": "A workload."}
@@ -103,8 +75,9 @@ class ServeMetrics:
             code={code: f"`{text}`: [more](at-apply.md#{code.lower()})." for code, text in CODES.items()},
         )
         self._cautions = {code: cautions.labels(code) for code in CODES}
-        errors = exposition.counter("errors", "Requests and connections that failed, by kind.", kind=ERRORS)
-        self.errors: dict[ErrorKind, Counter] = {kind: errors.labels(kind) for kind in ERRORS}
+        kinds = {kind.label: kind.meaning for kind in ErrorKind}
+        errors = exposition.counter("errors", "Requests and connections that failed, by kind.", kind=kinds)
+        self.errors = {kind: errors.labels(kind.label) for kind in ErrorKind}
         durations = exposition.histogram(
             "review_duration_seconds",
             "Time from the complete request to its answer, by endpoint.",

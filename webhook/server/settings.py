@@ -84,7 +84,7 @@ class ServeSettings:
     )
     threads: int = setting(
         1,
-        "Threads for reviews over 64 KiB. Smaller reviews do not need a thread.",
+        "Threads for reviews over 64 KiB, and for pods with over 500 args, variables and other items.",
     )
     max_connections: int = setting(
         1000,

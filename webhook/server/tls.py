@@ -100,6 +100,7 @@ def _validity(certificate: Path) -> tuple[datetime, datetime]:
 def _context(certificate: Path, key: Path) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
+    context.set_ecdh_curve("prime256v1")  # required by RFC 8446, 9.1. Else, a client can choose one that takes 150 ms.
     context.set_alpn_protocols(["http/1.1"])
     # The API server does not resume sessions. If a client closes the connection without reading its tickets, the
     # connection is reset, which can destroy the last request.

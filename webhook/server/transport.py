@@ -29,7 +29,7 @@ class Receiver(asyncio.BufferedProtocol):
         return _RECEIVED
 
     def buffer_updated(self, nbytes: int) -> None:
-        self._connection.data_received(_RECEIVED[:nbytes].tobytes())
+        self._connection.data_received(_RECEIVED[:nbytes])  # type: ignore[arg-type]  # httptools reads any buffer
 
     def pause_writing(self) -> None:
         self._connection.pause_writing()

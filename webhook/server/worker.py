@@ -28,8 +28,8 @@ _HEALTH_CONNECTIONS = 100
 
 _TICK_SECONDS = 1.0
 
-_SWITCH_SECONDS = 0.0005
-"""How long a large review computes before the event loop gets its turn. Python's default is ten times as long."""
+_SWITCH_SECONDS = 0.0001
+"""How long a large review computes before the event loop gets its turn. Python's default is 5 ms."""
 
 
 class ReviewWorker(Worker):  # type: ignore[misc]  # gunicorn ships no types
