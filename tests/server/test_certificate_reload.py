@@ -13,7 +13,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from tests.support.server import WebhookServer, ask, repeating
+from tests.support.server import WebhookServer, ask, client_hello, repeating
 from tests.support.tls import Files, serial
 
 
@@ -114,7 +114,8 @@ def test_server_without_certificate_starts_and_becomes_ready_with_it(tmp_path: P
         assert str(files.certificate) in text
         assert server.get("/livez") == (200, "ok\n")
         with server.connect_plain() as connection:
-            assert connection.recv(1) == b""
+            connection.sendall(client_hello())
+            server.wait_for_line("connection failed during its handshake: no certificate has been loaded yet")
         assert server.errors("tls") == 1
         files.issue()
         server.trust = files.client()

@@ -15,13 +15,12 @@ OVERRIDDEN = sorted(vars(Connection).keys() & {name for name in dir(HttpToolsPro
 def test_methods_that_are_overridden_are_these() -> None:
     assert OVERRIDDEN == [
         "connection_lost",
-        "connection_made",
-        "data_received",
+        "on_body",
+        "on_header",
         "on_headers_complete",
         "on_message_begin",
         "on_message_complete",
         "on_response_complete",
-        "pause_writing",
         "resume_writing",
         "send_400_response",
     ]
@@ -36,9 +35,13 @@ def test_methods_take_the_same_arguments(name: str) -> None:
 @pytest.mark.parametrize(
     ("cls", "names"),
     [
-        (HttpToolsProtocol, {"transport", "loop", "flow", "cycle", "scope", "parser"}),
-        (RequestResponseCycle, {"response_complete", "more_body"}),
+        (HttpToolsProtocol, {"transport", "loop", "flow", "cycle", "scope", "headers", "pipeline"}),
+        (RequestResponseCycle, {"response_complete", "more_body", "body"}),
     ],
 )
 def test_attributes_are_set_when_an_object_is_made(cls: type, names: set[str]) -> None:
     assert names <= set(cls.__init__.__code__.co_names)
+
+
+def test_method_that_starts_a_waiting_request_takes_an_entry_of_the_pipeline() -> None:
+    assert list(inspect.signature(HttpToolsProtocol._start_asgi_task).parameters) == ["self", "cycle", "app"]

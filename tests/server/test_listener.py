@@ -33,10 +33,6 @@ def speak(port: int, files: Files, sent: bytes) -> None:
         client.sendall(sent)
 
 
-async def no_wait(*_: object, **__: object) -> None:
-    """Replace asyncio.wait."""
-
-
 @pytest.fixture
 def no_collection():
     gc.collect()
@@ -48,17 +44,8 @@ def no_collection():
 @pytest.mark.usefixtures("no_collection")
 @pytest.mark.parametrize("tls", [True, False])
 @pytest.mark.parametrize("limit", [1000, 8])
-@pytest.mark.parametrize("busy", [False, True])
-def test_ended_connections_free_their_memory_at_once(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, limit: int, tls: bool, busy: bool
-) -> None:
-    """limit: with the lower one, the server closes most of them itself.
-
-    busy: no connection is open when its turn ends.
-    """
-    if busy:
-        monkeypatch.setattr("webhook.server.listener.asyncio.wait", no_wait)
-        monkeypatch.setattr("webhook.server.listener._ACCEPTED_AT_ONCE", 1)
+def test_ended_connections_free_their_memory_at_once(tmp_path: Path, limit: int, tls: bool) -> None:
+    """limit: with the lower one, the server closes most of them itself."""
     files = Files(tmp_path)
     files.issue()
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -80,4 +67,4 @@ def test_ended_connections_free_their_memory_at_once(
                     await asyncio.sleep(0.01)
 
     uvloop.run(serve())
-    assert not [one for one in gc.get_objects() if isinstance(one, Connection | ssl.SSLObject)]
+    assert not [one for one in gc.get_objects() if isinstance(one, Connection | ssl.SSLSocket)]

@@ -100,33 +100,34 @@ class Admission:
             await _misdirected(scope, send, self.metrics, "POST", self.endpoints)
             return
         try:
-            length = announced(scope["headers"])
-            if length <= INLINE_BYTES:
-                # Most bodies arrive with their head, and need no timer.
-                whole = (await receive()).get("body") if "received" in scope["state"] else None
-                status, body = await self._answer(path, await self.bodies.read(receive) if whole is None else whole)
-            else:
-                with self.bodies.room(length) as large:
-                    status, body = await self._answer(path, await self.bodies.read(receive, large))
+            status, body = await self._receive(scope, receive)
         except RequestError as error:
             status, body = self._error(error, client=scope["client"][0])
         await respond(send, status, body, JSON, *([(b"connection", b"close")] if status == 408 else ()))
 
-    async def _answer(self, path: str, body: bytes) -> tuple[int, bytes]:
-        """Answer a review. Large ones are answered in a thread, while other clients are served."""
-        began = time.perf_counter()
-        asked, inline = None, len(body) <= INLINE_BYTES
+    async def _receive(self, scope: Scope, receive: Receive) -> tuple[int, bytes]:
+        """Read and answer a review. Costly ones are answered in a thread, while other clients are served."""
+        length, body = announced(scope["headers"]), None
+        if length <= INLINE_BYTES:
+            # Most bodies arrive with their head, and need no timer.
+            body = (await receive()).get("body") if "received" in scope["state"] else None
+            body = await self.bodies.read(receive) if body is None else body
+            with contextlib.suppress(_ManyItemsError):
+                return await self._answer(scope["path"], body, inline=True)
+        with self.bodies.room(max(length, INLINE_BYTES)) as large:
+            return await self._answer(scope["path"], body or await self.bodies.read(receive, large), inline=False)
+
+    async def _answer(self, path: str, body: bytes, *, inline: bool) -> tuple[int, bytes]:
+        began, asked = time.perf_counter(), None
         while True:
             try:
                 if inline:
                     return self.review(path, body, began, asked, inline=True)
                 return await asyncio.to_thread(_without_collection, self.review, path, body, began, asked)
-            except _ManyItemsError:
-                inline = False
             except NamespacePending as pending:
-                asked = pending.answer
-                with contextlib.suppress(NamespaceError):  # the next call raises it again
-                    await asyncio.wrap_future(asked)
+                asked = pending.answer  # it waits below, because the exception refers to the parsed review
+            with contextlib.suppress(NamespaceError):  # the next call raises it again
+                await asyncio.wrap_future(asked)
 
     def review(
         self, path: str, body: bytes, began: float, asked: Asked = None, *, inline: bool = False
@@ -146,7 +147,7 @@ class Admission:
             self.metrics.errors[ErrorKind.TOO_LARGE].inc()
             self.log("warning", str(error), status=200)
             return 200, error.body
-        if inline and items(request.pod) > INLINE_ITEMS:
+        if inline and len(body) > 8 * INLINE_ITEMS and items(request.pod) > INLINE_ITEMS:
             raise _ManyItemsError
         about: dict[str, Any] = {"uid": request.uid, "namespace": request.namespace, "owner": request.owner}
         try:
@@ -213,10 +214,7 @@ def _without_collection(review: Callable[..., tuple[int, bytes]], *args: Any) ->
 
 
 async def respond(send: Send, status: int, body: bytes, content_type: bytes = JSON, *more: tuple[bytes, bytes]) -> None:
-    """Send an answer.
-
-    more: further headers.
-    """
+    """Send an answer. more: further headers."""
     headers = [(b"content-type", content_type), (b"content-length", b"%d" % len(body)), *more]
     await send({"type": "http.response.start", "status": status, "headers": headers})
     await send({"type": "http.response.body", "body": body})
@@ -236,25 +234,14 @@ async def _misdirected(scope: Scope, send: Send, metrics: ServeMetrics, method: 
     await respond(send, error.status, error.body(), JSON, *allow)
 
 
-class Readiness:
-    """The conditions for being ready. Each returns None, or a sentence that says what is missing."""
-
-    def __init__(self) -> None:
-        self.conditions: dict[str, Callable[[], str | None]] = {}
-        self.stopping = False
-
-    def missing(self) -> dict[str, str]:
-        found = {name: reason for name, holds in self.conditions.items() if (reason := holds())}
-        if self.stopping:
-            found["stopping"] = "the server is stopping"
-        return found
-
-
 class Health:
-    """Answers probes and Prometheus. It does not depend on the API server."""
+    """Answers probes and Prometheus. It does not depend on the API server.
 
-    def __init__(self, readiness: Readiness, metrics: ServeMetrics) -> None:
-        self.readiness = readiness
+    conditions: for being ready. Each returns None, or a sentence that says what is missing.
+    """
+
+    def __init__(self, metrics: ServeMetrics) -> None:
+        self.conditions: dict[str, Callable[[], str | None]] = {}
         self.metrics = metrics
         self.pages: dict[str, Callable[[], tuple[int, bytes]]] = {
             "/livez": lambda: (200, b"ok\n"),
@@ -271,6 +258,5 @@ class Health:
         await respond(send, status, body, CONTENT_TYPE_LATEST.encode() if path == "/metrics" else b"text/plain")
 
     def _ready(self) -> tuple[int, bytes]:
-        missing = self.readiness.missing()
-        text = "".join(f"[-] {name}: {reason}\n" for name, reason in missing.items()) or "ok\n"
-        return 503 if missing else 200, text.encode()
+        missing = "".join(f"[-] {name}: {reason}\n" for name, holds in self.conditions.items() if (reason := holds()))
+        return (503, missing.encode()) if missing else (200, b"ok\n")

@@ -9,8 +9,7 @@ import ssl
 from collections import Counter
 from collections.abc import Callable
 from email.utils import formatdate
-from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
 from uvicorn.config import Config
@@ -19,7 +18,6 @@ from uvicorn.server import ServerState
 from webhook.server.app import ASGI
 from webhook.server.connection import Connection
 from webhook.server.errors import ErrorKind, RequestError
-from webhook.server.transport import Receiver
 
 if TYPE_CHECKING:
     from webhook.server.run import Server
@@ -28,10 +26,10 @@ _ACCEPTED_AT_ONCE = 16
 """The maximum number of new connections until open ones are served again."""
 
 _HANDSHAKES = 8
-"""How many TLS handshakes one address can begin at the same time. Each takes CPU, for which other clients wait."""
+"""How many TLS handshakes of one address go on before other connections are served again. Each takes 0.5 ms."""
 
-_TURN_SECONDS = 0.05
-"""After this time, the next handshake begins. Few take longer, unless the client is slow."""
+MAX_UNSENT_BYTES = 16 * 1024 * 1024
+"""The maximum size of all answers that clients have not read yet."""
 
 _IDLE_SECONDS = 2.0
 """How long a stopping server keeps idle connections, because a request may already be on its way."""
@@ -45,7 +43,7 @@ class Listener:
         there is no such function.
     connections: the open ones.
     unserved: those of them that have not sent a complete request, oldest first. At most a quarter of `limit`, because
-        ordinary clients send one at once, and each takes 60 KiB.
+        ordinary clients send one at once, and each takes up to 50 KiB.
     """
 
     def __init__(
@@ -60,17 +58,7 @@ class Listener:
         self.settings = server.settings
         self.connections: set[Connection] = set()
         self.unserved: dict[Connection, None] = {}
-        self.config = Config(
-            app,
-            interface="asgi3",
-            lifespan="off",
-            ws="none",
-            log_config=None,
-            access_log=False,
-            proxy_headers=False,
-            timeout_keep_alive=int(server.settings.keep_alive),
-        )
-        self.config.load()
+        self.config = Config(app, interface="asgi3", ws="none", log_config=None, access_log=False, proxy_headers=False)
         self.state = ServerState()
         self._server = server
         self._limit = limit
@@ -117,66 +105,56 @@ class Listener:
                 return False
             if len(self.connections) >= self._limit or len(self.unserved) >= self._limit // 4:
                 self._make_room()
-            connection = Connection(self, address[0])
+            client.setblocking(False)
+            connection = Connection(self, client, address[0])
             self.connections.add(connection)
             self.unserved[connection] = None
-            connection.opening = self._loop.create_task(self._open(connection, client))
-            connection.opening.add_done_callback(partial(self._opened, connection, client))
+            if self._certificate:
+                connection.transport.handshake(self._turns.setdefault(address[0], asyncio.Semaphore(_HANDSHAKES)))
+            else:
+                connection.begin()
         return True
 
-    async def _open(self, connection: Connection, client: socket.socket) -> None:
-        """Complete the TLS handshake, and hand the client over to its connection."""
-        opening: asyncio.Future[Any] | None = None
-        tls: ssl.SSLContext | None = None
-        try:
-            async with self._turns.setdefault(connection.address, asyncio.Semaphore(_HANDSHAKES)):
-                tls = self._certificate() if self._certificate else None
-                if self._certificate and not tls:
-                    raise ssl.SSLError(0, "no certificate has been loaded yet")
-                opening = asyncio.ensure_future(
-                    self._loop.connect_accepted_socket(lambda: Receiver(connection), client, ssl=tls)
-                )
-                await asyncio.wait([opening], timeout=_TURN_SECONDS)
-            await asyncio.shield(opening)
-        except ssl.SSLError as error:
-            self.failed(ErrorKind.TLS, connection, getattr(error, "reason", None) or error.args[-1])
-        except OSError:
-            pass  # the client has disconnected, as port checks do
-        finally:
-            # Only a handshake takes time. If uvloop is canceled otherwise, it does not call connection_lost.
-            if opening and tls:
-                opening.cancel()
-            # Its error refers to this frame. Together, they would keep OpenSSL's memory until the garbage collection.
-            opening = None
-
-    def _opened(self, connection: Connection, client: socket.socket, _: asyncio.Task[None]) -> None:
-        """Forget a connection whose handshake failed. It may have been closed before `_open` began."""
-        connection.opening = None
-        if connection.phase == "handshake":
-            self.lost(connection)
-            client.close()
+    def secured(self, client: socket.socket) -> ssl.SSLSocket:
+        """Return the socket with TLS, before its handshake. Raises OSError."""
+        if not (tls := self._certificate and self._certificate()):
+            raise ssl.SSLError(0, "no certificate has been loaded yet")
+        return tls.wrap_socket(client, server_side=True, do_handshake_on_connect=False)
 
     def _make_room(self) -> None:
         """Close connections, those that are worth least.
 
         Many clients that have not sent a complete request are a flood, which ends its own connections. Otherwise, the
-        address with the most idle connections loses those that have been idle longest.
+        address with the most connections loses those that would expire first.
         """
         self._server.metrics.errors[ErrorKind.OVERLOADED].inc()
         crowd = list(self.unserved)
         if len(crowd) <= len(self.connections) // 10:
-            crowd = sorted((one for one in self.connections if one.phase == "idle"), key=lambda one: one.expires)
+            crowd = sorted(self.connections, key=lambda one: one.expires)
         [(address, _)] = Counter(one.address for one in crowd).most_common(1) or [("", 0)]
         most = 1 + len(crowd) // 20  # several at once, because a flood goes on
         for connection in [one for one in crowd if one.address == address][:most]:
             self.lost(connection)
-            connection.abort()
+            connection.transport.abort()
+
+    def answered(self, connection: Connection) -> None:
+        """Note an answer. If too much waits to be read, the address with the most loses its answers."""
+        self.unserved.pop(connection, None)
+        if not connection.transport.unsent:
+            return
+        unsent = Counter[str]()
+        for one in self.connections:
+            unsent[one.address] += len(one.transport.unsent)
+        if unsent.total() > MAX_UNSENT_BYTES:
+            [(address, _)] = unsent.most_common(1)
+            for one in [one for one in self.connections if one.address == address and one.transport.unsent]:
+                self.failed(ErrorKind.OVERLOADED, one, "too many answers wait to be read")
+                one.transport.abort()
 
     def lost(self, connection: Connection) -> None:
         """Forget a connection that is closed."""
         self.connections.discard(connection)
         self.unserved.pop(connection, None)
-        connection.release()
 
     def failed(self, kind: ErrorKind, connection: Connection, reason: str) -> None:
         """Count and log a connection that failed."""

@@ -18,6 +18,7 @@ from webhook.server.errors import ErrorKind
 
 if TYPE_CHECKING:
     from webhook.admission.namespaces import Namespaces
+    from webhook.server.tls import Certificate
 
 EndpointName = Literal["mutate", "validate"]
 ENDPOINTS: dict[EndpointName, str] = {"mutate": "A pod.", "validate": "A workload."}
@@ -129,17 +130,10 @@ class ServeMetrics:
         for code in decision.cautions:
             self._cautions[code].inc()
 
-    def watch(
-        self,
-        *,
-        expiry: Callable[[], float],
-        lifetime: Callable[[], float],
-        in_flight: Callable[[], float],
-        connections: Callable[[], float],
-    ) -> None:
+    def watch(self, certificate: Certificate, *, in_flight: Callable[[], int], connections: Callable[[], int]) -> None:
         """Set the functions that provide the values of gauges when they are scraped."""
-        self._expiry.set_function(expiry)
-        self._lifetime.set_function(lifetime)
+        self._expiry.set_function(certificate.expires_in)
+        self._lifetime.set_function(certificate.lifetime)
         self._parts = {self._in_flight: in_flight, self._connections: connections}
 
     def refresh(self) -> None:

@@ -28,7 +28,7 @@ from webhook.kube.pages import SMALL_PAGE_BYTES
 from webhook.runtime.build import commit
 from webhook.runtime.log import JsonHandler, Log
 from webhook.runtime.settings import address_text
-from webhook.server.app import Admission, Engine, Health, Readiness
+from webhook.server.app import Admission, Engine, Health
 from webhook.server.bodies import Bodies
 from webhook.server.metrics import ServeMetrics
 from webhook.server.settings import API_SERVER_IDLE_SECONDS, ServeSettings
@@ -90,7 +90,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
         self.settings = settings
         self.log = Log(settings.log_level)
         self.metrics = ServeMetrics(settings.processes())
-        self.readiness = Readiness()
+        self.health = Health(self.metrics)
         self.certificate = Certificate(
             settings.tls_cert,
             settings.tls_key,
@@ -98,7 +98,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
             loaded=self._certificate_loaded,
             refused=self._certificate_refused,
         )
-        self.readiness.conditions["certificate"] = self._certificate_missing
+        self.health.conditions["certificate"] = self._certificate_missing
         client = self._client()
         self.recorder = self._recorder(client) if client and settings.events else None
         self.namespaces = self._namespaces(client) if client else None
@@ -111,7 +111,6 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
         self.admission = Admission(
             surroundings, self.metrics, self.log, engine=engine, budget=self.budget, bodies=bodies, events=events
         )
-        self.health = Health(self.readiness, self.metrics)
         super().__init__()
 
     def _followed_policy(self) -> LoadedPolicy | None:
@@ -122,7 +121,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
 
         policy = LoadedPolicy(Path(self.settings.policy), loaded=self._policy_loaded, refused=self._policy_refused)
         policy.read()
-        self.readiness.conditions["policy"] = lambda: None if policy.current else policy.fault.partition("\n")[0]
+        self.health.conditions["policy"] = lambda: None if policy.current else policy.fault.partition("\n")[0]
         return policy
 
     def load_config(self) -> None:
@@ -151,8 +150,7 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
     def start(self, admission: Listener, health: Listener) -> None:
         """Start everything that needs threads, and log the ports. The worker calls this when it accepts connections."""
         self.metrics.watch(
-            expiry=self.certificate.expires_in,
-            lifetime=self.certificate.lifetime,
+            self.certificate,
             in_flight=lambda: sum(one.phase in ("head", "answer") for one in admission.connections),
             connections=lambda: len(admission.connections) + len(health.connections),
         )
@@ -203,12 +201,12 @@ class Server(BaseApplication):  # type: ignore[misc]  # gunicorn ships no types
 
     def _namespaces(self, client: Client) -> Namespaces:
         namespaces = Namespaces(client, self.log, read=lambda result: self.metrics.namespace_reads[result].inc())
-        self.readiness.conditions["namespaces"] = namespaces.missing
+        self.health.conditions["namespaces"] = namespaces.missing
         return namespaces
 
     def _keyless_rings(self, client: Client) -> KeylessRings:
         found = KeylessRings(client, self.settings.own_namespace, self.settings.keyless_rings, self.log)
-        self.readiness.conditions["keyless rings"] = found.missing
+        self.health.conditions["keyless rings"] = found.missing
         return found
 
     def _recorder(self, client: Client) -> Recorder:

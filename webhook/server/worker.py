@@ -1,8 +1,4 @@
-"""A gunicorn worker that serves by uvicorn's protocol on one event loop.
-
-The loop is uvloop's. Python's own keeps a buffer of 256 KiB for each TLS connection, so that 1,000 clients that only
-connect would take more memory than the container has.
-"""
+"""A gunicorn worker that serves by uvicorn's protocol on one event loop."""
 
 from __future__ import annotations
 
@@ -18,6 +14,7 @@ from typing import TYPE_CHECKING
 import uvloop
 from gunicorn.workers.base import Worker
 
+from webhook.runtime.malloc import keep_buffers
 from webhook.server.listener import Listener
 
 if TYPE_CHECKING:
@@ -52,6 +49,7 @@ class ReviewWorker(Worker):  # type: ignore[misc]  # gunicorn ships no types
     def run(self) -> None:
         self.app.metrics.exposition.numbers.use(self.number)
         sys.setswitchinterval(_SWITCH_SECONDS)
+        keep_buffers()
         _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # one for each connection
         with contextlib.suppress(asyncio.CancelledError):
@@ -96,7 +94,7 @@ class ReviewWorker(Worker):  # type: ignore[misc]  # gunicorn ships no types
     async def _drain(self, listeners: list[Listener]) -> None:
         """Become unready. After the delay, refuse new connections and complete the open ones."""
         server = self.app
-        server.readiness.stopping = True
+        server.health.conditions["stopping"] = lambda: "the server is stopping"
         for listener in listeners:
             listener.retire()
         await asyncio.sleep(server.settings.shutdown_delay)
