@@ -26,7 +26,7 @@ def test_engine_that_never_ends_is_interrupted_and_the_next_review_answered(faul
     assert all(line["pid"] == faulty.worker for line in faulty.lines() if "pid" in line), "the worker lives"
 
 
-MANY = [f"a{number}" for number in range(INLINE_ITEMS)]
+MANY = [f"a{number:020}" for number in range(INLINE_ITEMS)]
 COSTLY = {
     "bytes": padded(100_000),
     "args": pod() | {"spec": {"containers": [{"name": "app", "args": MANY}]}},

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.server import WebhookServer, ask
+from tests.support.server import WebhookServer, ask, request_bytes
 
 MOST = 40
 POD = "127.0.0.2"
@@ -37,11 +37,17 @@ def test_clients_that_never_finish_a_request_keep_nobody_out(server: WebhookServ
                 assert server.get("/readyz")[0] == 200
 
 
-def test_answered_connections_of_one_address_do_not_take_the_place_of_others(server: WebhookServer) -> None:
+@pytest.mark.parametrize("then", [b"", b"POST /mutate", request_bytes(b"{", length=5000)], ids=["idle", "head", "body"])
+def test_answered_connections_of_one_address_do_not_take_the_place_of_others(
+    server: WebhookServer, then: bytes
+) -> None:
     with contextlib.ExitStack() as flood, server.connect() as kept:
         ask(kept)
         for _ in range(3 * MOST):
-            ask(flood.enter_context(server.connect(source=POD)))
+            pod = flood.enter_context(server.connect(source=POD))
+            ask(pod)
+            pod.sendall(then)
+        assert server.metric("connections") <= MOST + 1, "one more for this request"
         ask(kept)
         assert server.answers()
 

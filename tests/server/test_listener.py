@@ -12,7 +12,6 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
-import uvloop
 
 from tests.support.server import client_hello
 from tests.support.tls import Files
@@ -52,6 +51,7 @@ def test_ended_connections_free_their_memory_at_once(tmp_path: Path, limit: int,
     context.load_cert_chain(files.certificate, files.key)
     settings = SimpleNamespace(client_timeout=5.0, keep_alive=5.0)
     server = SimpleNamespace(settings=settings, metrics=SimpleNamespace(errors=defaultdict(Mock)), log=Mock())
+    server.admission = SimpleNamespace(error=lambda error, **_: (error.status, b""))
 
     async def serve() -> None:
         with socket.create_server(("127.0.0.1", 0)) as port:
@@ -66,5 +66,5 @@ def test_ended_connections_free_their_memory_at_once(tmp_path: Path, limit: int,
                 while listener.connections:
                     await asyncio.sleep(0.01)
 
-    uvloop.run(serve())
+    asyncio.run(serve())
     assert not [one for one in gc.get_objects() if isinstance(one, Connection | ssl.SSLSocket)]

@@ -32,6 +32,12 @@ def test_requests_sent_at_once_are_answered_in_their_order(server: WebhookServer
         assert re.findall(r'"uid":"(\w+)"', answers.read()) == [*uids, "last"]
 
 
+def test_answer_without_a_body_is_sent(server: WebhookServer) -> None:
+    with contextlib.closing(server.client()) as client:
+        client.request("HEAD", "/mutate")
+        assert client.getresponse().status == 405
+
+
 def test_refused_body_is_not_taken_for_the_next_request(server: WebhookServer) -> None:
     smuggled = request_bytes(encoded(review(uid="smuggled")))
     with contextlib.closing(server.client()) as client:

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from tests.controlplane.client import wait_for
-from tests.support.reviews import encoded, padded, pod, review
+from tests.support.reviews import echoed, encoded, padded, pod, review
 from tests.support.server import WebhookServer, answer_to, ask, client_hello, read_response, request_bytes
 from webhook.server.bodies import MAX_BODY, MAX_WAITING_BYTES, Bodies
 from webhook.server.errors import RequestError
@@ -102,21 +102,11 @@ def test_idle_connection_is_closed_when_its_time_is_over(tmp_path: Path) -> None
         )
 
 
-def narrow(server: WebhookServer) -> ssl.SSLSocket:
-    """A connection that takes in little: the rest of a large answer waits in the server."""
-    sock = socket.socket()
-    sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-    sock.settimeout(60)
-    sock.connect(("127.0.0.1", server.port))
-    assert server.trust is not None
-    return server.trust.wrap_socket(sock, server_hostname="localhost")
-
-
 def test_client_that_does_not_read_its_answers_holds_up_nobody(strict: WebhookServer) -> None:
     before = strict.errors("timeout")
     config = "".join(f'key{n} = "{"x" * 90}"\n' for n in range(1200))
     body = request_bytes(encoded(review(pod({"habitat.sh/service": "redis", "habitat.sh/config": config}))))
-    with narrow(strict) as connection:
+    with strict.connect_narrow() as connection:
         with contextlib.suppress(OSError):  # until the server has had enough and closes
             for _ in range(100):
                 connection.sendall(body)
@@ -126,11 +116,9 @@ def test_client_that_does_not_read_its_answers_holds_up_nobody(strict: WebhookSe
 
 
 def test_answer_larger_than_the_socket_holds_arrives_whole(patient: WebhookServer) -> None:
-    made = pod({"habitat.sh/service": "redis", "habitat.sh/files-secret": "files"})
-    made["spec"]["containers"][0]["image"] = "x" * 2_000_000  # the answer has it in the container that copies files
     before = patient.metric("reviews_total", reason="Injected")
-    with narrow(patient) as connection:
-        connection.sendall(request_bytes(encoded(review(made, uid="large"))))
+    with patient.connect_narrow() as connection:
+        connection.sendall(request_bytes(encoded(review(echoed(2_000_000), uid="large"))))
         wait_for("the answer", lambda: patient.metric("reviews_total", reason="Injected") > before)
         status, _, body = read_response(connection)
     assert status == 200

@@ -13,7 +13,7 @@ import pytest
 
 from tests.controlplane.client import wait_for
 from tests.support.server import WebhookServer, ask
-from webhook.server import settings
+from webhook.runtime import process
 from webhook.server.settings import ServeSettings
 
 
@@ -51,7 +51,7 @@ def test_metrics_are_those_of_all_workers_and_outlive_them(tmp_path: Path) -> No
 def test_there_is_a_worker_for_each_cpu_of_the_limit(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, limit: str, expected: int
 ) -> None:
-    monkeypatch.setattr(settings, "_CPU_LIMIT", tmp_path / "cpu.max")
+    monkeypatch.setattr(process, "_CPU_LIMIT", tmp_path / "cpu.max")
     assert ServeSettings().processes() == 1, "without cgroups"
     (tmp_path / "cpu.max").write_text(f"{limit}\n")
     assert ServeSettings().processes() == expected

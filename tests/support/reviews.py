@@ -80,3 +80,10 @@ def answered(body: bytes, settings: EngineSettings | None = None) -> Answer:
     """What `serve` answers to a body, without a server."""
     request = read(body)
     return answer(request, SituationBuilder(settings or EngineSettings()).of(request))
+
+
+def echoed(size: int) -> dict[str, Any]:
+    """A pod whose answer is larger than `size`: it has the image in the container that copies files."""
+    made = pod({"habitat.sh/service": "redis", "habitat.sh/files-secret": "files"})
+    made["spec"]["containers"][0]["image"] = "x" * size
+    return made

@@ -89,6 +89,16 @@ class WebhookServer(RoleProcess):
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # or the first request waits for an ACK
         return connection
 
+    def connect_narrow(self, *, source: str = "127.0.0.1") -> ssl.SSLSocket:
+        """A TLS connection that takes in little: the rest of a large answer waits in the server."""
+        connection = socket.socket()
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        connection.settimeout(PATIENCE)
+        connection.bind((source, 0))
+        connection.connect(("127.0.0.1", self.port))
+        assert self.trust is not None
+        return self.trust.wrap_socket(connection, server_hostname="localhost")
+
     def client(self) -> http.client.HTTPSConnection:
         return http.client.HTTPSConnection("localhost", self.port, timeout=PATIENCE, context=self.trust)
 

@@ -98,8 +98,7 @@ def _answer(
     if warnings:
         response["warnings"] = warnings
     response["auditAnnotations"] = {"reason": outcome.reason.code} | policy_audit(rules, outcome)
-    decision = replace(
-        decision_about(request, outcome, warnings, rules),
+    decision = decision_about(request, outcome, warnings, rules)._replace(
         owner=f"{request.workload.kind}/{request.name}",
         operation=request.verb,
         decision="deny" if problems else "allow",

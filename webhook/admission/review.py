@@ -10,7 +10,7 @@ import re
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 import orjson
 
@@ -64,7 +64,7 @@ class TooMuchError(Exception):
         self.body = body
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class ReviewRequest:
     """The parts of `request` that the webhook needs (kubernetes/api, admission/v1 AdmissionRequest).
 
@@ -84,7 +84,7 @@ class ReviewRequest:
     claim_templates: frozenset[str]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class WorkloadRequest(ReviewRequest):
     """The review of a workload.
 
@@ -100,8 +100,7 @@ class WorkloadRequest(ReviewRequest):
     before: KubeObject | None
 
 
-@dataclass(frozen=True, slots=True)
-class Decision:
+class Decision(NamedTuple):
     """What the log and the metrics record about a review. It never contains values of annotations or variables.
 
     decision: "allow" or "deny" for a workload; "inject", "skip" or "deny" for a pod.
@@ -131,8 +130,7 @@ class Decision:
     unmet: tuple[Unmet, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class Answer:
+class Answer(NamedTuple):
     """An HTTP answer, and the decision behind it."""
 
     status: int

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.annotations.commandline import CommandLine
 
@@ -15,8 +14,7 @@ _CONFIG_FLAG = "--config-files"
 _CONFIG_PATHS = frozenset({"/hab/sup/default/config", "/hab/sup/default/config/sup.toml"})
 
 
-@dataclass(frozen=True, slots=True)
-class ContainerSettings:
+class ContainerSettings(NamedTuple):
     """What the target container sets through its own args, environment and mounts.
 
     field: the path of the container for messages, such as "spec.containers[redis]".

@@ -11,9 +11,8 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from ipaddress import ip_address
-from typing import Any
+from typing import Any, NamedTuple
 
 import orjson
 
@@ -60,8 +59,7 @@ _RINGS_SHOWN = 5
 _UNKNOWN_SHOWN = 5
 
 
-@dataclass(frozen=True, slots=True)
-class SupervisorSpec:
+class SupervisorSpec(NamedTuple):
     """The settings of one pod's Supervisor.
 
     sources: where the value of each field comes from: "pod", "args", "env" or the name of a layer. Fields with built-in

@@ -34,8 +34,9 @@ def size(pod: Mapping[str, Any]) -> int:
 
 
 def _entries(containers: list[Any]) -> int:
-    lists = [c.get(name) for c in containers if isinstance(c, dict) for name in _OF_CONTAINERS]
-    return sum([len(entries) for entries in lists if isinstance(entries, list)])
+    return sum(
+        [len(v) for c in containers if isinstance(c, dict) for v in map(c.get, _OF_CONTAINERS) if isinstance(v, list)]
+    )
 
 
 def items(pod: Mapping[str, Any]) -> int:

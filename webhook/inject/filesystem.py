@@ -15,8 +15,7 @@ These rules follow from observations (docs/notes/supervisor.md#users):
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.annotations.options import PREFIX
 from webhook.annotations.problems import Findings, shown
@@ -43,8 +42,7 @@ _READ_ONLY_KINDS = ("secret", "configMap", "projected", "downwardAPI", "image")
 _HOME = "/tmp"  # noqa: S108 -- a path in the container
 
 
-@dataclass(frozen=True, slots=True)
-class Identity:
+class Identity(NamedTuple):
     """The user and group of a container's process.
 
     user, group: None if the pod does not set them.

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-import jsonpatch
-
 from webhook.inject.record import NULL
 
 Pod = dict[str, Any]
@@ -121,7 +119,9 @@ def rehearse(pod: Pod, operations: Iterable[Operation]) -> Pod:
         at = copies.get(parent)
         if at is None:
             at = _copied(copies, parent, operation)
-        if not _write(at, last, operation):
+        if last == "-" and type(at) is list and operation["op"] == "add":  # most operations
+            at.append(operation["value"])
+        elif not _write(at, last, operation):
             copies = {"": top}  # the paths of the copies may have changed
     return top
 
@@ -168,9 +168,6 @@ def _write(at: Any, last: str, operation: Operation) -> bool:
         new = name not in at
         at[name] = value
         return new
-    if last == "-":
-        at.append(value)
-        return True
     if not last.isdecimal() or int(last) > len(at):
         raise PatchError(f"{operation['path']}: the index is outside the array")
     at.insert(int(last), value)
@@ -187,5 +184,7 @@ def apply(pod: Pod, operations: Iterable[Operation]) -> Pod:
 
     Raises jsonpatch.JsonPatchException or jsonpointer.JsonPointerException if an operation does not apply.
     """
+    import jsonpatch  # here, because `serve` does not need it
+
     patched: Pod = jsonpatch.JsonPatch(list(operations)).apply(pod)
     return patched

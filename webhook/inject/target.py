@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.annotations.options import PREFIX
 from webhook.annotations.problems import Problem, listed, shown
@@ -49,8 +48,7 @@ SIDECARS = frozenset(
 """Names that well-known injectors and charts give to their containers."""
 
 
-@dataclass(frozen=True, slots=True)
-class Target:
+class Target(NamedTuple):
     """The container that runs the Supervisor.
 
     path: its JSON Pointer, such as "/spec/containers/0".

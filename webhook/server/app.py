@@ -11,9 +11,8 @@ import gc
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from concurrent.futures import Future
-from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any, Protocol, TypeAlias
+from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from prometheus_client import CONTENT_TYPE_LATEST
 
@@ -48,6 +47,9 @@ Asked: TypeAlias = Future[Namespace | None] | None
 INLINE_ITEMS = 500
 """A pod with more args, variables and other items is reviewed in a thread: 8,000 fit into 64 KiB, and take 25 ms."""
 
+_SHORT_BYTES = 8 * 1024
+"""A review of this size has too few items to be worth counting."""
+
 
 class SituationSource(Protocol):
     """Finds the situation of a review. `serve` uses `webhook.admission.situations.SituationBuilder`."""
@@ -56,8 +58,7 @@ class SituationSource(Protocol):
         """Return the situation of a review for the engine."""
 
 
-@dataclass(frozen=True, slots=True)
-class Endpoint:
+class Endpoint(NamedTuple):
     """A path for the API server."""
 
     name: EndpointName
@@ -95,14 +96,13 @@ class Admission:
         self.events = events
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        path = scope["path"]
-        if scope["method"] != "POST" or path not in self.endpoints:
+        if scope["method"] != "POST" or scope["path"] not in self.endpoints:
             await _misdirected(scope, send, self.metrics, "POST", self.endpoints)
             return
         try:
             status, body = await self._receive(scope, receive)
         except RequestError as error:
-            status, body = self._error(error, client=scope["client"][0])
+            status, body = self.error(error, client=scope["client"][0])
         await respond(send, status, body, JSON, *([(b"connection", b"close")] if status == 408 else ()))
 
     async def _receive(self, scope: Scope, receive: Receive) -> tuple[int, bytes]:
@@ -142,12 +142,12 @@ class Admission:
         try:
             request = endpoint.read(body)
         except ReviewError as error:
-            return self._error(RequestError(ErrorKind.BAD_REQUEST, str(error)))
+            return self.error(RequestError(ErrorKind.BAD_REQUEST, str(error)))
         except TooMuchError as error:
             self.metrics.errors[ErrorKind.TOO_LARGE].inc()
             self.log("warning", str(error), status=200)
             return 200, error.body
-        if inline and len(body) > 8 * INLINE_ITEMS and items(request.pod) > INLINE_ITEMS:
+        if inline and len(body) > _SHORT_BYTES and items(request.pod) > INLINE_ITEMS:
             raise _ManyItemsError
         about: dict[str, Any] = {"uid": request.uid, "namespace": request.namespace, "owner": request.owner}
         try:
@@ -155,10 +155,10 @@ class Admission:
         except NamespacePending:
             raise
         except NamespaceError as error:
-            return self._error(RequestError(ErrorKind.NAMESPACE, str(error)), **about)
+            return self.error(RequestError(ErrorKind.NAMESPACE, str(error)), **about)
         except Exception as error:  # noqa: BLE001 - any exception is a bug, and the API server needs an answer
             message = f"habitat-webhook failed to review request {request.uid}; search its log for this uid"
-            return self._error(RequestError(ErrorKind.INTERNAL, message), **about, exception=trace(error))
+            return self.error(RequestError(ErrorKind.INTERNAL, message), **about, exception=trace(error))
         seconds = time.perf_counter() - began
         self._record(endpoint, result.decision, seconds)
         if self.events is not None and endpoint.name == "mutate":
@@ -168,7 +168,8 @@ class Admission:
     def _decide(self, endpoint: Endpoint, request: ReviewRequest, asked: Asked) -> Answer:
         return endpoint.engine(request, self.surroundings.of(request, asked))
 
-    def _error(self, error: RequestError, **fields: Any) -> tuple[int, bytes]:
+    def error(self, error: RequestError, **fields: Any) -> tuple[int, bytes]:
+        """Count and log an error, and return its HTTP status and answer."""
         self.metrics.errors[error.kind].inc()
         self.log("error" if error.status >= 500 else "warning", str(error), status=error.status, **fields)
         return error.status, error.body()

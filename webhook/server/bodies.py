@@ -13,10 +13,7 @@ from webhook.server.errors import JSON, ErrorKind, RequestError
 Receive = Callable[[], Awaitable[Mapping[str, Any]]]
 
 MAX_BODY = 7 * 1024 * 1024
-"""The maximum size of a request.
-
-The API server sends at most two objects of 3 MiB (its own limit) and their envelope.
-"""
+"""The maximum size of a request. The API server sends two objects of at most 3 MiB, and their envelope."""
 
 INLINE_BYTES = 64 * 1024
 """A review of this size takes a few milliseconds, during which other clients wait."""

@@ -89,9 +89,8 @@ class Connection(HttpToolsProtocol):
 
     def refuse(self, error: RequestError) -> None:
         """Answer a request that does not reach the application, and close the connection."""
-        self.listener.refused(error, self)
-        body = error.body()
-        head = f"HTTP/1.1 {error.status} {HTTPStatus(error.status).phrase}\r\nContent-Type: {JSON.decode()}\r\n"
+        status, body = self.listener.server.admission.error(error, client=self.address)
+        head = f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nContent-Type: {JSON.decode()}\r\n"
         head += f"Content-Length: {len(body)}\r\nConnection: close\r\n\r\n"
         self.transport.write(head.encode() + body)
         self.close()

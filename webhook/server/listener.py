@@ -17,7 +17,7 @@ from uvicorn.server import ServerState
 
 from webhook.server.app import ASGI
 from webhook.server.connection import Connection
-from webhook.server.errors import ErrorKind, RequestError
+from webhook.server.errors import ErrorKind
 
 if TYPE_CHECKING:
     from webhook.server.run import Server
@@ -59,8 +59,9 @@ class Listener:
         self.connections: set[Connection] = set()
         self.unserved: dict[Connection, None] = {}
         self.config = Config(app, interface="asgi3", ws="none", log_config=None, access_log=False, proxy_headers=False)
+        self.config.load()
         self.state = ServerState()
-        self._server = server
+        self.server = server
         self._limit = limit
         self._certificate = certificate
         self._turns: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
@@ -127,7 +128,7 @@ class Listener:
         Many clients that have not sent a complete request are a flood, which ends its own connections. Otherwise, the
         address with the most connections loses those that would expire first.
         """
-        self._server.metrics.errors[ErrorKind.OVERLOADED].inc()
+        self.server.metrics.errors[ErrorKind.OVERLOADED].inc()
         crowd = list(self.unserved)
         if len(crowd) <= len(self.connections) // 10:
             crowd = sorted(self.connections, key=lambda one: one.expires)
@@ -158,11 +159,6 @@ class Listener:
 
     def failed(self, kind: ErrorKind, connection: Connection, reason: str) -> None:
         """Count and log a connection that failed."""
-        self._server.metrics.errors[kind].inc()
+        self.server.metrics.errors[kind].inc()
         message = f"connection failed during its {connection.phase}: {reason}"
-        self._server.log("warning", message, client=connection.address)
-
-    def refused(self, error: RequestError, connection: Connection) -> None:
-        """Count and log a request that does not reach the application."""
-        self._server.metrics.errors[error.kind].inc()
-        self._server.log("warning", str(error), status=error.status, client=connection.address)
+        self.server.log("warning", message, client=connection.address)

@@ -8,6 +8,7 @@ from pathlib import Path
 from webhook.annotations.rings import shared_rings
 from webhook.annotations.situation import DOCS_URL, EngineSettings
 from webhook.runtime.build import commit
+from webhook.runtime.process import cpu_limit
 from webhook.runtime.settings import (
     LOG_LEVELS,
     Bounds,
@@ -25,9 +26,6 @@ API_SERVER_IDLE_SECONDS = 90
 """How long the API server keeps idle connections (docs/notes/admission.md#connections)."""
 
 NAMESPACES = ("watch", "none")
-
-_CPU_LIMIT = Path("/sys/fs/cgroup/cpu.max")
-"""Has a quota and its period in microseconds (cgroup v2)."""
 
 _TLS_CERT = Path("/etc/habitat-webhook/tls/tls.crt")
 _TLS_KEY = Path("/etc/habitat-webhook/tls/tls.key")
@@ -58,8 +56,7 @@ class ServeSettings:
     )
     kubeconfig: Path = setting(Path(), "Kubeconfig file. Default: the pod's ServiceAccount, or else $KUBECONFIG.")
     events: bool = setting(
-        default=False,
-        doc="Write warnings as Events on the owners of pods. Requires permission to create Events.",
+        default=False, doc="Write warnings as Events on the owners of pods. Requires permission to create Events."
     )
     own_namespace: str = setting("", "Namespace that the webhook runs in. Its pods are never injected.")
     cluster_domain: str = setting("cluster.local", "DNS domain of the cluster, for the names of Services.")
@@ -68,8 +65,7 @@ class ServeSettings:
     )
     policy: str = setting("", "File with the policy. Changes are loaded automatically. Default: no policy.")
     policy_config_map: str = setting(
-        "",
-        "ConfigMap in --own-namespace that has the policy. If the policy is invalid, an Event on it says why.",
+        "", "ConfigMap in --own-namespace that has the policy. If the policy is invalid, an Event on it says why."
     )
     keyless_rings: str = setting(
         "",
@@ -79,12 +75,10 @@ class ServeSettings:
     docs_url: str = setting(DOCS_URL, "URL of the documentation that error messages link to.")
     log_level: str = setting("info", f"Minimum level to log: {', '.join(LOG_LEVELS)}.", choices=LOG_LEVELS)
     workers: int = setting(
-        0,
-        "Processes that answer reviews. 0: one for each CPU of the container's limit, and one without a limit.",
+        0, "Processes that answer reviews. 0: one for each CPU of the container's limit, and one without a limit."
     )
     threads: int = setting(
-        1,
-        "Threads for reviews over 64 KiB, and for pods with over 500 args, variables and other items.",
+        1, "Threads for reviews over 64 KiB, and for pods with over 500 args, variables and other items."
     )
     max_connections: int = setting(
         1000,
@@ -97,8 +91,7 @@ class ServeSettings:
     )
     client_timeout: float = setting(10.0, "Seconds that a client has for the TLS handshake, and for sending a request.")
     shutdown_delay: float = setting(
-        0.0,
-        "Seconds to continue after SIGTERM, until the Service no longer sends requests.",
+        0.0, "Seconds to continue after SIGTERM, until the Service no longer sends requests."
     )
     drain_timeout: float = setting(10.0, "Seconds to complete open requests after --shutdown-delay.")
 
@@ -148,12 +141,3 @@ _BOUNDS: Bounds = {
     "shutdown_delay": (0, 3600),
     "drain_timeout": (0.1, 3600),
 }
-
-
-def cpu_limit() -> int:
-    """Return the CPU limit of the container in whole CPUs; 1 if it has none, or less than two."""
-    try:
-        quota, period = _CPU_LIMIT.read_text().split()
-    except OSError:
-        return 1
-    return 1 if quota == "max" else max(1, int(quota) // int(period))

@@ -5,6 +5,7 @@ New connections use the new certificate. Open connections are not affected.
 
 from __future__ import annotations
 
+import contextlib
 import math
 import ssl
 from _ssl import _test_decode_cert  # type: ignore[attr-defined]  # see _validity
@@ -37,6 +38,8 @@ class Certificate:
         self.validity: tuple[datetime, datetime] | None = None
         self._loaded, self._refused = loaded, refused
         self._seen: tuple[Identity, ...] | None = None
+        with contextlib.suppress(OSError, ValueError):  # `current` reports them
+            _context(certificate, key)  # initializes OpenSSL, which would copy 2 MiB after a fork
 
     def current(self) -> ssl.SSLContext | None:
         """Return the context for a new connection, or None if there is no valid certificate yet.

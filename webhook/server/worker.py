@@ -5,16 +5,13 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-import resource
 import signal
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
-import uvloop
 from gunicorn.workers.base import Worker
 
-from webhook.runtime.malloc import keep_buffers
+from webhook.runtime.process import tune_for_serving
 from webhook.server.listener import Listener
 
 if TYPE_CHECKING:
@@ -24,9 +21,6 @@ _HEALTH_CONNECTIONS = 100
 """The maximum number of connections for probes and metrics."""
 
 _TICK_SECONDS = 1.0
-
-_SWITCH_SECONDS = 0.0001
-"""How long a large review computes before the event loop gets its turn. Python's default is 5 ms."""
 
 
 class ReviewWorker(Worker):  # type: ignore[misc]  # gunicorn ships no types
@@ -48,12 +42,9 @@ class ReviewWorker(Worker):  # type: ignore[misc]  # gunicorn ships no types
 
     def run(self) -> None:
         self.app.metrics.exposition.numbers.use(self.number)
-        sys.setswitchinterval(_SWITCH_SECONDS)
-        keep_buffers()
-        _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # one for each connection
+        tune_for_serving()
         with contextlib.suppress(asyncio.CancelledError):
-            uvloop.run(self._serve())
+            asyncio.run(self._serve())
 
     async def _serve(self) -> None:
         """Serve until SIGTERM, then drain. SIGINT, SIGQUIT and the end of the arbiter stop the worker at once."""
