@@ -133,7 +133,7 @@ class Listener:
         if len(crowd) <= len(self.connections) // 10:
             crowd = sorted(self.connections, key=lambda one: one.expires)
         [(address, _)] = Counter(one.address for one in crowd).most_common(1) or [("", 0)]
-        most = 1 + len(crowd) // 20  # several at once, because a flood goes on
+        most = 1 + len(crowd) // 100  # several at once, because a flood goes on
         for connection in [one for one in crowd if one.address == address][:most]:
             self.lost(connection)
             connection.transport.abort()
