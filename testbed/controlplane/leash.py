@@ -4,8 +4,8 @@ Linux can signal a process when its parent dies (prctl(2), PR_SET_PDEATHSIG). Th
 program needs no helper process, and it is killed even if its parent gets SIGKILL. A fresh interpreter sets it, because
 a `preexec_fn` is unsafe in a process that has threads.
 
-The signal is sent when the *thread* that started this process ends, so `processes.py` starts everything from one
-long-lived thread. On other systems, the program is simply executed, and it runs until it is stopped.
+The signal is sent when the *thread* that started this process ends, so `processes.py` starts everything from
+long-lived threads. On other systems, the program is simply executed, and it runs until it is stopped.
 """
 
 import ctypes

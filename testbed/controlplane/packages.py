@@ -32,9 +32,13 @@ MACHINE = ("Linux", "x86_64", "glibc")
 PROGRAMS = {
     "kubernetes-server": ("kube-apiserver", "kube-controller-manager", "kube-scheduler"),
     "kubernetes-client": ("kubectl",),
+    "kubernetes-node": ("kubelet", "kube-proxy"),
     "etcd": ("etcd",),
     "kubernetes-helm": ("helm",),
+    "coredns": ("coredns",),
 }
+PER_RELEASE = ("kubernetes-server", "kubernetes-client", "kubernetes-node")
+"""The packages that are locked once for each of RELEASES."""
 RELEASES = ("1.30", "1.34")
 """The oldest Kubernetes release that the product supports, and the newest that conda-forge has."""
 
@@ -91,9 +95,10 @@ def install_programs(programs: Mapping[str, Package], *, stream: TextIO | None =
 
 
 def main() -> None:
-    specs = [f"{name} {release}.*" for release in RELEASES for name in ("kubernetes-server", "kubernetes-client")]
+    specs = [f"{name} {release}.*" for release in RELEASES for name in PER_RELEASE]
+    specs += [name for name in PROGRAMS if name not in PER_RELEASE]
     environment = os.environ | {"PYTHONPATH": str(install_tool("py-rattler"))}
-    command = [sys.executable, "-P", CONDA, "lock", "linux-64", *specs, "etcd", "kubernetes-helm"]
+    command = [sys.executable, "-P", CONDA, "lock", "linux-64", *specs]
     lines = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE, text=True).stdout
     LOCK.write_text(f"# Made by `make lock UPGRADE=1`: packages of the conda channel conda-forge\n{lines}")
 

@@ -21,10 +21,9 @@ if TYPE_CHECKING:
 LEASH = Path(__file__).parent / "leash.py"
 TAIL_LINES = 15
 TAIL_BYTES = 16 * 1024
+THREAD_NETWORK = Path("/proc/thread-self/ns/net")
 
-# One thread starts every process: the parent-death signal of leash.py comes when the starting thread ends, and this one
-# ends with the interpreter.
-_starter = ThreadPoolExecutor(max_workers=1, thread_name_prefix="process-starter")
+_starters: dict[int, ThreadPoolExecutor] = {}
 
 
 class ProcessError(RuntimeError):
@@ -60,7 +59,16 @@ def spawn(
                 process_group=0,
             )
 
-    return _starter.submit(start).result()
+    return _starter().submit(start).result()
+
+
+def _starter() -> ThreadPoolExecutor:
+    """Return the thread that starts processes in the caller's network namespace.
+
+    The parent-death signal of leash.py comes when the starting thread ends, and these threads end with the interpreter.
+    """
+    network = THREAD_NETWORK.stat().st_ino if THREAD_NETWORK.exists() else 0
+    return _starters.setdefault(network, ThreadPoolExecutor(max_workers=1, thread_name_prefix="process-starter"))
 
 
 def run_leashed(

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from testbed.controlplane.build import CONTROL_PLANE, build_programs, kubernetes_source
 from testbed.controlplane.cache import ProgramError
+from testbed.controlplane.packages import PER_RELEASE, RELEASES, install_programs, locked_packages
 from testbed.controlplane.packages import PROGRAMS as PACKAGED
-from testbed.controlplane.packages import install_programs, locked_packages
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -50,6 +50,18 @@ def ensure_program(name: str, *, stream: TextIO | None = None) -> Path:
     return _ensure([name], stream)[name]
 
 
+def ensure_node_binaries(*, stream: TextIO | None = None) -> dict[str, Path]:
+    """Return the paths of kubelet, kube-proxy, and CoreDNS, which are only available prebuilt. Raises ProgramError."""
+    names = (*PACKAGED["kubernetes-node"], *PACKAGED["coredns"])
+    programs = _ensure(names, stream)
+    if missing := [name for name in names if name not in programs]:
+        raise ProgramError(
+            f"{' and '.join(missing)} of Kubernetes {kubernetes_version()} cannot be downloaded for this machine; "
+            f"use Linux on x86-64 with {RELEASE_VARIABLE}={' or '.join(RELEASES)}, or pass KUBECONFIG=FILE"
+        )
+    return programs
+
+
 def _from_assets(folder: str) -> dict[str, Path]:
     """Return the programs of a KUBEBUILDER_ASSETS folder ("" for none)."""
     if not folder:
@@ -69,7 +81,7 @@ def _ensure(names: Sequence[str], stream: TextIO | None) -> dict[str, Path]:
     packaged = {
         program: package
         for package in locked_packages()
-        if package.name not in {"kubernetes-server", "kubernetes-client"} or package.version == kubernetes
+        if package.name not in PER_RELEASE or package.version == kubernetes
         for program in PACKAGED[package.name]
         if program in names
     }

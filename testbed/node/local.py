@@ -18,6 +18,7 @@ from unittest import mock
 from testbed import ROOT
 from testbed.controlplane.cache import ProgramError
 from testbed.controlplane.toolchain import find_toolchain, required_version
+from testbed.node.machine import NodeError as NodeError  # noqa: PLC0414
 
 SCRIPTS = ROOT.parent / "shared" / "node"
 NETWORK_NAMESPACE = Path("/run/netns/habnode")
@@ -35,10 +36,6 @@ CNI_PLUGIN = Path("/usr/lib/cni/bridge")
 DEBIAN_PACKAGES = "runc containernetworking-plugins nftables iproute2 curl openssl procps util-linux"
 KERNEL_PROBE = "ip link add one type veth peer name two && ip link add three type bridge && nft list ruleset"
 """Uses the kernel features that the node's network needs. It runs in a temporary network namespace."""
-
-
-class NodeError(RuntimeError):
-    """The cluster does not work as it should. The message says what to do."""
 
 
 class NodeUnavailableError(RuntimeError):

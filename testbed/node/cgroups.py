@@ -1,0 +1,40 @@
+"""Create and remove the cgroup below which a kubelet keeps its pods, with cgroup v1 or v2."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from pathlib import Path
+
+from testbed.controlplane.client import wait_for
+
+CGROUPS = Path("/sys/fs/cgroup")
+
+
+def create(name: str) -> None:
+    for hierarchy in _hierarchies():
+        (hierarchy / name).mkdir(exist_ok=True)
+    # A new cpuset of cgroup v1 is empty, and accepts no process.
+    for setting in ("cpuset.cpus", "cpuset.mems"):
+        if (inherited := CGROUPS / "cpuset" / setting).exists():
+            (CGROUPS / "cpuset" / name / setting).write_text(inherited.read_text())
+
+
+def remove(name: str) -> None:
+    """Remove a cgroup and all cgroups below it. The kernel refuses that until it has released their last process."""
+
+    def removed() -> bool:
+        cgroups = [hierarchy / name for hierarchy in _hierarchies()]
+        for cgroup in cgroups:
+            for folder, _, _ in os.walk(cgroup, topdown=False):
+                with contextlib.suppress(OSError):
+                    Path(folder).rmdir()
+        return not any(cgroup.exists() for cgroup in cgroups)
+
+    wait_for(f"the removal of the cgroup {name}", removed)
+
+
+def _hierarchies() -> list[Path]:
+    if (CGROUPS / "cgroup.controllers").exists():
+        return [CGROUPS]
+    return [folder for folder in CGROUPS.iterdir() if (folder / "cgroup.procs").exists() and not folder.is_symlink()]
