@@ -38,15 +38,18 @@ class Election:
 
 
 def merge(known: Election, received: Election) -> tuple[Election, bool]:
-    """Return the election that a Supervisor keeps, and whether it gossips that election again."""
+    """Return the election that a Supervisor keeps, and whether it gossips that election again.
+
+    This follows `merge` in components/butterfly/src/rumor/election.rs.
+    """
     if known == received:
         return known, False
     if received.finished and received.term >= known.term:
         return received, True
-    if known.term > received.term:
-        return known, True
     if known.finished and known.term == received.term:
         return known.with_votes_of(received), True
+    if known.term > received.term:
+        return known, True
     if (known.suitability, known.leader) >= (received.suitability, received.leader):
         return known.with_votes_of(received), True
     return received.with_votes_of(known), True
@@ -69,12 +72,15 @@ class Electorate:
     def judge(self, election: Election, member: str) -> Election:
         """Return a received election with the status that it has for this member.
 
-        Only the candidate can finish it, as soon as all live members have voted.
+        Only the candidate can finish it, as soon as the received rumor has as many votes of live members as there are
+        live members. A candidate without a quorum reopens even a finished election.
         """
-        is_candidate = election.leader == member
-        if election.finished and not is_candidate:
-            return election
-        status = Status.RUNNING if self.has_quorum else Status.NO_QUORUM
-        if self.has_quorum and (election.finished or (is_candidate and self.alive <= set(election.votes))):
-            status = Status.FINISHED
+        status = election.status
+        if election.leader == member:
+            if not self.has_quorum:
+                status = Status.NO_QUORUM
+            elif sum(vote in self.alive for vote in election.votes) == len(self.alive):
+                status = Status.FINISHED
+        if status != Status.FINISHED:
+            status = Status.RUNNING if self.has_quorum else Status.NO_QUORUM
         return election if election.status == status else replace(election, status=status)

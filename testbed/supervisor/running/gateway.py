@@ -5,22 +5,25 @@ They show the state at the last run of the main loop, up to a second ago.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Collection, Mapping
+from typing import Any
 
 from testbed.supervisor.running.election import Election, Status
 from testbed.supervisor.running.gossip import Known
 from testbed.supervisor.running.peersfile import GOSSIP_PORT
-
-if TYPE_CHECKING:
-    from testbed.supervisor.running.supervisor import Supervisor
+from testbed.supervisor.running.service import ProcessStatus
 
 HEALTH = ("Alive", "Suspect", "Confirmed", "Departed")
 HOOKS = ("health-check", "reconfigure", "suitability")
 STATUS = {Status.RUNNING: "Running", Status.NO_QUORUM: "NoQuorum", Status.FINISHED: "Finished"}
+CENSUS_STATUS = {
+    Status.RUNNING: "ElectionInProgress",
+    Status.NO_QUORUM: "ElectionNoQuorum",
+    Status.FINISHED: "ElectionFinished",
+}
 
 
-def butterfly(supervisor: Supervisor) -> dict[str, Any]:
-    known_members, known_elections = supervisor.shown
+def butterfly(known_members: Mapping[str, Known], known_elections: Mapping[str, Election]) -> dict[str, Any]:
     members = {identity: _member(identity, known) for identity, known in known_members.items()}
     health = {identity: HEALTH[known.health] for identity, known in known_members.items()}
     elections = {group: {"election": _election(election)} for group, election in known_elections.items()}
@@ -44,26 +47,35 @@ def _election(election: Election) -> dict[str, Any]:
     }
 
 
-def services(supervisor: Supervisor) -> list[dict[str, Any]]:
-    sys = {
-        "member_id": supervisor.identity,
-        "hostname": supervisor.hostname,
-        "ip": supervisor.address,
-        "gossip_port": GOSSIP_PORT,
-    }
-    service, last_state = supervisor.service, None
-    if service.last_exit is not None:
-        reason, exited_at = service.last_exit
-        last_state = {"termination_reason": reason, "terminated_at": int(supervisor.clock.epoch + exited_at)}
-    hooks = {name.replace("-", "_"): {} if name in service.package.hooks else None for name in HOOKS}
-    status = {"service_group": supervisor.group, "initialized": service.started_at is not None, "sys": sys}
-    return [status | {"hooks": hooks, "restart_count": service.restart_count, "last_process_state": last_state}]
+def services(
+    group: str, sys: Mapping[str, Any], hooks: Collection[str], status: ProcessStatus, epoch: float
+) -> list[dict[str, Any]]:
+    """Return the response to GET /services. `epoch` is the time at which the clock started."""
+    last_state = None
+    if (last := status.last_exit) is not None:
+        last_state = {"pid": last.pid, "termination_reason": last.reason, "terminated_at": int(epoch + last.noticed_at)}
+    is_up = status.pid is not None
+    return [
+        {
+            "service_group": group,
+            "initialized": is_up,
+            "sys": {**sys, "gossip_port": GOSSIP_PORT},
+            "hooks": {name.replace("-", "_"): {} if name in hooks else None for name in HOOKS},
+            "process": {
+                "pid": status.pid,
+                "state": "up" if is_up else "down",
+                "state_entered": int(epoch + status.since),
+            },
+            "restart_count": status.restart_count,
+            "last_process_state": last_state,
+        }
+    ]
 
 
-def census(supervisor: Supervisor) -> dict[str, Any]:
-    election = supervisor.shown[1].get(supervisor.group)
-    leader = election.leader if election is not None and election.finished else None
+def census(identity: str, group: str, election: Election | None, leader: str | None) -> dict[str, Any]:
+    """Return the response to GET /census. `leader` is the winner of the last election that has finished."""
+    status = CENSUS_STATUS[election.status] if election else "None"
     return {
-        "local_member_id": supervisor.identity,
-        "census_groups": {supervisor.group: {"service_group": supervisor.group, "leader_id": leader}},
+        "local_member_id": identity,
+        "census_groups": {group: {"service_group": group, "election_status": status, "leader_id": leader}},
     }

@@ -14,6 +14,7 @@ Unlike real messages, those of the model take no time.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from random import Random
 from typing import Protocol
@@ -115,6 +116,8 @@ class Gossip:
         self.members: dict[str, Known] = {}
         self.groups: dict[str, str] = {}  # The service group of each member.
         self.elections: dict[str, Election] = {}
+        self.on_elected: Callable[[], None] = lambda: None
+        """This is called when the members' votes, and not a finished rumor, make this member the leader."""
         self.initial: list[str] = []
         self.seeding_over = False
         self.heat = Heat()
@@ -328,38 +331,48 @@ class Gossip:
         alive = {identity for identity, health in healths if health == ALIVE}
         return Electorate(alive, sum(health != DEPARTED for _, health in healths))
 
-    def hold_election(self, group: str, term: int, suitability: int = 0) -> None:
-        """Start an election with this member as the candidate."""
+    def start_election(self, group: str, term: int, suitability: int = 0) -> None:
+        """Stand as a candidate. The candidacy is merged into the stored election, if there is one."""
         status = Status.RUNNING if self.electorate(group).has_quorum else Status.NO_QUORUM
-        self.elections[group] = Election(self.identity, group, term, suitability, status, (self.identity,))
+        own = Election(self.identity, group, term, suitability, status, (self.identity,))
+        self.elections[group] = merge(self.elections[group], own)[0] if group in self.elections else own
         self.heat.start((ELECTION, group))
 
+    def _start_term(self, group: str, term: int) -> None:
+        """Replace the stored election. A member that it names claims the highest suitability, even if it never led."""
+        was_named = self.elections.pop(group).leader == self.identity
+        self.start_election(group, term, LAST_LEADER if was_named else 0)
+
     def receive_election(self, received: Election) -> None:
-        """Process another member's view of an election. A member of the group adds its vote."""
-        group = received.group
+        """Process another view of an election, as `insert_election` in components/butterfly/src/server.rs does."""
+        group, was_finished = received.group, received.finished
         known = self.elections.get(group)
         if self.groups.get(self.identity) == group:
             if known is None:
-                self.hold_election(group, received.term)
+                self.start_election(group, received.term)
             elif received.term > known.term:
                 if known.leader not in (self.identity, received.leader):
                     return  # "not from the current leader": habitat #5264, #5188
-                self.hold_election(group, received.term, LAST_LEADER if known.leader == self.identity else 0)
-            received = self.electorate(group).judge(received, self.identity)
+                self._start_term(group, received.term)
+            if not was_finished or received.leader == self.identity:
+                received = self.electorate(group).judge(received, self.identity)
             known = self.elections[group]
         self.elections[group], is_hot = merge(known, received) if known is not None else (received, True)
         if is_hot:
             self.heat.start((ELECTION, group))
+        already_led = known is not None and known.finished and known.leader == self.identity
+        if received.finished and not was_finished and self.elections[group] is received and not already_led:
+            self.on_elected()
 
     def renew_election(self, group: str) -> None:
-        """Hold another election when the leader is dead, or leads without a quorum."""
+        """Start the next term if the leader is dead or leads without a quorum, as `elections_to_restart` does."""
         last = self.elections[group]
         if not last.finished:
             return
         if last.leader == self.identity:
-            if not self.electorate(group).has_quorum:
-                self.hold_election(group, last.term + 1, LAST_LEADER)
+            is_over = not self.electorate(group).has_quorum
         else:
             leader = self.members.get(last.leader)
-            if leader is None or leader.health >= CONFIRMED:
-                self.hold_election(group, last.term + 1)
+            is_over = leader is None or leader.health >= CONFIRMED
+        if is_over:
+            self._start_term(group, last.term + 1)

@@ -25,7 +25,7 @@ class Network:
         return lambda: self._cuts.remove(sides)
 
     def is_cut(self, source: str, destination: str) -> bool:
-        return any(
+        return bool(self._cuts) and any(
             (source in side and destination in other_side) or (destination in side and source in other_side)
             for side, other_side in self._cuts
         )

@@ -3,6 +3,10 @@
 The Supervisor acts once a second. It runs the init hook in one step and starts the process in the next. It notices an
 exit or a new leader in the step after that happened, and the process is back two steps later.
 
+While an election is open, the Supervisor still renders templates, but does nothing else (`tick` in
+components/sup/src/manager/service.rs). It runs no hook, and neither notices an exit nor starts a process. The service
+keeps its role, unless it reads its files again by itself.
+
 In a leader group, the service keeps data as Redis does: the leader accepts writes, and a follower replaces all that it
 has by a copy of the leader's data, even if the leader has none.
 """
@@ -10,7 +14,7 @@ has by a copy of the leader's data, even if the leader has none.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 
 from testbed.supervisor.running.clock import Clock
 
@@ -35,17 +39,55 @@ class Package:
     """The time from a write on the leader until a follower that has caught up has it, too."""
     hooks: frozenset[str] = frozenset({"reconfigure"})
     """The package's optional hooks. Without `reconfigure`, a new leader or configuration restarts the service."""
+    fences: bool = False
+    """Whether the leader refuses writes while an election is open.
+
+    That needs a template that tests svc.election_is_finished, and a process that notices the changed file by itself.
+    """
+    persists: bool = True
+    """Whether each entry is written to the data directory. Otherwise, the data ends with the process."""
+    replicates: bool = True
+    """Whether followers copy the leader. Otherwise they are standbys, which never catch up."""
+    restart_delay: float = 0.0
+    """The Supervisor's --service-min-backoff-period. It delays only the restart after a crash."""
 
 
 HEALTHY = Package()
 """A service that listens at once, never crashes, and takes a new leader without a restart."""
 
 
+@dataclass(eq=False, slots=True)
+class Storage:
+    """A place that holds entries: a volume, the file system of a container, or the memory of a process."""
+
+    entries: set[Hashable] = field(default_factory=set)
+
+
+@dataclass(frozen=True, slots=True)
+class Exit:
+    """The end of a process. The reason is in the Supervisor's words."""
+
+    pid: int
+    reason: str
+    noticed_at: float
+
+
+@dataclass(frozen=True, slots=True)
+class ProcessStatus:
+    """What the Supervisor knows about the process. It has no pid while it is down."""
+
+    since: float
+    pid: int | None = None
+    restart_count: int = 0
+    last_exit: Exit | None = None
+
+
 class Service:
     """The service of one Supervisor.
 
     `find` returns the service of another member, or None if it cannot be reached. `log` takes the name of the
-    Supervisor's component and a line that it prints.
+    Supervisor's component and a line that it prints. `storage` is the data directory. `on_reloaded` is called when
+    the Supervisor loads the service again for a restart.
     """
 
     def __init__(
@@ -56,48 +98,80 @@ class Service:
         group: str,
         find: Callable[[str], Service | None],
         log: Callable[[str, str], None],
+        *,
+        storage: Storage | None = None,
+        on_reloaded: Callable[[], None] = lambda: None,
     ) -> None:
         self.clock, self.package = clock, package
         self._identity, self._group, self._find, self._log = identity, group, find, log
+        self._on_reloaded = on_reloaded
+        self.storage = storage if storage is not None and package.persists else Storage()
         self.started_at: float | None = None
-        self.restart_count = 0
-        self.last_exit: tuple[str, float] | None = None
-        """The reason why the process last ended, in the Supervisor's words, and the time when it noticed that."""
-        self.entries: set[Hashable] = set()
+        self.status = ProcessStatus(clock.now)
+        self.crashes_at_start = False
+        """Whether each process that is started from now on exits at once."""
+        self.copy_seconds = package.copy_seconds
         self.leader: str | None = None
         """The leader according to the configuration with which the process runs."""
         self.config = ""
         """The user.toml with which the process runs."""
         self._pid = FIRST_PID
+        self._killed = self._fenced = False
+        self._backoff_until = 0.0
         self._steps_until_start = RESTART_STEPS
         self._source: Service | None = None
         self._copying_since: float | None = None
         self._followers: list[Service] = []
 
+    @property
+    def entries(self) -> set[Hashable]:
+        return self.storage.entries
+
+    @entries.setter
+    def entries(self, entries: set[Hashable]) -> None:
+        self.storage.entries = entries
+
+    @property
+    def restart_count(self) -> int:
+        return self.status.restart_count
+
+    def wait(self) -> None:
+        """Let a step pass in which the Supervisor runs no hooks."""
+        self._fenced = self.package.fences
+        self._replicate()
+
     def step(self, leader: str | None, config: str = "") -> None:
         """Do what the Supervisor's main loop does once the service may run. `leader` is None outside a leader group."""
         if self.started_at is None:
-            self._steps_until_start -= 1
-            if not self._steps_until_start:
-                self._start(leader, config)
+            if self.clock.now > self._backoff_until or self.status.last_exit is None:
+                self._initialize(leader, config)
         elif not self.runs:
             self._log("O", "simulated failure: this release exits")
             self._log("SV", f"Child for service '{self._group}' with PID {self._pid} exited with code exit status: 1")
-            self._restart("run_hook_failed", self.restart_count + 1)
-        elif (leader, config) != (self.leader, self.config):
+            self._restart("run_hook_failed", self.restart_count + 1, self.package.restart_delay)
+        elif self._fenced or leader != self.leader or config != self.config:
             self._reconfigure(leader, config)
         self._replicate()
+
+    def _initialize(self, leader: str | None, config: str) -> None:
+        if self._steps_until_start == RESTART_STEPS and self.status.last_exit is not None:
+            self._on_reloaded()
+        self._steps_until_start -= 1
+        if not self._steps_until_start:
+            self._start(leader, config)
 
     def _start(self, leader: str | None, config: str) -> None:
         self.started_at, self.leader, self.config = self.clock.now, leader, config
         self._pid += 1
+        self._killed, self._fenced = self.crashes_at_start, False
+        self.status = replace(self.status, since=self.clock.now, pid=self._pid)
         self._log("SR", "Initializing")
         self._log("SV", "Starting service as user=hab, group=hab")
         self._log_settings()
 
     def _reconfigure(self, leader: str | None, config: str) -> None:
         if "reconfigure" in self.package.hooks:
-            self.leader, self.config = leader, config
+            self.leader, self.config, self._fenced = leader, config, False
             self._log("O", "simulated service: reloaded its configuration")
             self._log_settings()
         else:
@@ -109,12 +183,22 @@ class Service:
             role = "accepts writes" if self.leader == self._identity else f"replicates from member {self.leader}"
             self._log("O", f"simulated service: {role}")
 
-    def stop(self) -> None:
-        self.started_at = self._source = self._copying_since = None
+    def kill(self) -> None:
+        """End the process without the Supervisor's knowledge."""
+        self._killed = True
+        self._source = self._copying_since = None
+        if not self.package.persists:
+            self.entries = set()
 
-    def _restart(self, reason: str, count: int) -> None:
+    def stop(self) -> None:
+        self.kill()
+        self.started_at = None
+
+    def _restart(self, reason: str, count: int, delay: float = 0.0) -> None:
         self.stop()
-        self.last_exit, self.restart_count = (reason, self.clock.now), count
+        now = self.clock.now
+        self.status = ProcessStatus(now, None, count, Exit(self._pid, reason, now))
+        self._backoff_until = now + delay
         self._steps_until_start = RESTART_STEPS
 
     @property
@@ -124,12 +208,14 @@ class Service:
 
     @property
     def runs(self) -> bool:
-        exits_after = self.package.exits_after
-        return self.started_at is not None and (exits_after is None or self.clock.now - self.started_at < exits_after)
+        if self.started_at is None or self._killed:
+            return False
+        return self.package.exits_after is None or self.clock.now - self.started_at < self.package.exits_after
 
     @property
     def listens(self) -> bool:
-        return self.runs and self.package.listens_after is not None and self.uptime >= self.package.listens_after
+        delay = self.package.listens_after
+        return self.runs and delay is not None and (not delay or self.uptime >= delay)
 
     @property
     def healthy(self) -> bool:
@@ -140,7 +226,7 @@ class Service:
     # -- data ---------------------------------------------------------------------------------------------------------
     @property
     def accepts_writes(self) -> bool:
-        return self.listens and self.leader == self._identity
+        return self.leader == self._identity and not self._fenced and self.listens
 
     @property
     def caught_up(self) -> bool:
@@ -158,12 +244,18 @@ class Service:
         return True
 
     def _receive(self, source: Service, entry: Hashable) -> None:
-        if self._source is source and self._find(source._identity) is source:
+        if self._source is not source:
+            return
+        if self._find(source._identity) is source:
             self.entries.add(entry)
+        else:
+            self._source = None  # The connection is broken, so the follower has to catch up again.
 
     def _upstream(self) -> Service | None:
         """Return the leader's service, if this one is a follower that is connected to it."""
-        leader = self._find(self.leader) if self.listens and self.leader not in (None, self._identity) else None
+        if self.leader in (None, self._identity) or not self.package.replicates or not self.listens:
+            return None
+        leader = self._find(self.leader)
         return leader if leader is not None and leader.accepts_writes else None
 
     def _replicate(self) -> None:
@@ -173,6 +265,7 @@ class Service:
         elif upstream is not self._source:
             self._source = None
             self._copying_since = self.clock.now if self._copying_since is None else self._copying_since
-            if self.clock.now - self._copying_since >= self.package.copy_seconds:
+            if self.clock.now - self._copying_since >= self.copy_seconds:
                 self._source, self._copying_since, self.entries = upstream, None, set(upstream.entries)
-                upstream._followers.append(self)
+                if self not in upstream._followers:
+                    upstream._followers.append(self)

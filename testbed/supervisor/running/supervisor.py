@@ -6,6 +6,7 @@ The model includes each behavior that can break a ring:
 - Its addresses are pinged until more members are known than half of the list, and then never again.
 - A restarted Supervisor has forgotten everything, and is a new member.
 - A service in leader topology starts when an election has finished, and keeps running whatever happens to its ring.
+- Services follow the census, which can miss the last rumor that arrived.
 - A service with strict binds starts when each bound group has a live member.
 """
 
@@ -13,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from random import Random
+from typing import Any
 
 from testbed.supervisor.running import gateway
 from testbed.supervisor.running.clock import Clock
@@ -20,7 +22,7 @@ from testbed.supervisor.running.election import Election
 from testbed.supervisor.running.frames import read
 from testbed.supervisor.running.gossip import ALIVE, PUSH_SECONDS, SUSPECT, Gossip, Known, Network
 from testbed.supervisor.running.peersfile import parse
-from testbed.supervisor.running.service import HEALTHY, Package, Service
+from testbed.supervisor.running.service import HEALTHY, Package, Service, Storage
 
 START_SECONDS = 1.0
 """The time from the start of the process until gossip listens and the peers file is first read."""
@@ -37,7 +39,7 @@ class Supervisor(Gossip):
     `identity` is the member id, which is new for each process. `file` reads the mounted peers file, and `peers` holds
     the addresses of `--peer` instead. `key` is the 32 bytes of the ring key. `group` is the service group of its one
     service, and `leads` says that this has the leader topology. `binds` maps the name of each bind to a service group.
-    `exited` is called with the exit code if the process ends by itself.
+    `exited` is called with the exit code if the process ends by itself. `storage` is the service's data directory.
     """
 
     def __init__(
@@ -58,6 +60,7 @@ class Supervisor(Gossip):
         waits_for_binds: bool = True,
         read_config: Callable[[], str] = str,
         package: Package = HEALTHY,
+        storage: Storage | None = None,
         exited: Callable[[int], None] = lambda code: None,
         log: Callable[[str], None] = lambda line: None,
     ) -> None:
@@ -67,7 +70,28 @@ class Supervisor(Gossip):
         self.binds, self._waits_for_binds = binds or {}, waits_for_binds
         self.exited, self._read_config, self._log = exited, read_config, log
         self.running = True
-        self.service = Service(clock, package, identity, group, self._service_of, self._log_service)
+        self.on_ended: list[Callable[[], None]] = []
+        """These are called when the process ends, as its kernel then closes its connections."""
+        self.service = Service(
+            clock,
+            package,
+            identity,
+            group,
+            self._service_of,
+            self._log_service,
+            storage=storage,
+            on_reloaded=self._stand,
+        )
+        self.census_election: Election | None = None
+        """The election as the service sees it."""
+        self.census_leader: str | None = None
+        """The winner of the last finished election in the census. It remains svc.leader while the next one is open."""
+        self.misses_next_result = False
+        """Whether the next result of an election arrives while the census is being rebuilt.
+
+        The census then lacks it until any other rumor changes (`update_from_rumors` in components/sup/src/census.rs).
+        """
+        self._shown_status = self.service.status
         self._last_wait: list[str] = []
         self.shown: tuple[Mapping[str, Known], Mapping[str, Election]] = ({}, {})
         """The members and the elections that the HTTP gateway reports."""
@@ -84,14 +108,18 @@ class Supervisor(Gossip):
         self._log("hab-sup(MR): Starting gossip-listener on 0.0.0.0:9638")
         self._log("hab-sup(MR): Starting http-gateway on 0.0.0.0:9631")
         self.receive_service(self.group, self.identity)
-        if self.leads:
-            self.hold_election(self.group, term=0)
+        self._stand()
         self.round()  # The file has not been read yet, so the first ping is sent in the second round.
         self._peers_text = self.file() if self.file else None
         self._main_loop()
         if self.file:
             self.clock.after(self.random.uniform(0, POLL_SECONDS), self._watch_peers_file)
         self.clock.after(self.random.uniform(0, PUSH_SECONDS), self.push)
+
+    def _stand(self) -> None:
+        """Stand for election in term 0, as a Supervisor does whenever it loads a service in leader topology."""
+        if self.leads:
+            self.start_election(self.group, term=0)
 
     def terminate(self) -> None:
         """End as on SIGTERM: announce the departure to a few members first."""
@@ -104,9 +132,11 @@ class Supervisor(Gossip):
         """End as on SIGKILL, without notifying any member."""
         self.running = self.listening = False
         self.service.stop()
+        while self.on_ended:
+            self.on_ended.pop()()
 
     def _main_loop(self) -> None:
-        """Load the peers while no member is known, update the election and the service, and refresh the gateway."""
+        """Load the peers while no member is known, update the election and the gateway, and then the service."""
         if not self.running:
             return
         if self._peers_changed and self.file is not None and not self.members:
@@ -114,22 +144,43 @@ class Supervisor(Gossip):
             self._load_peers()
         if self.leads and self.listening:
             self.renew_election(self.group)
-        if self.running and not self._service_must_wait():
-            self.service.step(self.elections[self.group].leader if self.leads else None, self._read_config())
         if self._shown_version != self.heat.news:
             self._shown_version = self.heat.news
             self.shown = dict(self.members), dict(self.elections)
+            self._update_census()
+        self._shown_status = self.service.status
+        if not self.running:
+            return
+        if self._service_must_wait():
+            self.service.wait()
+        else:
+            self.service.step(self.census_leader, self._read_config())
         self.clock.after(LOOP_SECONDS, self._main_loop)
+
+    def _update_census(self) -> None:
+        election = self.elections.get(self.group) if self.leads else None
+        if election is not None and election.finished:
+            if self.misses_next_result and (election.leader != self.census_leader or not self.has_leader):
+                self.misses_next_result = False
+                return
+            self.census_leader = election.leader
+        self.census_election = election
+
+    @property
+    def has_leader(self) -> bool:
+        """Whether the election is finished according to the census."""
+        return self.census_election is not None and self.census_election.finished
 
     def _service_must_wait(self) -> bool:
         """Return whether the service waits for an election or for a bind. Log the reason whenever it changes."""
         reasons = []
-        if self.leads and not self.elections[self.group].finished:
+        if self.leads and not self.has_leader:
             reasons.append("Waiting to execute hooks; election in progress.")
-        reasons += [
-            f"The specified service group '{group}' for binding '{name}' is not (yet?) present in the census data."
-            for name, group in self.unsatisfied_binds.items()
-        ]
+        if self.binds:
+            reasons += [
+                f"The specified service group '{group}' for binding '{name}' is not (yet?) present in the census data."
+                for name, group in self.unsatisfied_binds.items()
+            ]
         if reasons != self._last_wait:
             for line in reasons or self._lines_after_waiting():
                 self._log_service("SR", line)
@@ -138,12 +189,12 @@ class Supervisor(Gossip):
 
     def _lines_after_waiting(self) -> list[str]:
         lines = [f"The group '{group}' satisfies the `{name}` bind" for name, group in self.binds.items()]
-        return [*lines, f"Executing hooks; {self.elections[self.group].leader} is the leader"] if self.leads else lines
+        return [*lines, f"Executing hooks; {self.census_leader} is the leader"] if self.leads else lines
 
     @property
     def unsatisfied_binds(self) -> dict[str, str]:
         """The strict binds that keep the service from starting. Once it has started, a lost bind does not stop it."""
-        if not self._waits_for_binds or self.service.started_at is not None or self.service.last_exit is not None:
+        if not self._waits_for_binds or self.service.started_at is not None or self.service.status.last_exit:
             return {}
         return {name: group for name, group in self.binds.items() if not self._members_of(group)}
 
@@ -188,7 +239,15 @@ class Supervisor(Gossip):
         elif rumor is not None:
             self.receive_election(rumor)
 
-    butterfly, services, census = gateway.butterfly, gateway.services, gateway.census
+    def butterfly(self) -> dict[str, Any]:
+        return gateway.butterfly(*self.shown)
+
+    def services(self) -> list[dict[str, Any]]:
+        sys = {"member_id": self.identity, "hostname": self.hostname, "ip": self.address}
+        return gateway.services(self.group, sys, self.service.package.hooks, self._shown_status, self.clock.epoch)
+
+    def census(self) -> dict[str, Any]:
+        return gateway.census(self.identity, self.group, self.census_election, self.census_leader)
 
     @property
     def healthy(self) -> bool:
