@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from functools import partial
+import math
+from collections.abc import Callable
+from functools import lru_cache, partial
 
-from testbed.rings.model.apiserver import SHARED, WatchEvent, epoch
+from testbed.rings.model.apiserver import SHARED, ApiClient, WatchEvent, epoch
 from testbed.rings.model.client import ModelClient
-from testbed.rings.model.kubelet import Nodes
+from testbed.rings.model.connections import IdleConnections, Link
 from testbed.rings.model.labels import LabelWriter
 from testbed.supervisor.lab import leader
 from testbed.supervisor.running.gossip import ALIVE
@@ -18,8 +20,7 @@ from webhook.rings.gossip.message import ElectionRumor, Rumor
 from webhook.rings.healing.healer import Healer
 from webhook.rings.observation.registry import ProbeError
 from webhook.rings.peers import plan_peers
-from webhook.rings.pods import RingPod
-from webhook.runtime.log import Log
+from webhook.rings.pods import RingPod, full_name, ring_pod
 
 MAX_LAG_SECONDS = 0.5
 """The maximum delay of a watch event. Each has its own delay, so the events of two pods can arrive out of order."""
@@ -38,24 +39,37 @@ CATCH_UP_SECONDS = 3.0
 """How long a controller works with a list from a stale replica."""
 LOSS_RATE = 0.1
 """The fraction of probes and messages that do not arrive."""
+KEEPALIVE_SECONDS: float | None = None
+"""The silence after which the idle connection to a leader is closed, or None if it stays open."""
 
 
-class LossyClient(ModelClient):
-    """A client that loses a fraction of its probes and messages.
+@lru_cache(maxsize=1024)
+def _project(event: WatchEvent) -> RingPod | None:
+    """Return the pod of an event. Both controllers get the same events, so they share the result."""
+    return ring_pod(event.body) if event.body is not None else None
+
+
+class LinkClient(ModelClient):
+    """A client whose probes and messages take a controller's link, where they may time out.
 
     `minority_elections` has a message for each time that a member was sent a leader although it saw no majority of its
     group, and no majority followed that leader.
     """
 
-    def __init__(self, nodes: Nodes, loss_rate: float) -> None:
-        super().__init__(nodes.supervisor_at, lambda pod: nodes.key_of(pod.ring))
-        self.nodes, self.loss_rate, self.minority_elections = nodes, loss_rate, list[str]()
+    def __init__(self, link: Link, log: Callable[..., None]) -> None:
+        super().__init__(link.nodes.supervisor_at, lambda pod: link.nodes.key_of(pod.ring))
+        self.link, self.nodes, self.minority_elections = link, link.nodes, list[str]()
+        self._log, self._sending = log, False
 
     def connect(self, target: RingPod) -> Supervisor | ProbeError:
-        return ProbeError.UNREACHABLE if self.nodes.random.random() < self.loss_rate else super().connect(target)
+        arrives = self.link.connect(target.address, is_message=self._sending)
+        return super().connect(target) if arrives else ProbeError.UNREACHABLE
 
     def send(self, target: RingPod, rumor: Rumor) -> ProbeError | None:
+        self._sending = True
         error = super().send(target, rumor)
+        self._sending = False
+        self._log("debug", "not sent" if error else "sent", to=target.name, rumor=rumor)
         if error is None and isinstance(rumor, ElectionRumor):
             running = {
                 p.address for p in self.nodes.pods if p.ring == target.ring and p.stored.running_since is not None
@@ -73,24 +87,30 @@ class LossyClient(ModelClient):
 class Controller:
     """One controller process, which writes while it leads.
 
-    Without `gossip`, it cannot reach Supervisors and only writes peer lists. If it is `reliable`, it loses no messages
-    and none of its writes is suspended.
+    Without `gossip`, it cannot reach Supervisors and only writes peer lists. If it is `reliable`, none of its writes is
+    suspended. `log` takes a level, a message, and fields, as the real logger does.
     """
 
-    def __init__(self, nodes: Nodes, *, gossip: bool, reliable: bool) -> None:
+    def __init__(
+        self, link: Link, *, gossip: bool, reliable: bool, log: Callable[..., None] = lambda *_, **__: None
+    ) -> None:
+        self.link, self.log, nodes = link, log, link.nodes
         self.clock, self.server, self.random = clock, server, random = nodes.clock, nodes.server, nodes.random
         self.skew = random.uniform(-1, 1) * MAX_SKEW_SECONDS
-        self.client = LossyClient(nodes, 0.0 if reliable else LOSS_RATE) if gossip else None
-        self._labels = LabelWriter(clock, server, random, reliable=reliable)
+        self.client = LinkClient(link, log) if gossip else None
+        self.api = ApiClient(server, link.reaches_api)
+        self._labels = LabelWriter(clock, self.api, random, reliable=reliable)
         self._sweep_seconds = LEADER_SWEEP_SECONDS if reliable else SWEEP_SECONDS
-        self._is_current = partial(match_api_server, server, Log("error"), SHARED)
+        self._is_current = partial(match_api_server, self.api, log, SHARED)
+        self._connections: dict[Ring, IdleConnections] = {}
         self._healers: dict[Ring, Healer] = {}
-        self._rounds: dict[Ring, int] = {}  # Only the round that was scheduled last runs.
+        self._due: dict[Ring, float] = {}
+        self._healing: set[Ring] = set()
         self.cache: dict[str, WatchEvent] = {}
         self.leading = False
         self.writes = 0
         self._connection = 0  # Events from an earlier connection are dropped.
-        self._connected = False
+        self.connected = False
         self._stale_until = 0.0
         self._queued: set[Ring] = set()
         server.watchers.append(self._watch)
@@ -100,6 +120,18 @@ class Controller:
         """Start leading, without any state from an earlier term."""
         self.leading = True
         self._healers = {}
+        for ring in self._rings():
+            self._enqueue(ring)
+
+    def now(self) -> float:
+        """Return the time on this controller's clock, in seconds since the epoch."""
+        return epoch(self.clock.now + self.skew)
+
+    def stop(self) -> None:
+        """End the process."""
+        self.leading = self.link.is_up = False
+        self.disconnect()
+        self.server.watchers.remove(self._watch)
 
     def connect(self, behind: float = 0.0) -> None:
         """List the pods, and then watch them.
@@ -108,7 +140,7 @@ class Controller:
         CATCH_UP_SECONDS, so the cache is never partly stale.
         """
         self._connection += 1
-        self._connected = True
+        self.connected = True
         self.cache = {event.key: event for event in self.server.snapshot(self.clock.now - behind)}
         for ring in self._rings():
             self._enqueue(ring)
@@ -119,14 +151,14 @@ class Controller:
     def disconnect(self) -> None:
         """Stop receiving events. The controller continues with its stale cache."""
         self._connection += 1
-        self._connected = False
+        self.connected = False
 
     def _catch_up(self, connection: int) -> None:
         if connection == self._connection:
             self.connect()
 
     def _watch(self, event: WatchEvent) -> None:
-        if not self._connected or self.clock.now < self._stale_until:
+        if not self.connected or self.clock.now < self._stale_until:
             return
         self.clock.after(self.random.uniform(0.005, MAX_LAG_SECONDS), self._receive, event, self._connection)
         if self.random.random() < DUPLICATE_RATE:
@@ -140,7 +172,7 @@ class Controller:
         if connection != self._connection or (cached is not None and cached.version > event.version):
             return
         self.cache[event.key] = event
-        for pod in (cached.pod if cached else None, event.pod):
+        for pod in (_project(cached) if cached else None, _project(event)):
             if pod is not None:
                 self._enqueue(pod.ring)
 
@@ -163,7 +195,7 @@ class Controller:
     def reconcile_peers(self, ring: Ring) -> None:
         """Plan the peer lists of a ring, and start writing them."""
         pods = {pod.uid: pod for pod in self._pods_of(ring)}
-        for uid, peers in plan_peers(pods.values(), epoch(self.clock.now + self.skew)).items():
+        for uid, peers in plan_peers(pods.values(), self.now()).items():
             self.clock.after(self.random.uniform(0.005, WRITE_SECONDS), self._write, pods[uid], peers)
 
     def reconcile_all(self) -> None:
@@ -172,33 +204,66 @@ class Controller:
             self.reconcile_peers(ring)
             self._heal(ring)
 
+    def _pods(self) -> list[RingPod]:
+        return [pod for pod in map(_project, self.cache.values()) if pod is not None]
+
     def _rings(self) -> list[Ring]:
-        return sorted({event.pod.ring for event in self.cache.values() if event.pod})
+        return sorted({pod.ring for pod in self._pods()})
 
     def _pods_of(self, ring: Ring) -> list[RingPod]:
-        return [event.pod for event in self.cache.values() if event.pod is not None and event.pod.ring == ring]
+        return [pod for pod in self._pods() if pod.ring == ring]
 
     # -- gossip -------------------------------------------------------------------------------------------------------
     def _heal_soon(self, ring: Ring, seconds: float) -> None:
-        if self.client is not None:
-            self._rounds[ring] = self._rounds.get(ring, 0) + 1
-            self.clock.after(seconds + self.random.uniform(0, MAX_PROBE_SECONDS), self._round, ring, self._rounds[ring])
+        """Schedule a round, unless one is due earlier, as the real work queue does."""
+        due = self.clock.now + seconds + self.random.uniform(0, MAX_PROBE_SECONDS)
+        if self.client is not None and due < self._due.get(ring, math.inf):
+            self._due[ring] = due
+            self.clock.at(due, self._start_round, ring, due)
 
-    def _round(self, ring: Ring, number: int) -> None:
-        if self.leading and number == self._rounds[ring]:
-            requeue_after = self._heal(ring)
-            self._heal_soon(ring, self._sweep_seconds if requeue_after is None else requeue_after)
+    def _start_round(self, ring: Ring, due: float) -> None:
+        if self._due.get(ring) == due and ring not in self._healing and self.link.is_up:
+            del self._due[ring]
+            self._healing.add(ring)
+            self.link.run(partial(self._round, ring))
+
+    def _round(self, ring: Ring) -> None:
+        """Run one round. The clock advances while a probe waits for its timeout."""
+        requeue_after = self._heal(ring) if self.leading else self._stand_by(ring)
+        self._healing.discard(ring)
+        if self._due.get(ring, math.inf) <= self.clock.now:  # The ring was queued during the round.
+            self.clock.after(0, self._start_round, ring, self._due[ring])
+        elif self._pods_of(ring):
+            self._heal_soon(ring, self._sweep_seconds if requeue_after is None else max(requeue_after, HEAL_SECONDS))
+
+    def _stand_by(self, ring: Ring) -> float | None:
+        """Run the round of a controller that does not have the Lease, which leaves Supervisors alone."""
+        return None
 
     def _heal(self, ring: Ring) -> float | None:
         if self.client is None:
             return None
-        healer = self._healers.setdefault(ring, Healer(self.client, is_current=self._is_current))
-        result = healer.heal(self._pods_of(ring), epoch(self.clock.now + self.skew))
-        self._labels.reconcile(ring, (event.pod for event in self.cache.values() if event.pod), result.leadership)
+        if ring not in self._healers:
+            self._healers[ring] = Healer(self.client, self.link.in_parallel, self._may_send, self._is_current)
+        if ring not in self._connections:
+            on_closed = partial(self._heal_soon, ring, HEAL_SECONDS)
+            self._connections[ring] = IdleConnections(self.link, KEEPALIVE_SECONDS, on_closed)
+        pods, connections = self._pods_of(ring), self._connections[ring]
+        connected, disconnected = connections.pop_changes()
+        result = self._healers[ring].heal(pods, self.now(), connected=connected, disconnected=disconnected)
+        if self._may_send():
+            self._labels.reconcile(ring, self._pods(), result.leadership)
+        running = (pod for pod in pods if pod.running_since is not None)
+        connections.update({p.uid: p.address for p in running if (p.leader_label if p.live else p.uid in connected)})
         return result.requeue_after
 
+    def _may_send(self) -> bool:
+        """Return whether it has the Lease. A controller outside the nodes acts once more after it has lost that."""
+        return self.leading or self.link.node is None
+
     def _write(self, pod: RingPod, peers: tuple[str, ...]) -> None:
-        if self.server.patch_peers(pod, "\n".join(peers)):
+        old = None if pod.peers is None else "\n".join(pod.peers)
+        if self.link.reaches_api() and self.server.patch_peers(full_name(pod), pod.uid, old, "\n".join(peers)):
             self.writes += 1
         else:
             self._plan_soon(pod.ring, RETRY_SECONDS)

@@ -11,7 +11,6 @@ from testbed.supervisor.lab import whole
 from testbed.supervisor.running.service import HEALTHY, Package
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.keys import SWITCHOVER
-from webhook.rings.leader_label import LEADS
 
 REPLICAS = 3
 REQUEST_SECONDS = 0.05
@@ -67,7 +66,7 @@ class Group:
     def _ready_endpoints(self) -> list[Pod]:
         """Return the endpoints of the client's Service according to the API server."""
         ready = [pod for pod in self.pods if pod.stored.ready]
-        return [pod for pod in ready if pod.stored.leader_label == LEADS] if self.elects_leader else ready
+        return [pod for pod in ready if pod.stored.is_labeled] if self.elects_leader else ready
 
     def _request(self) -> None:
         now = self.clock.now
@@ -98,7 +97,7 @@ class Group:
 
     @property
     def leader(self) -> Pod:
-        [pod] = [pod for pod in self.pods if pod.stored.leader_label == LEADS]
+        [pod] = [pod for pod in self.pods if pod.stored.is_labeled]
         return pod
 
     def release(self, package: Package) -> None:
@@ -121,7 +120,7 @@ class Group:
             new = self.add_pod()
             if not self.wait(lambda new=new: self._is_available(new)):
                 return False
-            old.sort(key=lambda pod: (pod.stored.ready, pod.stored.leader_label == LEADS))
+            old.sort(key=lambda pod: (pod.stored.ready, pod.stored.is_labeled))
             self.world.nodes.delete(old.pop(0), graceful=True)
         return True
 
@@ -141,7 +140,7 @@ class Group:
         self.world.run(5)
 
     def switch_over(self, target: str = "any") -> None:
-        self.world.server.update(self.leader.stored, annotations={SWITCHOVER: target})
+        self.world.server.update(self.leader.stored, annotations=self.leader.stored.annotations | {SWITCHOVER: target})
         self.world.run(8)
 
     def cut_off_leader(self, seconds: float) -> None:
@@ -154,7 +153,7 @@ class Group:
         return pod.stored.ready and self.clock.now - pod.stored.ready_changed_at >= self.min_ready_seconds
 
     def is_available(self) -> bool:
-        labeled = not self.elects_leader or any(pod.stored.leader_label == LEADS for pod in self.pods)
+        labeled = not self.elects_leader or any(pod.stored.is_labeled for pod in self.pods)
         return labeled and all(map(self._is_available, self.pods))
 
     def all_agree(self) -> bool:

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from hashlib import sha256
 from itertools import count
 from random import Random
 from typing import Any
 
-from testbed.rings.model.apiserver import ApiServer, StoredPod
+from testbed.rings.model.apiserver import ApiServer, StoredPod, Volume
 from testbed.samples.pods import a_pod, injected, with_redis
 from testbed.simulation.nodes import FILE_SECONDS
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.network import Network
 from testbed.supervisor.running.probes import startup_passes
-from testbed.supervisor.running.service import HEALTHY, Package
+from testbed.supervisor.running.service import HEALTHY, Package, Storage
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
 
@@ -71,6 +71,10 @@ class Pod:
     node_down: bool = False
     pending_syncs: int = 0
     last_report_at: float = 0.0
+    status: dict[str, Any] = field(default_factory=lambda: {"ready": False})
+    """The fields of `stored` as the kubelet reports them whenever it reaches the API server."""
+    volume: Storage | None = None
+    """The volume with the service's data. Without one, each container starts with an empty directory."""
 
     @property
     def ring(self) -> Ring:
@@ -124,10 +128,19 @@ class Nodes(Network):
         self.processes: list[tuple[Ring, Supervisor]] = []
         self.exits: list[tuple[str, int]] = []
         self.address_changes = 0
+        self.claims: dict[str, Storage] = {}
+        self.off: set[str] = set()
+        self.isolated: set[str] = set()
+        """The nodes that reach neither another node nor the API server."""
+        self.hanging: set[str] = set()
+        """The nodes whose kubelet does nothing, while their containers keep running."""
+        self.on_started: Callable[[Pod, Supervisor], None] = lambda pod, process: None
+        self.on_network_changed: list[Callable[[], None]] = []
+        self._postponed: list[tuple[Callable[[str], bool], Callable[..., None], Pod, tuple[Any, ...]]] = []
         server.on_peers_changed = self._project
 
     def supervisor_at(self, address: str) -> Supervisor | None:
-        """Return the Supervisor that a controller reaches at an address. Partitions between nodes do not affect it."""
+        """Return the Supervisor that runs at an address, whether it can be reached or not."""
         pod = self.by_address.get(address)
         return pod.running if pod is not None else None
 
@@ -137,15 +150,72 @@ class Nodes(Network):
     def reach(self, sender: str, address: str) -> Supervisor | None:
         pod = self.by_address.get(address)
         source = self.by_address.get(sender)
-        if pod is None or source is None or self.is_cut(source.stored.node, pod.stored.node):
+        if pod is None or source is None:
             return None
-        return pod.running
+        here, there = source.stored.node, pod.stored.node
+        return pod.running if self.connects(here, there) and not self.is_cut(here, there) else None
+
+    # -- failures of nodes --------------------------------------------------------------------------------------------
+    def connects(self, node: str, other: str) -> bool:
+        """Return whether packets pass between two nodes. If not, they are dropped, and no connection is refused."""
+        if node in self.off or other in self.off:
+            return False
+        return node == other or (node not in self.isolated and other not in self.isolated)
+
+    def reaches_api(self, node: str) -> bool:
+        return self.server.available and node not in self.off and node not in self.isolated
+
+    def kubelet_runs(self, node: str) -> bool:
+        return node not in self.off and node not in self.hanging
+
+    def kubelet_syncs(self, node: str) -> bool:
+        return self.reaches_api(node) and node not in self.hanging
+
+    def power_off(self, node: str) -> None:
+        """Stop a node without a word. Its volumes remain."""
+        self.off.add(node)
+        for pod in self.pods:
+            if pod.stored.node == node and pod.address:
+                self._stop(pod, clean=False)
+                pod.node_down = True
+        self.resume()
+
+    def power_on(self, node: str) -> None:
+        """Boot a node. Its pods get new containers and new addresses."""
+        self.off.discard(node)
+        for pod in self.pods:
+            if pod.stored.node == node and pod.address:
+                self._release(pod)
+                pod.status |= {"running_since": None, "ready": False, "restarts": pod.starts}
+                self.clock.after(self.random.uniform(0.5, 3), self._when, self.kubelet_syncs, self._recover, pod)
+        self.resume()
+
+    def resume(self) -> None:
+        """Continue the work that is possible again. Call this after any change to a node or to the API server."""
+        postponed, self._postponed = self._postponed, []
+        for condition, call, pod, arguments in postponed:
+            self._when(condition, call, pod, *arguments)
+        for pod in self.pods:
+            self.clock.after(self.random.uniform(0.01, MAX_REPORT_SECONDS), self._write_status, pod, {})
+        for listener in self.on_network_changed:
+            listener()
+
+    def _when(self, condition: Callable[[str], bool], call: Callable[..., None], pod: Pod, *arguments: Any) -> None:
+        """Make a call for a pod as soon as a condition holds for its node."""
+        if condition(pod.stored.node):
+            call(pod, *arguments)
+        else:
+            self._postponed.append((condition, call, pod, arguments))
 
     # -- creation and deletion ----------------------------------------------------------------------------------------
     def create(self, pod: Pod) -> None:
+        if pod.stored.volume is Volume.CLAIM:
+            pod.volume = self.claims.setdefault(pod.stored.claim, Storage())
+        elif pod.stored.volume is Volume.EMPTY_DIR:
+            pod.volume = Storage()
         self.pods.append(pod)
         self.server.create(pod.stored)
-        self.clock.after(self.random.uniform(0.1, 2), self._create_sandbox, pod)
+        self.clock.after(self.random.uniform(0.1, 2), self._when, self.kubelet_syncs, self._create_sandbox, pod)
 
     def _create_sandbox(self, pod: Pod) -> None:
         if pod.terminated or pod.stored.terminating:
@@ -189,17 +259,25 @@ class Nodes(Network):
             return
         if graceful:
             self.server.update(pod.stored, terminating=True)
-            seconds = pod.template.pre_stop_seconds + self.random.uniform(0, 2)
-            self.clock.after(seconds, self._terminate, pod, self.random.uniform(0, 1))
+            self._when(self.kubelet_syncs, self._run_pre_stop_hook, pod)
         else:
             self._stop(pod, clean=False)
             pod.terminated = True
             self.clock.after(self.random.uniform(0, 10), self._remove, pod)
 
+    def force_delete(self, pod: Pod) -> None:
+        """Remove a pod of a node that is off from the API server, without waiting for its kubelet."""
+        pod.terminated = True
+        self._remove(pod)
+
+    def _run_pre_stop_hook(self, pod: Pod) -> None:
+        seconds = pod.template.pre_stop_seconds + self.random.uniform(0, 2)
+        self.clock.after(seconds, self._when, self.kubelet_runs, self._terminate, pod, self.random.uniform(0, 1))
+
     def _terminate(self, pod: Pod, seconds: float) -> None:
         self._stop(pod, clean=True)
         pod.terminated = True
-        self.clock.after(seconds, self._remove, pod)
+        self.clock.after(seconds, self._when, self.kubelet_syncs, self._remove, pod)
 
     def _remove(self, pod: Pod) -> None:
         self.server.remove(pod.stored)
@@ -216,6 +294,9 @@ class Nodes(Network):
 
     # -- containers ---------------------------------------------------------------------------------------------------
     def _start(self, pod: Pod) -> None:
+        self._when(self.kubelet_runs, self._start_container, pod)
+
+    def _start_container(self, pod: Pod) -> None:
         if pod.terminated or pod.stored.terminating or pod.node_down or pod.running or not pod.address:
             return
         pod.starts += 1
@@ -229,12 +310,14 @@ class Nodes(Network):
             hostname=pod.stored.name,
             leads=self.elects_leader,
             package=pod.template.package,
+            storage=pod.volume,
             file=lambda: pod.peers_file,
             key=self.key_of(pod.ring),
             exited=lambda code: self._exited(pod, code),
         )
         self.processes.append((pod.ring, pod.process))
-        self._report(pod, running_since=self.clock.now)
+        self.on_started(pod, pod.process)
+        self._report(pod, running_since=self.clock.now, container_id=f"containerd://{pod.stored.uid}-{pod.starts}")
         self.clock.after(self.random.uniform(0, PROBE_SECONDS), self._probe_startup, pod, pod.process)
 
     def _probe_startup(self, pod: Pod, process: Supervisor) -> None:
@@ -295,7 +378,16 @@ class Nodes(Network):
     def _report(self, pod: Pod, **changes: object) -> None:
         """Write changes to the pod's status after a delay. The reports of one pod stay in order."""
         pod.last_report_at = max(pod.last_report_at, self.clock.now + self.random.uniform(0.01, MAX_REPORT_SECONDS))
-        self.clock.at(pod.last_report_at, lambda: self.server.update(pod.stored, **changes))
+        self.clock.at(pod.last_report_at, self._write_status, pod, changes)
+
+    def _write_status(self, pod: Pod, changes: Mapping[str, object]) -> None:
+        if pod.stored.node in self.off:
+            return
+        pod.status |= changes
+        status = pod.status | {"containers_ready": pod.status["ready"]}
+        is_news = any(getattr(pod.stored, name) != value for name, value in status.items())
+        if is_news and self.kubelet_syncs(pod.stored.node):
+            self.server.update(pod.stored, **status)
 
     def _project(self, stored: StoredPod) -> None:
         """Schedule the sync of a changed annotation."""
@@ -306,4 +398,4 @@ class Nodes(Network):
         if pod.max_file_delay:
             delay = self.random.choice((delay, self.random.uniform(0, pod.max_file_delay), pod.max_file_delay))
         pod.pending_syncs += 1
-        self.clock.after(delay, pod.sync)
+        self.clock.after(delay, self._when, self.kubelet_syncs, Pod.sync, pod)

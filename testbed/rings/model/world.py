@@ -8,7 +8,8 @@ from random import Random
 from typing import Any
 
 from testbed.rings.model.apiserver import EPOCH, ApiServer, StoredPod
-from testbed.rings.model.controllers import Controller
+from testbed.rings.model.connections import Link
+from testbed.rings.model.controllers import LOSS_RATE, Controller
 from testbed.rings.model.kubelet import Nodes, Pod, Template
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.supervisor import Supervisor
@@ -50,7 +51,8 @@ class World:
         self.nodes.controllers_know = lambda address, ring: any(
             c.knows_address(address, ring) for c in self.controllers
         )
-        self.controllers = [Controller(self.nodes, gossip=gossip, reliable=reliable) for _ in range(2)]
+        links = [Link(self.nodes, loss_rate=0.0 if reliable else LOSS_RATE) for _ in range(2)]
+        self.controllers = [Controller(link, gossip=gossip, reliable=reliable) for link in links]
         self.template = Template.injected(elects_leader=self.nodes.elects_leader)
         """The template of the pods that are created from now on."""
         self.creations = self.deletions = 0

@@ -1,0 +1,185 @@
+"""Carry out the steps of a history in a cluster."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Hashable
+from functools import partial
+
+from testbed.rings.faults.history import CONTROLLER, FOLLOWER, LAST_FOLLOWER, LEADER, NEWEST, OPERATIONS, Step
+from testbed.rings.model.cluster import NODE_GRACE_SECONDS, TOLERATION_SECONDS, Cluster
+from testbed.rings.model.kubelet import Pod
+from testbed.supervisor.running.supervisor import Supervisor
+from webhook.annotations.keys import SWITCHOVER
+
+LOSS_RATE = 0.3
+GLITCH_SECONDS = 10.0
+"""A single loss that has not happened after this time does not happen."""
+
+
+class Actions:
+    """Has a method for each kind of step, which takes the target and the amount. Each fault ends by itself."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.clock, self.nodes, self.workload = cluster, cluster.clock, cluster.nodes, cluster.workload
+        self.faults_end_at = 0.0
+        self._ends: dict[Hashable, float] = {}  # The faults that are in effect.
+
+    def take(self, step: Step) -> str:
+        """Carry out a step. Return what its target is, or why the step has no effect."""
+        if step.action in OPERATIONS and not self.cluster.server.available:
+            return "no effect: the API server is down"
+        pod = self._pod(step.target)
+        if pod is None and step.target in (LEADER, FOLLOWER, LAST_FOLLOWER, NEWEST):
+            return "no effect: there is no such pod"
+        target = (
+            f"{pod.stored.name} on {pod.stored.node}" if pod else self._node(None) if step.target == CONTROLLER else ""
+        )
+        getattr(self, step.action)(pod, step.amount)
+        return target
+
+    def prepare(self, pod: Pod, process: Supervisor) -> None:
+        """Apply the faults that are in effect to a container that starts."""
+        process.service.crashes_at_start = ("crash", pod) in self._ends
+        if "slow copy" in self._ends:
+            process.service.copy_seconds = math.inf
+
+    def _pod(self, role: str) -> Pod | None:
+        """Return the pod that has a role. The leader is the pod that has had the label last."""
+        pods, history = self.nodes.pods, self.cluster.server.leader_history
+        leader = next((pod for pod in pods if pod.stored.uid == history[-1]), None)
+        followers = [pod for pod in self.workload.pods if pod is not leader]
+        candidates = {LEADER: [leader], FOLLOWER: followers, LAST_FOLLOWER: followers[::-1], NEWEST: pods[::-1]}
+        return next(iter(candidates.get(role, ())), None)
+
+    def _node(self, pod: Pod | None) -> str:
+        """Return the node of a pod, or else that of the active controller."""
+        if pod is not None:
+            return pod.stored.node
+        return self.cluster.active.link.node if self.cluster.active else self.cluster.setup.controllers[0]
+
+    def _last(self, fault: Hashable, seconds: float, end: Callable[[], object]) -> None:
+        """End a fault after some time. If it is already in effect, it ends at the later of the two times."""
+        ends_at = self._ends[fault] = max(self._ends.get(fault, 0.0), self.clock.now + seconds)
+        self.faults_end_at = max(self.faults_end_at, ends_at)
+        self.clock.at(ends_at, self._end, fault, ends_at, end)
+
+    def _end(self, fault: Hashable, ends_at: float, end: Callable[[], object]) -> None:
+        if self._ends.get(fault) == ends_at:
+            del self._ends[fault]
+            end()
+
+    # -- operations ---------------------------------------------------------------------------------------------------
+    def roll_out(self, *_: object) -> None:
+        self.workload.revision += 1
+
+    def drain(self, pod: Pod, _: float) -> None:
+        """Drain a node, unless another one is being drained, which might leave no node for the pods."""
+        if not self.workload.draining:
+            self.workload.draining.add(pod.stored.node)
+
+    def scale(self, _: None, replicas: float) -> None:
+        self.workload.replicas = int(replicas)
+
+    def switch_over(self, successor: Pod | None, _: float) -> None:
+        if (leader := self.cluster.labeled) is not None:
+            request = {SWITCHOVER: successor.stored.name if successor else "any"}
+            self.cluster.server.update(leader.stored, annotations=leader.stored.annotations | request)
+
+    def delete_pod(self, pod: Pod, _: float) -> None:
+        self.workload.delete(pod)
+
+    # -- nodes --------------------------------------------------------------------------------------------------------
+    def power_off(self, pod: Pod | None, seconds: float) -> None:
+        node = self._node(pod)
+        self.cluster.power_off(node)
+        self._last(("off", node), seconds, partial(self.cluster.power_on, node))
+
+    reboot = power_off
+
+    def lose_node(self, pod: Pod, seconds: float) -> None:
+        self.power_off(pod, seconds)
+        self.clock.after(NODE_GRACE_SECONDS + TOLERATION_SECONDS + 5, self._force_delete, pod.stored.node)
+
+    def _force_delete(self, node: str) -> None:
+        for pod in [pod for pod in self.nodes.pods if pod.stored.node == node and pod.stored.terminating]:
+            self.nodes.force_delete(pod)
+
+    def cut_off(self, pod: Pod | None, seconds: float) -> None:
+        self._mark_node("cut", self.nodes.isolated, self._node(pod), seconds)
+
+    def hang_kubelet(self, pod: Pod, seconds: float) -> None:
+        self._mark_node("hang", self.nodes.hanging, pod.stored.node, seconds)
+
+    def _mark_node(self, fault: str, marked: set[str], node: str, seconds: float) -> None:
+        def end() -> None:
+            marked.remove(node)
+            self.nodes.resume()
+
+        marked.add(node)
+        self.nodes.resume()
+        self._last((fault, node), seconds, end)
+
+    # -- containers and services --------------------------------------------------------------------------------------
+    def kill_container(self, pod: Pod, downtime: float) -> None:
+        self.nodes.restart(pod, clean=False, downtime=downtime)
+        self.faults_end_at = max(self.faults_end_at, self.clock.now + downtime)
+
+    def kill_process(self, pod: Pod, _: float) -> None:
+        if pod.running:
+            pod.running.service.kill()
+
+    def crash_loop(self, pod: Pod, seconds: float) -> None:
+        self._last(("crash", pod), seconds, partial(self._update_service, pod))
+        self._update_service(pod)
+        self.kill_process(pod, 0)
+
+    def slow_copy(self, _: None, seconds: float) -> None:
+        self._last("slow copy", seconds, self._update_services)
+        self._update_services()
+
+    def _update_services(self) -> None:
+        for pod in self.nodes.pods:
+            self._update_service(pod)
+
+    def _update_service(self, pod: Pod) -> None:
+        if process := pod.running:
+            process.service.copy_seconds = process.service.package.copy_seconds
+            self.prepare(pod, process)
+
+    def lag_census(self, pod: Pod, _: float) -> None:
+        if pod.running:
+            pod.running.misses_next_result = True
+
+    # -- controllers and the API server -------------------------------------------------------------------------------
+    def lose_probe(self, pod: Pod, after: float) -> None:
+        self._lose_one(self.cluster.losses.probes, pod.address, int(after))
+
+    def fail_send(self, pod: Pod, after: float) -> None:
+        self._lose_one(self.cluster.losses.messages, pod.address, int(after))
+
+    def _lose_one(self, countdowns: dict[str, int], address: str, after: int) -> None:
+        countdowns[address] = after
+        self.clock.after(GLITCH_SECONDS, countdowns.pop, address, None)
+
+    def lose_packets(self, _: None, seconds: float) -> None:
+        self.cluster.losses.rate = LOSS_RATE
+        self._last("losses", seconds, partial(setattr, self.cluster.losses, "rate", 0.0))
+
+    def stop_api(self, _: None, seconds: float) -> None:
+        def end() -> None:
+            self.cluster.server.available = True
+            self.nodes.resume()
+
+        self.cluster.server.available = False
+        self._last("api", seconds, end)
+
+    def kill_controller(self, _: None, seconds: float) -> None:
+        self._kill_controller_on(self._node(None), seconds)
+
+    def kill_standby(self, _: None, seconds: float) -> None:
+        self._kill_controller_on(next(n for n in self.cluster.setup.controllers if n != self._node(None)), seconds)
+
+    def _kill_controller_on(self, node: str, seconds: float) -> None:
+        self.cluster.kill_controller(node, seconds)
+        self.faults_end_at = max(self.faults_end_at, self.clock.now + seconds)

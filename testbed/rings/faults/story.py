@@ -1,0 +1,87 @@
+"""Describe a history and its run for a person."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator
+
+from testbed.rings.faults.history import History
+from testbed.rings.model.cluster import Cluster
+from testbed.rings.model.kubelet import Pod
+from testbed.supervisor.running.gossip import ALIVE
+from testbed.supervisor.running.supervisor import Supervisor
+
+_HEALTH = ("alive", "suspect", "confirmed", "departed")
+
+
+class Timeline:
+    """Records the steps, the controllers' logs, the Events, and each change of a pod."""
+
+    def __init__(self) -> None:
+        self.lines: list[str] = []
+        self._states: dict[str, str] = {}
+        self._events = 0
+
+    def add(self, time: float, source: str, text: str) -> None:
+        self.lines.append(f"{time:7.2f}  {source:<16}{text}")
+
+    def observe(self, cluster: Cluster, old: set[Hashable], *, is_served: bool) -> None:
+        """Add a line for everything that has changed since the last call."""
+        for event in cluster.server.events[self._events :]:
+            self.add(event.time, "Event", f"{event.type} {event.reason}: {event.note}")
+        self._events = len(cluster.server.events)
+        states = {pod.stored.name: "; ".join(_describe_pod(pod, old)) for pod in cluster.nodes.pods}
+        states["client"] = "writes succeed" if is_served else "writes fail"
+        for ring, (_, stored) in cluster.server.services.items():
+            states[f"Service {ring.name}"] = " ".join(f"{name}={value}" for name, value in stored.items())
+        for name, state in (dict.fromkeys(self._states, "is gone") | states).items():
+            if self._states.get(name) != state:
+                self.add(cluster.clock.now, name, state)
+        self._states = states
+
+
+def _describe_pod(pod: Pod, old: set[Hashable]) -> Iterator[str]:
+    stored, process = pod.stored, pod.running
+    flags = {"Ready": stored.ready, "LABELED": stored.is_labeled, "terminating": stored.terminating}
+    yield " ".join([stored.node, *(name for name, is_set in flags.items() if is_set)])
+    storage = process.service.storage if process else pod.volume
+    if storage is not None and old:
+        yield "all old data" if old <= storage.entries else "some old data" if old & storage.entries else "NO old data"
+    if process is None:
+        yield "no container"
+    else:
+        yield from _describe_supervisor(process)
+
+
+def _describe_supervisor(process: Supervisor) -> Iterator[str]:
+    service = process.service
+    role = "ACCEPTS WRITES" if service.accepts_writes else "in sync" if service.caught_up else "not in sync"
+    yield f"{process.identity} {role if service.runs else 'service down'}"
+    if election := process.elections.get(process.group):
+        yield f"term {election.term} {election.status.name.lower()} for {election.leader}"
+        if election.finished and election == process.shown[1].get(process.group) != process.census_election:
+            yield "census lags"
+    doubted = [f"{i} {_HEALTH[known.health]}" for i, known in sorted(process.members.items()) if known.health != ALIVE]
+    if doubted:
+        yield ", ".join(doubted)
+
+
+def describe(history: History) -> str:
+    """Return the setup and the steps of a history."""
+    setup, package = history.setup, history.setup.package
+    traits = {
+        "is stateless": setup.stateless,
+        "has standbys that are never Ready": not package.replicates,
+        "keeps its data only in memory": not package.persists,
+        "restarts for a new leader": "reconfigure" not in package.hooks,
+        "refuses writes during an election": package.fences,
+        f"restarts {package.restart_delay:g} s after a crash": package.restart_delay,
+        f"copies in {package.copy_seconds:g} s": True,
+    }
+    lines = [
+        f"A {'StatefulSet' if setup.stateful_set else 'Deployment'} has pods on {', '.join(setup.placement)}.",
+        f"Volume: {setup.volume}. Active controller: on {setup.controllers[0]}. Standby: on {setup.controllers[1]}.",
+        f"The service {', '.join(trait for trait, applies in traits.items() if applies)}."
+        + (" The client keeps its connection." if setup.keeps_connection else ""),
+        *(f"  {number}. After {step.wait:g} s: {step}" for number, step in enumerate(history.steps, 1)),
+    ]
+    return "\n".join(lines)

@@ -1,0 +1,113 @@
+"""Check the rules of leadership in random histories, and that the model's failures are like real ones.
+
+`make test-faults HISTORIES=20000` makes a long run.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from testbed.rings.faults.history import KINDS, generate
+from testbed.rings.faults.runner import Run
+from testbed.rings.faults.story import Timeline
+from testbed.rings.model.cluster import LEASE_SECONDS, Cluster, Setup
+from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Link
+
+HISTORIES = 300
+
+
+@pytest.mark.xfail(strict=True, reason="The members still elect by themselves in some failures.")
+def test_no_history_breaks_a_rule() -> None:
+    """The checker has its own process, because a seed decides a run only if the hashes of strings are fixed."""
+    command = [sys.executable, "-m", "testbed.rings.faults", "--histories", str(HISTORIES), "--stop"]
+    result = subprocess.run(command, cwd=Path(__file__).parents[3], capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_histories_have_every_kind_of_step() -> None:
+    assert {step.action for seed in range(HISTORIES) for step in generate(seed).steps} == KINDS.keys()
+
+
+def test_run_is_the_same_each_time_and_while_it_is_recorded() -> None:
+    for seed in range(4):
+        first, second, unrecorded = (Run(generate(seed), timeline) for timeline in (Timeline(), Timeline(), None))
+        assert first.play() == second.play() == unrecorded.play()
+        assert first.timeline.lines == second.timeline.lines
+        assert first.cluster.nodes.random.getstate() == unrecorded.cluster.nodes.random.getstate()
+
+
+@pytest.fixture
+def cluster() -> Iterator[Cluster]:
+    with closing(Cluster(Setup(), seed=0)) as started:
+        started.run(30)
+        yield started
+
+
+def test_pod_of_a_silent_node_is_marked_and_later_stays_terminating(cluster: Cluster) -> None:
+    pod = cluster.labeled.stored
+
+    def conditions() -> dict[str, str]:
+        return {condition["type"]: condition["status"] for condition in pod.json()["status"]["conditions"]}
+
+    cluster.power_off(pod.node)
+    cluster.run(45)
+    assert conditions() == {"Ready": "True", "ContainersReady": "True"}
+    cluster.run(10)
+    assert (conditions(), pod.terminating) == ({"Ready": "False", "ContainersReady": "True"}, False)
+    cluster.run(330)
+    assert cluster.server.pods[pod.key].terminating
+    cluster.power_on(pod.node)
+    cluster.run(10)
+    assert pod.key not in cluster.server.pods
+
+
+def test_standby_gets_the_lease_only_when_it_has_expired(cluster: Cluster) -> None:
+    active, standby = cluster.controllers.values()
+    cluster.power_off(active.link.node)
+    cluster.run(LEASE_SECONDS - 1)
+    assert cluster.active is None
+    cluster.run(2)
+    assert cluster.active is standby
+
+
+def test_timeouts_add_up_unless_they_are_parallel(cluster: Cluster) -> None:
+    pod, link, times = cluster.labeled, Link(cluster.nodes, "n3"), []
+
+    def probe(address: str) -> bool:
+        return link.connect(address, is_message=False)
+
+    def one_round() -> None:
+        link.in_parallel(probe, [pod.address] * 3)
+        times.append(cluster.clock.now)
+        assert (probe(pod.address), probe(pod.address)) == (False, False)
+        times.append(cluster.clock.now)
+
+    started_at = cluster.clock.now
+    cluster.power_off(pod.stored.node)
+    link.run(one_round)
+    cluster.run(5)
+    assert times == [started_at + CONNECT_SECONDS, started_at + 3 * CONNECT_SECONDS]
+
+
+@pytest.mark.parametrize(
+    ("node_fails", "keepalive", "expected"), [(False, None, [0.0]), (True, 3.0, [3.0]), (True, None, [])]
+)
+def test_idle_connection_closes_with_its_process_or_by_keepalive(
+    cluster: Cluster, node_fails: bool, keepalive: float | None, expected: list[float]
+) -> None:
+    pod, started_at, closed_after = cluster.labeled, cluster.clock.now, []
+    link = Link(cluster.nodes, "n3")
+    connections = IdleConnections(link, keepalive, lambda: closed_after.append(cluster.clock.now - started_at))
+    connections.update({pod.stored.uid: pod.address})
+    if node_fails:
+        cluster.power_off(pod.stored.node)
+    else:
+        pod.running.kill()
+    cluster.run(10)
+    assert closed_after == expected
