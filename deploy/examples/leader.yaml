@@ -21,6 +21,9 @@ spec:
       annotations:
         habitat.sh/service: redis
         habitat.sh/topology: leader
+        # Another pod takes over before a crashed leader restarts. Needs
+        # Supervisor 1.6.491 or newer.
+        habitat.sh/restart-delay: "10"
         habitat.sh/group: production
         # Without this line, the pods join the ring `default` of their
         # namespace.
@@ -55,6 +58,16 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: redis-leader}
+      # Spreads them over zones, too. A second constraint above would turn off
+      # both on nodes that have no zone.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: redis-leader}
 ---
 # A drain evicts one member at a time.
 apiVersion: policy/v1

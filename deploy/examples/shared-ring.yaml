@@ -26,6 +26,9 @@ spec:
       annotations:
         habitat.sh/service: redis
         habitat.sh/topology: leader
+        # Another pod takes over before a crashed leader restarts. Needs
+        # Supervisor 1.6.491 or newer.
+        habitat.sh/restart-delay: "10"
         # If others in this ring run redis, too, they need another group.
         habitat.sh/group: platform
         habitat.sh/ring: shared

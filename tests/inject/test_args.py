@@ -87,3 +87,32 @@ def test_args_that_equal_injected_ones_are_kept_as_the_users(command: list[str],
     pod = pod_of(command, user_args, REDIS)
     assert inject(patched(pod)).reason.code == "AlreadyCurrent"
     assert uninject(patched(pod)) == pod
+
+
+MIN, MAX = "--service-min-backoff-period", "--service-max-backoff-period"
+
+
+@pytest.mark.parametrize(
+    ("delay", "user_args", "added", "warning"),
+    [
+        ("", [], [], ""),
+        ("10", [], [f"{MIN}=10", f"{MAX}=10"], ""),
+        ("10", ["--service-restart-cooldown-period=5"], [f"{MIN}=10", f"{MAX}=10"], ""),
+        ("10", [MAX, "60"], [f"{MIN}=10"], ""),
+        ("10", [f"{MAX}=3"], [f"{MIN}=3"], f"the delay is cut to 3 s: set {MAX}=10 in args"),
+        ("10", [f"{MIN}=10"], [], f"the delay is cut to 0 s: set {MAX}=10 in args"),
+        ("10", [f"{MIN}=5", f"{MAX}=60"], [], f"{MIN} in args overrides the annotation habitat.sh/restart-delay"),
+        ("", [f"{MAX}=60"], [], ""),
+        ("", [f"{MIN}=5", f"{MAX}=60"], [], ""),
+    ],
+)
+def test_restart_delay_adds_the_flags_that_the_user_has_not_set(delay, user_args, added, warning) -> None:
+    container, outcome = injected(a_pod(with_redis(restart_delay=delay), args=user_args))
+    assert container["args"] == [*user_args, *added, *FLAGS]
+    assert "".join(outcome.warnings) == warning
+
+
+@pytest.mark.parametrize("token", ["", "gateway-token"])
+def test_restart_delay_makes_the_readiness_probe_fail_after_two_seconds(token) -> None:
+    probe = injected(a_pod(with_redis(restart_delay="10", gateway_auth_secret=token)))[0]["readinessProbe"]
+    assert (probe["periodSeconds"], probe["failureThreshold"]) == (1, 2)

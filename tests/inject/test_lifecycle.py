@@ -40,6 +40,35 @@ def test_sleep_that_the_grace_period_cuts_short_gets_a_warning() -> None:
     assert outcome.warnings[0].endswith("set terminationGracePeriodSeconds to 49")
 
 
+GRACE, SLEEP = "set terminationGracePeriodSeconds to 13", "let the container's preStop hook begin with `sleep 4`"
+
+
+@pytest.mark.parametrize(
+    ("annotations", "grace", "hook", "advice"),
+    [
+        ({}, 13, None, []),
+        ({}, 12, None, [GRACE]),
+        ({}, 0, None, [GRACE]),
+        ({"stateless": "true"}, 10, None, []),
+        ({"leader_appointment": "none"}, 10, OWN_HOOK, []),
+        ({"pre_stop_sleep": "3"}, 30, None, ["set habitat.sh/pre-stop-sleep to 4"]),
+        ({"pre_stop_sleep": "6"}, 10, None, ["set terminationGracePeriodSeconds to 15"]),
+        ({}, 30, OWN_HOOK, [SLEEP]),
+        ({}, 10, OWN_HOOK, [SLEEP, GRACE]),
+        ({}, 30, {"httpGet": {"path": "/drain", "port": 80}}, [SLEEP]),
+        ({}, 30, {"sleep": {"seconds": 3}}, [SLEEP]),
+        ({}, 30, {"sleep": {"seconds": 4}}, []),
+        ({}, 30, {"exec": {"command": ["/bin/sleep", "5"]}}, []),
+        ({}, 30, {"exec": {"command": ["sh", "-c", "sleep 4 && drain"]}}, []),
+    ],
+)
+def test_leader_without_time_for_its_handover_gets_a_warning(annotations, grace, hook, advice) -> None:
+    hooks = {"preStop": hook} if hook else {}
+    spec = {"terminationGracePeriodSeconds": grace}
+    _, outcome = injected(a_pod(with_redis(topology="leader", **annotations), spec=spec, lifecycle=hooks))
+    assert [warning.rpartition(": ")[2] for warning in outcome.warnings] == advice
+
+
 def test_hooks_of_the_user_stay() -> None:
     assert injected(a_pod(lifecycle={"preStop": OWN_HOOK}))[0]["lifecycle"] == {"preStop": OWN_HOOK}
     assert injected(a_pod(lifecycle={"postStart": OWN_HOOK}))[0]["lifecycle"].keys() == {"postStart", "preStop"}

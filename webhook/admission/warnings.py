@@ -267,7 +267,8 @@ CHECKS: tuple[WorkloadCheck, ...] = (
         "Kubernetes creates the second pod of a StatefulSet when the first is ready. The controller therefore appoints "
         "a single pod as the leader. It cannot do so if you set your own ring key, gateway token or peers. Remove "
         "them, or follow the advice. Kubernetes does not allow changes to `podManagementPolicy`, so delete an "
-        "existing StatefulSet with `kubectl delete --cascade=orphan`, which keeps its pods, and apply it again.",
+        "existing StatefulSet with `kubectl delete --cascade=orphan`, which keeps its pods, and apply it again. "
+        "`Parallel` [changes rollouts, too](what-is-injected.md#leader-groups-in-a-statefulset).",
         _check_first_pod_can_lead,
     ),
     WorkloadCheck(

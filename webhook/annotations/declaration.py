@@ -28,6 +28,14 @@ class Flag:
     switch: str | None = None
     """For a flag without a value: the value of the option that turns the flag on."""
 
+    maximum: str | None = None
+    """A second flag that limits the value of this one, and is 0 by default. It gets the same value."""
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """All flags that the option sets."""
+        return (self.name, self.maximum) if self.maximum else (self.name,)
+
 
 @dataclass(frozen=True, slots=True)
 class SecretEnv:
@@ -90,7 +98,7 @@ def option(
     applies.
     """
     if flag and not becomes:
-        becomes = f"{flag.name}, one for each" if flag.repeat else flag.name
+        becomes = f"{flag.name}, one for each" if flag.repeat else ", ".join(flag.names)
     elif secret and not becomes:
         becomes = f"env {secret.name}"
     metadata = {"kind": kind, "doc": doc, "becomes": becomes, "example": example, "default": default, "scope": scope}

@@ -95,6 +95,7 @@ NEWER_THAN_START = frozenset(
         "--keep-latest-packages",
         "--listen-ctl",
         "--local-gossip-mode",
+        "--service-min-backoff-period",
         "--service-update-period",
         "--shutdown-timeout",
         "--sys-ip-address",

@@ -307,6 +307,15 @@ class Options:
         example="8",
         flag=Flag("--shutdown-timeout"),
     )
+    restart_delay: int | None = option(
+        kinds.SLEEP_SECONDS,
+        "Seconds that the Supervisor waits before it restarts a service that has crashed. In a leader group, another "
+        "member takes over in that time. Needs Supervisor 1.6.491 or newer; older ones exit.",
+        example="10",
+        scope=POD_OR_POLICY,
+        since="0.2",
+        flag=Flag("--service-min-backoff-period", maximum="--service-max-backoff-period"),
+    )
     log_format: str = option(
         kinds.choice("text", "json"),
         "json: the Supervisor writes one JSON object per line.",

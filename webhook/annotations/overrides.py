@@ -12,7 +12,7 @@ from typing import Any
 
 from webhook.annotations.container import ContainerSettings
 from webhook.annotations.context import ARGS, ENV, POD
-from webhook.annotations.declaration import Option
+from webhook.annotations.declaration import Flag, Option
 from webhook.annotations.flag_values import check_flags
 from webhook.annotations.kinds import MAX_ITEMS
 from webhook.annotations.options import BY_NAME, FLAG_OPTIONS
@@ -25,10 +25,10 @@ _LISTEN_OPTIONS = (
     (BY_NAME["ctl-port"], "--listen-ctl", "HAB_LISTEN_CTL"),
 )
 
-FLAG_BY_FIELD = {option.field: flag.name for option, flag in FLAG_OPTIONS} | {
-    option.field: flag for option, flag, _ in _LISTEN_OPTIONS
+FIELD_BY_FLAG = {name: option.field for option, flag in FLAG_OPTIONS for name in flag.names} | {
+    flag: option.field for option, flag, _ in _LISTEN_OPTIONS
 }
-"""The flag that sets each field."""
+"""The field that each flag sets."""
 
 _IS_MISPLACED_PACKAGE: Mapping[str, Callable[[str], bool]] = {
     "--bind": lambda value: ":" not in value,
@@ -79,14 +79,32 @@ class ContainerOverrides:
             return
         check_flags(self.container, self.collector)
         for option, flag in FLAG_OPTIONS:
-            if flag.name not in command.flags:
+            if flag.maximum:
+                self._override_with_maximum(option, flag, flag.maximum)
+            elif flag.name not in command.flags:
                 continue
-            if flag.switch:
+            elif flag.switch:
                 self._override(option, flag.switch)
             elif flag.repeat:
                 self._override_list(option, flag.name, command.flags[flag.name])
             else:
                 self._override_value(option, command.value(flag.name) or "", field, flag.name)
+
+    def _override_with_maximum(self, option: Option, flag: Flag, maximum: str) -> None:
+        """Apply the smaller of a flag and its maximum, as the Supervisor does (docs/notes/supervisor.md#services)."""
+        command, field = self.container.command, option.field
+        if flag.name in command.flags:
+            self._override_value(option, command.value(flag.name) or "", self.container.args_field, flag.name)
+        elif maximum not in command.flags:
+            return
+        try:
+            limit = option.kind.parse(command.value(maximum) or "0")
+        except ValueError:
+            self.unknown_values[field] = ARGS
+            return
+        if limit < self.values.get(field, 0):
+            self.collector.warn(f"the delay is cut to {limit} s: set {maximum}={self.values[field]} in args")
+            self._override(option, limit)
 
     def _override_list(self, option: Option, flag: str, from_args: tuple[str, ...]) -> None:
         """Combine the user's values with those from the annotation that do not conflict."""

@@ -19,7 +19,7 @@ from webhook.annotations.keys import PREFIX, set_by_user
 from webhook.annotations.kinds import SERVICE
 from webhook.annotations.layers import apply_layer
 from webhook.annotations.options import BY_NAME, Options
-from webhook.annotations.overrides import FLAG_BY_FIELD, ContainerOverrides
+from webhook.annotations.overrides import FIELD_BY_FLAG, ContainerOverrides
 from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.rings import Ring
 from webhook.annotations.spec import KEY_CACHE, RING_DISCOVERY, SupervisorSpec
@@ -94,7 +94,7 @@ class _Resolver:
     ) -> tuple[str, ...]:
         """Check the settings against the policy, and return the variables that must be masked."""
         may_have, unknown_values = self.container.command.may_have, self.overrides.unknown_values
-        possible_flags = {field: ARGS for field, flag in FLAG_BY_FIELD.items() if may_have(flag)}
+        possible_flags = {field: ARGS for flag, field in FIELD_BY_FLAG.items() if may_have(flag)}
         if options.discovery == "none":  # A Supervisor without peers needs no key, so its lack violates no rule.
             values = self.values
         values = values | {field: NOT_IN_POD if field in values else MAYBE_MISSING for field in possible_flags}

@@ -43,6 +43,8 @@ def missing_flags(spec: SupervisorSpec, dns_peer: str, *, has_pod_ip: bool) -> l
             continue
         elif flag.switch is None:
             texts.append(f"{flag.name}={escape_references(str(value))}")
+            if flag.maximum and flag.maximum not in user_flags:
+                texts.append(f"{flag.maximum}={value}")
         elif value == flag.switch:
             texts.append(flag.name)
     texts += _discovery_flags(spec, dns_peer)

@@ -6,6 +6,7 @@ hook is the kubelet's own `sleep` action, which needs nothing from the image and
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -15,7 +16,7 @@ from webhook.annotations.options import Options
 from webhook.annotations.problems import ProblemCollector
 from webhook.inject.patch import Patch
 from webhook.inject.target import Target
-from webhook.objects.raw import mapping
+from webhook.objects.raw import mapping, sequence
 
 SLEEP_SECONDS = 2
 """The default sleep. It covers kube-proxy, which by default applies changes at most once a second."""
@@ -27,16 +28,22 @@ _DEFAULT_GRACE_SECONDS = 30
 _SHUTDOWN_SECONDS = STOP_SECONDS + 1
 """The part of the grace period that is never used for sleeping. A Supervisor notices SIGTERM within a second."""
 
+_SLEEP_COMMAND = re.compile(r"\bsleep +([0-9]{1,9})")
+
 
 def write(
     patch: Patch, target: Target, pod_spec: Mapping[str, Any], options: Options, collector: ProblemCollector
 ) -> None:
     """Add the hook, unless the container has its own, or the grace period leaves no time for it."""
+    grace = pod_spec.get("terminationGracePeriodSeconds")
+    available = max(0, (_DEFAULT_GRACE_SECONDS if grace is None else grace) - _SHUTDOWN_SECONDS)
+    default = _default_seconds(pod_spec, options)
+    if default == LEADER_SLEEP_SECONDS and not options.stateless:
+        _check_handover_time(target, options, available, collector)
     if "preStop" in mapping(target.container, "lifecycle"):
         return
-    requested = _default_seconds(pod_spec, options) if options.pre_stop_sleep is None else options.pre_stop_sleep
-    grace = pod_spec.get("terminationGracePeriodSeconds")
-    seconds = min(requested, max(0, (_DEFAULT_GRACE_SECONDS if grace is None else grace) - _SHUTDOWN_SECONDS))
+    requested = default if options.pre_stop_sleep is None else options.pre_stop_sleep
+    seconds = min(requested, available)
     if seconds < requested and options.pre_stop_sleep is not None:
         required_grace = requested + _SHUTDOWN_SECONDS
         collector.warn(
@@ -44,6 +51,30 @@ def write(
         )
     if seconds:
         patch.update(target.container, target.path, "lifecycle", {"preStop": {"sleep": {"seconds": seconds}}})
+
+
+def _check_handover_time(target: Target, options: Options, available: int, collector: ProblemCollector) -> None:
+    """Warn if a terminating leader may stop before its handover is complete. `available` is the longest sleep."""
+    needed, hooks = LEADER_SLEEP_SECONDS, mapping(target.container, "lifecycle")
+    risk = f"a leader needs {needed} s to hand over, or it can lose writes"
+    if "preStop" in hooks:
+        if _known_duration(mapping(hooks, "preStop")) < needed:
+            collector.warn(f"{risk}: let the container's preStop hook begin with `sleep {needed}`")
+    elif options.pre_stop_sleep is not None:
+        if options.pre_stop_sleep >= needed:
+            return  # If the grace period cuts this sleep, the warning about that names the right number.
+        collector.warn(f"{risk}: set {PREFIX}pre-stop-sleep to {needed}")
+    if available < needed:
+        collector.warn(f"{risk}: set terminationGracePeriodSeconds to {needed + _SHUTDOWN_SECONDS}")
+
+
+def _known_duration(hook: Mapping[str, Any]) -> int:
+    """Return the seconds that a hook is seen to sleep, as an action or in its command."""
+    seconds = mapping(hook, "sleep").get("seconds")
+    if isinstance(seconds, int):
+        return seconds
+    command = " ".join(map(str, sequence(mapping(hook, "exec"), "command")))
+    return sum(map(int, _SLEEP_COMMAND.findall(command)))
 
 
 def _default_seconds(pod_spec: Mapping[str, Any], options: Options) -> int:

@@ -41,7 +41,10 @@ _TIMING: Mapping[str, dict[str, Any]] = {
 }
 
 _EXEC_READINESS = {"periodSeconds": 3, "timeoutSeconds": 5, "failureThreshold": 3}
-"""The timing of a readiness probe that runs a command. Starting a process costs far more than an HTTP request."""
+"""The timing of a readiness probe that runs a command. Starting a process costs far more than an HTTP request.
+
+A pod with `restart-delay` keeps the faster timing, because its crash must be noticed well within that delay.
+"""
 
 
 def write(
@@ -74,7 +77,8 @@ def write(
                 timing = startup.TIMING
             else:
                 action = _gateway_action(spec, _health_path(spec) if name == "readiness" else "/", has_token=has_token)
-                timing = _EXEC_READINESS if name == "readiness" and "exec" in action else _TIMING[name]
+                saves_cpu = name == "readiness" and "exec" in action and not spec.options.restart_delay
+                timing = _EXEC_READINESS if saves_cpu else _TIMING[name]
             patch.set_field(container, target.path, field, {**action, **timing})
             patch.parts[field] = [action, timing]
         elif failure := _describe_failure(present, container, spec, has_token=has_token):

@@ -24,7 +24,7 @@ _SOURCES = {
 }
 
 _OPTIONS: Mapping[str, tuple[str, ...]] = {
-    **{flag.name: (option.name,) for option, flag in FLAG_OPTIONS},
+    **{name: (option.name,) for option, flag in FLAG_OPTIONS for name in flag.names},
     **{env.name: (option.name,) for option, env in SECRET_OPTIONS},
     "--peer-watch-file": ("discovery",),
     "--local-gossip-mode": ("discovery",),

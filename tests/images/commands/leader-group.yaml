@@ -19,6 +19,8 @@ spec:
         habitat.sh/service: redis
         habitat.sh/topology: leader  # the pods elect a leader
         habitat.sh/shutdown-timeout: "60"  # seconds to save its data when a new leader restarts the service
+        # Another pod takes over before a crashed leader restarts (Supervisor 1.6.491 or newer).
+        habitat.sh/restart-delay: "10"
         habitat.sh/health-check-interval: "5"  # seconds between runs of a health-check hook
         habitat.sh/license: accept-no-persist  # accepts Chef's license for these pods
         # To change a default, remove "# " from the next line, and from the setting with its [table]:
@@ -35,6 +37,15 @@ spec:
           labelSelector:
             matchLabels: {app: redis}
           matchLabelKeys: [pod-template-hash]  # do not count the pods that a rollout replaces
+      affinity:  # prefer a different zone, too, if the nodes have zones
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: redis}
+                matchLabelKeys: [pod-template-hash]
       containers:
         - name: redis
           # The nodes need this image. To pull it from your registry, write the registry before it.

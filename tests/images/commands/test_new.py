@@ -14,6 +14,7 @@ from click.testing import Result
 from testbed.processes.command_line import inject, parse_yaml_stream, run
 from testbed.servers.builder import TOKEN, FakeBuilder
 from testbed.servers.scripted import Request, scripted
+from testbed.supervisor.startup.expansion import expand
 from tests.admission.workloads import warnings_at_apply
 from webhook.images.follow import read_follower
 from webhook.objects.workloads import KubeObject
@@ -106,6 +107,67 @@ def test_storage_makes_a_stateful_set(topology: str, builder: FakeBuilder) -> No
     [claim] = spec["volumeClaimTemplates"]
     assert claim["spec"]["resources"] == {"requests": {"storage": "10Gi"}}
     assert pod(workload)[0]["habitat.sh/data-volume"] == claim["metadata"]["name"]
+
+
+@pytest.mark.parametrize(
+    ("published", "arguments", "obstacle"),
+    [
+        ("core/hab-sup/1.6.491/20220419000000", ("--image", "registry.example.com"), ""),
+        ("core/hab-sup/1.6.1247/20260601000000", ("--image", "ghcr.io/acme/cache:8.2.1-20261102120000"), ""),
+        ("core/hab-sup/1.6.56/20200618202635", (), "`habitat-webhook image` may use core/hab-sup/1.6.56/"),
+        ("core/hab-sup/1.6.1247/20260601000000", ("--image", "acme/redis:7"), "the tag of the image does not show"),
+        ("core/redis/9.0.0/20220311173537", (), "the package is old enough"),
+    ],
+)
+def test_restart_delay_is_set_only_for_a_supervisor_that_supports_it(published, arguments, obstacle, builder) -> None:
+    builder.publish(published, REDIS_PLAN)
+    result = run_new(builder, *LEADER_GROUP, *arguments, "--ready-command", READY)
+    annotations, _ = pod(parse_yaml_stream(result.stdout)[0])
+    assert annotations.get("habitat.sh/restart-delay") == (None if obstacle else "10")
+    assert result.stderr.partition("It is not set, because ")[2].startswith(obstacle)
+    assert bool(result.stderr) == bool(obstacle)
+
+
+def exposing(*names: str) -> str:
+    return f"pkg_exports=({' '.join(f'[{name}]={name}' for name in names)})\npkg_exposes=({' '.join(names)})"
+
+
+@pytest.mark.parametrize(
+    ("plan", "config", "exposed", "arguments", "port"),
+    [
+        (exposing("admin-port", "port"), "admin-port = 81\nport = 80", (81, 80), (), 80),
+        (exposing("port"), "port = 80", (80,), ("--config", "port = 90"), 90),
+        (exposing("port"), "port = 80", (80,), ("--name", "none"), 80),
+        (exposing("ssl-port", "udp-port", "api"), "ssl-port = 443\nudp-port = 81\napi = 82", (443, 81, 82), (), 82),
+        (exposing("port"), "port = 80", (80,), ("--ready-command", "true"), None),
+        ("", "port = 80", (), (), None),
+    ],
+)
+def test_pod_is_never_ready_without_the_port_that_the_package_declares(
+    plan, config, exposed, arguments, port, builder
+) -> None:
+    builder.publish("acme/api/1.0.0/20261102120000", plan, config, exposed)
+    annotations, spec = pod(generate(builder, "acme/api", *arguments)[0])
+    numbers = {declared["name"]: str(declared["containerPort"]) for declared in spec["containers"][0]["ports"]}
+    value = annotations.get("habitat.sh/ready-port")
+    assert value not in ("auto", "none")
+    assert numbers.get(value, value) == (port and str(port))
+
+
+@pytest.mark.parametrize(("defaults", "port", "has_note"), [("port = 6379", 7000, False), ("", 6379, True)])
+def test_configured_port_is_used_or_noted_if_the_plan_shows_no_exports(defaults, port, has_note, builder) -> None:
+    builder.publish("core/redis7/7.0.0/20261102120000", "source ../redis/plan.sh", defaults, (6379,))
+    result = run_new(builder, "core/redis7", "--config", "port = 7000")
+    deployment, service = parse_yaml_stream(result.stdout)
+    assert service["spec"]["ports"][0]["port"] == port
+    assert ("which setting sets the port 6379" in result.stderr) == has_note
+    assert ("habitat.sh/ready-port" in pod(deployment)[0]) != has_note
+
+
+@pytest.mark.parametrize("command", ["test -e /tmp/$$", "test $(HOSTNAME) = $HOME$$$", 'test "$A"'])
+def test_ready_command_reaches_the_shell_as_typed(command, builder) -> None:
+    _, spec = pod(generate(builder, "core/redis", "--ready-command", command)[0])
+    assert expand(spec["containers"][0]["readinessProbe"]["exec"]["command"][-1], {"HOSTNAME": "other"}) == command
 
 
 def test_longest_names_of_leader_groups_get_distinct_valid_services(builder: FakeBuilder) -> None:

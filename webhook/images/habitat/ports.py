@@ -100,7 +100,8 @@ def find_ports(exposed: Sequence[Port], exports: Mapping[str, str], config: Conf
         for name, path in sorted(exports.items())
         if (number := port_number(config_value(config, path)))
     ]
-    by_number = {port.number: port for port in reversed(exported)}
+    # Builder's metadata has no exports if the plan reads them from another file.
+    by_number = {port.number: port for port in reversed([*exported, *port_settings(config or {})])}
     ports = (
         [port if port.name else by_number.get(port.number, port) for port in exposed]
         or [
@@ -112,6 +113,13 @@ def find_ports(exposed: Sequence[Port], exports: Mapping[str, str], config: Conf
     )
     first = {port.number: port for port in reversed(ports)}
     return tuple(port for port in ports if first[port.number] is port)
+
+
+def port_settings(config: Config) -> Iterator[Port]:
+    """Yield a port without a name for each setting that looks like one."""
+    for path, value in _flatten(config):
+        if (number := port_number(value)) and _looks_like_port(path, value):
+            yield Port(number, setting=path)
 
 
 def loopback_settings(config: Config, ports: Sequence[Port]) -> Iterator[tuple[str, Any]]:

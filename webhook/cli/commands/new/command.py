@@ -17,6 +17,7 @@ from webhook.cli.cluster.preflight import preflight_warnings
 from webhook.cli.commands.new.manifest import render_manifest
 from webhook.cli.commands.new.model import WorkloadOptions, bind_names, bind_placeholders, leader_service_name
 from webhook.cli.commands.new.notes import remaining_steps
+from webhook.cli.commands.new.supervisor import restart_delay_obstacle
 from webhook.cli.errors import CommandError
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_as, checked_by
@@ -32,6 +33,7 @@ from webhook.images.habitat.errors import PackageError
 from webhook.images.habitat.ident import Ident
 from webhook.images.habitat.inspection import describe_package
 from webhook.images.habitat.keys import PinnedKeys
+from webhook.images.habitat.local_build import find_build
 from webhook.images.habitat.release import Package
 from webhook.images.habitat.sources import Sources
 from webhook.images.habitat.unpack import SizeLimit
@@ -173,6 +175,10 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     kubeconfig, context = values.pop("kubeconfig"), values.pop("context")
     source = escape_controls(shlex.quote(str(package_flags.package))) if isinstance(package_flags.package, Path) else ""
     workload = _workload_options(description, source=source, **values)
+    if workload.leader:
+        with package_errors():
+            obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
+        workload = replace(workload, restart_delay_obstacle=obstacle)
     text = render_manifest(description, workload)
     click.echo(text, nl=False)
     try:
@@ -205,6 +211,13 @@ def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Descriptio
             from_files = read(ident, package_flags.sources(PinnedKeys(), download_limit))
             return replace(from_files, package=package, is_service=from_files.is_service or from_builder.is_service)
     return from_builder
+
+
+def _supervisor_sources(package_flags: PackageOptions) -> Sources:
+    """Return where `image` looks for a Supervisor. For local packages, Builder is not contacted."""
+    build = find_build(package_flags.package) if isinstance(package_flags.package, Path) else None
+    download_limit = None if package_flags.is_local else SizeLimit(0, "")
+    return package_flags.sources(PinnedKeys(), download_limit, build)
 
 
 def _is_in_local_folder(package_flags: PackageOptions) -> bool:

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import rtoml
 
+from webhook.annotations.variables import escape_references
 from webhook.cli.commands.new.model import (
     NamedPort,
     WorkloadOptions,
@@ -19,8 +20,10 @@ from webhook.cli.commands.new.model import (
     followers_service_name,
     leader_service_name,
     named_ports,
+    required_port,
 )
 from webhook.cli.commands.new.notes import DATA_LOSS_WARNING
+from webhook.cli.commands.new.supervisor import RESTART_DELAY_SECONDS, RESTART_DELAY_VERSION
 from webhook.cli.group import PROGRAM
 from webhook.diagnosis.formatting import truncate
 from webhook.images.building.system import HAB_ID, SERVICE_ID
@@ -148,7 +151,10 @@ def _rollout_settings(workload: WorkloadOptions) -> Iterator[str]:
     yield "  minReadySeconds: 10  # a release that crashes soon after its start stops the rollout"
     if workload.storage:
         yield f"  serviceName: {render_scalar(workload.name)}"
-        yield "  podManagementPolicy: Parallel  # pods start together; a rollout still replaces one at a time"
+        if workload.leader:
+            yield "  # From Kubernetes 1.37, a rollout also replaces all old pods that a handover makes not Ready."
+            yield "  # To prevent that, set updateStrategy: {type: OnDelete}, and delete one pod at a time."
+        yield "  podManagementPolicy: Parallel  # no pod waits for another one to be Ready before it starts"
     elif workload.leader:
         yield "  strategy:"
         yield "    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}  # one pod at a time"
@@ -166,9 +172,24 @@ def _topology_spread(workload: WorkloadOptions) -> Iterator[str]:
     yield f"            matchLabels: {{app: {render_scalar(workload.name)}}}"
     if not workload.storage:
         yield "          matchLabelKeys: [pod-template-hash]  # do not count the pods that a rollout replaces"
+    # With a second constraint, the scheduler would ignore both on nodes that have no zone
+    # (kubernetes/kubernetes, pkg/scheduler/framework/plugins/podtopologyspread/scoring.go, `requireAllTopologies`).
+    yield "      affinity:  # prefer a different zone, too, if the nodes have zones"
+    yield "        podAntiAffinity:"
+    yield "          preferredDuringSchedulingIgnoredDuringExecution:"
+    yield "            - weight: 100"
+    yield "              podAffinityTerm:"
+    yield "                topologyKey: topology.kubernetes.io/zone"
+    yield "                labelSelector:"
+    yield f"                  matchLabels: {{app: {render_scalar(workload.name)}}}"
+    if not workload.storage:
+        yield "                matchLabelKeys: [pod-template-hash]"
 
 
 def _readiness_probe(command: str) -> Iterator[str]:
+    if "$$" in command or "$(" in command:
+        command = escape_references(command)
+        yield "          # The kubelet turns each $$ of the command into $."
     yield "          readinessProbe:"
     yield "            exec:"
     yield "              command:"
@@ -225,6 +246,11 @@ def _annotations(description: Description, workload: WorkloadOptions) -> Iterato
     if workload.leader:
         yield "habitat.sh/topology: leader  # the pods elect a leader"
         yield 'habitat.sh/shutdown-timeout: "60"  # seconds to save its data when a new leader restarts the service'
+        yield from _restart_delay(workload)
+    if port := required_port(description, workload):
+        where = "; remove this if only the leader listens" if workload.leader else ""
+        value = f'"{port.number}"' if port.name in ("auto", "none") else render_scalar(port.name)
+        yield f"habitat.sh/ready-port: {value}  # a pod is not Ready before this port is open{where}"
     if workload.storage:
         yield "habitat.sh/data-volume: data"
     if description.hooks is None or "health-check" in description.hooks:
@@ -236,6 +262,12 @@ def _annotations(description: Description, workload: WorkloadOptions) -> Iterato
         yield "# habitat.sh/license: accept-no-persist"
     yield from _binds(description, workload)
     yield from _config(description, workload)
+
+
+def _restart_delay(workload: WorkloadOptions) -> Iterator[str]:
+    prefix = "# " if workload.restart_delay_obstacle else ""
+    yield f"# Another pod takes over before a crashed leader restarts (Supervisor {RESTART_DELAY_VERSION} or newer)."
+    yield f'{prefix}habitat.sh/restart-delay: "{RESTART_DELAY_SECONDS}"'
 
 
 def _binds(description: Description, workload: WorkloadOptions) -> Iterator[str]:

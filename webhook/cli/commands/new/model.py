@@ -10,12 +10,15 @@ from dataclasses import dataclass
 import rtoml
 
 from webhook.images.habitat.description import Description
-from webhook.images.habitat.ports import Config, Port, merge_config
+from webhook.images.habitat.ports import Config, Port, merge_config, port_settings, split_words
 
 _MAX_PORT_NAME_LENGTH = 15
 _MAX_SERVICE_NAME_LENGTH = 63
 _RESERVED_PORT_PREFIX = "hab-"
 """Port names with this prefix are reserved for the ports that the webhook injects."""
+
+_MAIN_PORT_NAMES = ("port", "http", "http-port", "http_port")
+_TLS_WORDS = frozenset({"https", "ssl", "tls"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +43,8 @@ class WorkloadOptions:
     ready_command: str = ""
     source: str = ""
     """The path of a local build, quoted for a shell, or "" if the package was given by its identifier."""
+    restart_delay_obstacle: str = ""
+    """Why the image's Supervisor may not support `habitat.sh/restart-delay`, or "" if it does."""
 
     @property
     def risks_data(self) -> bool:
@@ -96,6 +101,29 @@ def named_ports(description: Description, workload: WorkloadOptions) -> list[Nam
                 name = f"port-{port.number}{suffix}"
             ports.setdefault((port.number, protocol), NamedPort(name, port.number, protocol, port.is_disabled(config)))
     return list(ports.values())
+
+
+def required_port(description: Description, workload: WorkloadOptions) -> NamedPort | None:
+    """Return the port that must be open before a pod is Ready, or None if no port is known well enough.
+
+    The other ports may be optional. A readiness command already decides whether the service works.
+    """
+    if workload.ready_command or has_unknown_port_setting(description, workload):
+        return None
+    overrides = rtoml.loads(workload.config)
+    declared = [port.configured(overrides) for port in description.ports if not port.is_guess]
+    # A port for TLS is usually closed until the user configures a certificate.
+    candidates = [port for port in declared if _TLS_WORDS.isdisjoint(split_words(f"{port.name}.{port.setting}"))]
+    candidates.sort(key=lambda port: port.name not in _MAIN_PORT_NAMES)
+    named = named_ports(description, workload)
+    usable = {port.number: port for port in named if port.protocol == "TCP" and not port.is_disabled}
+    return next((usable[port.number] for port in candidates if port.number in usable), None)
+
+
+def has_unknown_port_setting(description: Description, workload: WorkloadOptions) -> bool:
+    """Return whether the user's configuration may change a port whose setting is not known."""
+    known = {port.setting for port in description.ports}
+    return "" in known and any(port.setting not in known for port in port_settings(rtoml.loads(workload.config)))
 
 
 def _port_name(port: Port, service: str, suffix: str) -> str:

@@ -7,7 +7,8 @@ import re
 import shlex
 from collections.abc import Iterator
 
-from webhook.cli.commands.new.model import WorkloadOptions, bind_placeholders
+from webhook.cli.commands.new.model import WorkloadOptions, bind_placeholders, has_unknown_port_setting
+from webhook.cli.commands.new.supervisor import RESTART_DELAY_VERSION
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import loopback_settings
 from webhook.text import list_names
@@ -37,6 +38,15 @@ def remaining_steps(description: Description, workload: WorkloadOptions, *, is_o
         yield (
             f"{description.package} declares no port, so the Service uses that of the setting "
             f"{list_names(guessed)}: check it"
+        )
+    if has_unknown_port_setting(description, workload):
+        numbers = list_names([str(port.number) for port in description.ports if not port.setting])
+        yield f"Builder does not show which setting sets the port {numbers}: if --config changes it, edit the manifest"
+    if workload.restart_delay_obstacle:
+        yield (
+            "a leader that crashes can restart without its data, and still lead: if the image has Supervisor "
+            f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
+            f"{workload.restart_delay_obstacle}"
         )
     if workload.risks_data:
         yield " ".join(DATA_LOSS_WARNING)
