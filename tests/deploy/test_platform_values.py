@@ -222,3 +222,19 @@ def test_image_builder_reserves_its_disk_and_can_be_evicted(
         storage,
         "50m",
     )
+
+
+@pytest.mark.parametrize(
+    ("resources", "requests"),
+    [
+        ({"limits": {"memory": "80Mi", "cpu": "20m"}}, ("20m", "80Mi")),
+        ({"limits": {"memory": 100_000_000, "cpu": 0.04}}, (0.04, 100_000_000)),
+        ({"limits": {"memory": "0.1G", "cpu": 1}}, ("50m", "0.1G")),
+        ({"limits": {"memory": "0.1Gi", "cpu": "0.5"}}, ("50m", "96Mi")),
+        ({"requests": {"memory": "1Gi"}}, ("50m", "1Gi")),
+    ],
+)
+def test_only_a_default_request_is_lowered_to_the_limit(resources: dict[str, Any], requests: tuple[Any, Any]) -> None:
+    documents = render_with(**BUILDER, **{f"{role}_resources": resources for role in (*ROLES, "images")})
+    rendered = [container(documents, name)["resources"]["requests"] for name in pods(documents)]
+    assert [(role["cpu"], role["memory"]) for role in rendered] == [requests] * 3

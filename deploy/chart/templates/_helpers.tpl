@@ -185,6 +185,31 @@ topologySpreadConstraints:
 {{- end }}
 {{- end }}
 
+{{/* A Kubernetes quantity, such as 80Mi, as a plain number. */}}
+{{- define "habitat-webhook.quantity" -}}
+{{- $number := regexFind "^[+]?[0-9.]+([eE][-+]?[0-9]+)?" (toString .) -}}
+{{- $decimal := dict "n" 1e-9 "u" 1e-6 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18 -}}
+{{- $binary := dict "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 "Ei" 0x1p60 -}}
+{{- mulf (float64 $number) (get (merge $decimal $binary) (trimPrefix $number (toString .)) | default 1) -}}
+{{- end }}
+
+{{/*
+The resources of a role. A default request is lowered to the user's limit, because Kubernetes refuses a higher one.
+Templates cannot tell defaults from the user's values, so the default requests of all releases are listed here.
+*/}}
+{{- define "habitat-webhook.resources" -}}
+{{- $resources := deepCopy (. | default dict) -}}
+{{- range $name, $request := $resources.requests -}}
+{{- $limit := get ($resources.limits | default dict) $name -}}
+{{- if and $limit (has (printf "%s=%v" $name $request) (list "cpu=50m" "memory=64Mi" "memory=96Mi")) -}}
+{{- if lt (include "habitat-webhook.quantity" $limit | float64) (include "habitat-webhook.quantity" $request | float64) -}}
+{{- $_ := set $resources.requests $name $limit -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $resources -}}
+{{- end }}
+
 {{/* Fields of a role's container. */}}
 {{- define "habitat-webhook.container" -}}
 image: {{ include "habitat-webhook.image" .root | quote }}
@@ -194,7 +219,7 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 resources:
-  {{- toYaml .role.resources | nindent 2 }}
+  {{- include "habitat-webhook.resources" .role.resources | nindent 2 }}
 {{- with .role.env }}
 env:
   {{- range $name, $value := . }}
