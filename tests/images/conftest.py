@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import socket
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -40,6 +41,14 @@ def _fast_retries(monkeypatch: pytest.MonkeyPatch) -> None:
 def builder() -> Iterator[FakeBuilder]:
     with fake_builder() as fake:
         yield fake
+
+
+@pytest.fixture
+def unreachable_builder() -> Iterator[str]:
+    """The URL of a port that refuses connections."""
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{unused.getsockname()[1]}"
 
 
 @pytest.fixture(autouse=True)

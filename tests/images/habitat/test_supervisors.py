@@ -7,6 +7,7 @@ import pytest
 from testbed.processes.command_line import run
 from testbed.samples.harts import BUSYBOX, CACERTS, GLIBC, HAB, LAUNCHER, REDIS, SERVICE, SUP, Origins, supervisor
 from tests.images.image_command import error_of, packages_in, run_image, supervisor_in
+from webhook.images.habitat.templates import MAX_CHECKED_TAGS
 
 JOINS_LINES = "# a comment\n{{~#if cfg.password}}\npassword {{cfg.password}}\n{{~/if}}\n"
 SWAPS_PARAMETERS = "{{#each cfg.users as |a b|}}{{a}}{{/each}}"
@@ -132,3 +133,23 @@ def test_hab_and_supervisor_have_the_same_version(origins, depot):
     assert {HAB, SUP} <= packages_in(run("image", "core/redis", "--builder", depot.url, "--output", "-"))
     remove(origins, "chef-hab-2.1.*")
     assert "have different versions; add one of chef/hab/2.1.78, chef/hab-sup/2.2.0" in error_of(run_image(origins))
+
+
+def test_needed_supervisor_is_named_if_builder_does_not_respond(origins, unreachable_builder):
+    with_files(origins, {"config/a": JOINS_LINES})
+    message = error_of(run_image(origins, "--builder", unreachable_builder))
+    for part in ("Supervisor 1.6 is not available", "config/a:2", "does not respond", "add --supervisor 2"):
+        assert part in message
+    assert supervisor_in(run_image(origins, "--builder", unreachable_builder, "--supervisor", "2")) == "2"
+
+
+def test_repeated_tags_of_large_templates_are_checked_once(both_supervisors):
+    with_files(both_supervisors, {"config/a": "{{cfg.a}}\n" * 2 * MAX_CHECKED_TAGS + "{{len cfg.hosts}}"})
+    assert f"config/a:{2 * MAX_CHECKED_TAGS + 1}: Supervisor 1.6 does not" in run_image(both_supervisors).stderr
+
+
+def test_limit_on_checked_tags_applies_to_the_whole_package(both_supervisors):
+    blocks = "{{#if a}}{{/if}}" * (MAX_CHECKED_TAGS // 3)
+    with_files(both_supervisors, {"config/a": blocks, "config/b": blocks, "config/c": "text"})
+    warnings = [line for line in run_image(both_supervisors).stderr.splitlines() if line.startswith("warning")]
+    assert warnings == ["warning: config/b: this template is too large to be checked"]

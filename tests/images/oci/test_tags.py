@@ -6,7 +6,7 @@ import pytest
 
 from testbed.processes.command_line import run
 from testbed.samples.harts import CACERTS, GLIBC, REDIS, SERVICE, Origins, supervisor
-from tests.images.image_command import error_of, push_uncompressed
+from tests.images.image_command import error_of, push_uncompressed, supervisor_in
 from webhook.images.habitat.release import Package
 from webhook.images.naming import image_name
 from webhook.images.oci.image import digest
@@ -101,3 +101,43 @@ def test_uncompressed_layers_in_the_registry_are_reused(origins, docker_registry
     assert newer.stdout.endswith("9 layers, 8 were there\n")
     assert "uses 8 uncompressed layers" in newer.stderr
     assert run_push(origins, docker_registry, "--recompress").stdout.endswith("9 layers, 1 was there\n")
+
+
+OLD_WEB = "acme/web/1.0.0/20240601000000"
+
+
+@pytest.mark.parametrize(
+    ("template", "first", "second"),
+    [
+        ("port {{cfg.port}}", "2", "2"),
+        ("{{#each cfg.users as |a b|}}{{/each}}", "2", "2"),
+        ("no template", "1.6", "1.6"),
+        ("{{cfg.hosts[0]}}", "2", "1.6"),
+    ],
+)
+def test_existing_tag_keeps_its_supervisor_unless_the_package_needs_the_other(
+    origins, registry, template, first, second
+):
+    supervisor(origins, "core")
+    origins.package(OLD_WEB, SERVICE | {"config/web.conf": template})
+    run_push(origins, registry.host, "--supervisor", first, package=OLD_WEB)
+    assert supervisor_in(run_push(origins, registry.host, "--output", "-", package=OLD_WEB)) == second
+
+
+def test_tag_without_the_label_keeps_its_supervisor_also_for_another_platform(origins, docker_registry):
+    supervisor(origins, "core")
+    push_uncompressed(origins, f"{docker_registry}/{NAME}", "--supervisor", "1.6")
+    for origin in ("chef", "core"):
+        supervisor(origins, origin, target="aarch64-linux")
+    origins.package(REDIS, SERVICE, GLIBC, target="aarch64-linux")
+    result = run_push(origins, docker_registry, "--target", "aarch64-linux", "--output", "-")
+    assert supervisor_in(result) == "1.6"
+    assert f"{NAME} has it already" in result.stderr
+
+
+def test_supervisor_of_an_existing_tag_is_not_substituted(origins, registry):
+    run_push(origins, registry.host)
+    supervisor(origins, "core")
+    for file in origins.folder.glob("chef-*.hart"):
+        file.unlink()
+    assert "has it already. Only Supervisor 1.6 is available" in error_of(run_push(origins, registry.host))

@@ -6,12 +6,14 @@ import os
 from collections.abc import Callable
 
 import click
+from click.core import ParameterSource
 
 from webhook.annotations.kinds import ValueKind
 from webhook.cli.errors import CommandError
 from webhook.cli.options.common import Callback, combine_options, parsed_by
 from webhook.images.habitat.builder_client import BuilderClient
 from webhook.images.habitat.defaults import PUBLIC_URL, TARGETS, parse_builder_url
+from webhook.images.habitat.hab_settings import configured_builder, configured_token
 
 _TOKEN_VARIABLE = "HAB_AUTH_TOKEN"  # noqa: S105 - a variable name, not a token
 
@@ -40,16 +42,29 @@ def checked_as(kind: ValueKind[str]) -> Callback:
     return checked_by(check)
 
 
+def _builder_url(context: click.Context, option: click.Parameter, value: str) -> str:
+    """Take the URL from the flag, the variable, or the settings of `hab`, in the same order as `hab`.
+
+    See `bldr_url_from_env_load_or_default` in habitat-sh/habitat, components/hab/src/cli_v4/utils.rs.
+    """
+    if context.get_parameter_source("builder") is not ParameterSource.DEFAULT:
+        return str(checked_by(parse_builder_url)(context, option, value))
+    try:
+        return configured_builder() or value
+    except ValueError as error:
+        raise CommandError(f"{error}. Correct it, or add --builder URL") from None
+
+
 builder_options = combine_options(
     click.option(
         "--builder",
         default=PUBLIC_URL,
         envvar="HAB_BLDR_URL",
-        callback=checked_by(parse_builder_url),
+        callback=_builder_url,
         show_default=True,
         show_envvar=True,
         metavar="URL",
-        help="URL of Habitat Builder.",
+        help="URL of Habitat Builder. The one that `hab cli setup` stored replaces the default.",
     ),
     click.option(
         "--target", type=click.Choice(TARGETS), default=TARGETS[0], show_default=True, help="Platform of the packages."
@@ -57,9 +72,9 @@ builder_options = combine_options(
 )
 
 
-def builder_client(url: str, target: str, default_token: str = "") -> BuilderClient:
-    """Return a client that uses $HAB_AUTH_TOKEN, or else `default_token`. Raises CommandError if it is malformed."""
+def builder_client(url: str, target: str) -> BuilderClient:
+    """Return a client that uses $HAB_AUTH_TOKEN, or else the token of `hab`. Raises CommandError if it is malformed."""
     try:
-        return BuilderClient(url, os.environ.get(_TOKEN_VARIABLE, default_token).strip(), target)
+        return BuilderClient(url, os.environ.get(_TOKEN_VARIABLE, configured_token(url)).strip(), target)
     except ValueError as error:
         raise CommandError(f"{_TOKEN_VARIABLE}: {error}; copy it again from your profile in Builder") from None

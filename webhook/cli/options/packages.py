@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import errno
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
@@ -19,14 +19,14 @@ from webhook.cli.output.formats import note
 from webhook.cli.output.progress import progress
 from webhook.images.cache import user_cache
 from webhook.images.habitat.builder_client import BuilderClient, BuilderError
-from webhook.images.habitat.builder_depot import Depot
+from webhook.images.habitat.builder_depot import Depot, download_folder
 from webhook.images.habitat.builder_lookup import find_latest
 from webhook.images.habitat.errors import PackageError
 from webhook.images.habitat.ident import Ident
 from webhook.images.habitat.keys import PinnedKeys
 from webhook.images.habitat.local_build import LocalBuild, find_build, is_build_output
 from webhook.images.habitat.local_folder import LocalFolder
-from webhook.images.habitat.local_hab import configured_token, hab_cache
+from webhook.images.habitat.local_hab import hab_cache
 from webhook.images.habitat.release import Package
 from webhook.images.habitat.sources import Sources
 from webhook.images.habitat.unpack import SizeLimit
@@ -93,15 +93,19 @@ class PackageOptions:
         return isinstance(self.package, Path) or bool(self.folders)
 
     def client(self, target: str = "") -> BuilderClient:
-        return builder_client(self.builder, target or self.target, configured_token(self.builder))
+        return builder_client(self.builder, target or self.target)
 
     def find(self, pins: PinnedKeys, download_limit: SizeLimit | None) -> tuple[Ident, Sources]:
         """Resolve the package to a release, and return it with the sources to read packages from.
 
-        If `download_limit` is None, Builder is not contacted. Raises PackageError, BuilderError, and OSError.
+        If `download_limit` is None, earlier downloads take the place of Builder. Raises PackageError, BuilderError, and
+        OSError.
         """
         build = find_build(self.package) if isinstance(self.package, Path) else None
-        sources = self.sources(pins, download_limit, build)
+        sources = self.sources(pins, download_limit, build, _note_unreadable)
+        if not download_limit:
+            folder = download_folder(cache_directory(), self.builder)
+            sources = replace(sources, downloads=LocalFolder(str(folder), folder.glob("*"), is_cache=True))
         if build:
             note(*filter(None, [build.warning]))
             return build.ident, sources
@@ -110,15 +114,23 @@ class PackageOptions:
             return Ident.parse(str(self.package)), sources
         package = Package(origin, name, *version_and_release)
         if sources.depot and not sources.local_releases(package):
-            return Ident.parse(find_latest(sources.depot.builder, package, self.channel)[0]), sources
+            with sources.explain_builder_errors(f"a release of {package}"):
+                return Ident.parse(find_latest(sources.depot.builder, package, self.channel)[0]), sources
         return sources.latest(package, self.channel), sources
 
-    def sources(self, pins: PinnedKeys, download_limit: SizeLimit | None, build: LocalBuild | None = None) -> Sources:
+    def sources(
+        self,
+        pins: PinnedKeys,
+        download_limit: SizeLimit | None,
+        build: LocalBuild | None = None,
+        on_unreadable: Callable[[Path], None] = lambda _: None,
+    ) -> Sources:
         """Return the sources of packages in search order: the local build, --from, hab's cache, and Builder."""
         target_is_default = click.get_current_context().get_parameter_source("target") is ParameterSource.DEFAULT
         target = build.target if build and build.target and target_is_default else self.target
-        folders = [LocalFolder(str(build.file.parent), sorted(build.file.parent.iterdir()))] if build else []
-        folders += [LocalFolder.below(self.folders)] if self.folders else []
+        results = [build.file.parent] if build else []
+        folders = [LocalFolder(str(path), sorted(path.iterdir()), on_unreadable=on_unreadable) for path in results]
+        folders += [LocalFolder.below(self.folders, on_unreadable)] if self.folders else []
         # hab's cache is searched only for local or offline builds. Otherwise, the same command would build different
         # images on different machines.
         folders += [hab_cache()] if self.is_local or not download_limit else []
@@ -126,6 +138,10 @@ class PackageOptions:
             Depot(self.client(target), cache_directory(), pins, download_limit, progress) if download_limit else None
         )
         return Sources(target, pins, folders, depot, {build.ident: build.file} if build else {})
+
+
+def _note_unreadable(file: Path) -> None:
+    note(f"{file} cannot be read as a package, and is ignored unless it is needed")
 
 
 def cache_directory() -> Path:

@@ -49,6 +49,9 @@ class BuildOptions:
     on_selected: Callable[[SupervisorSelection], None] = lambda _: None
     """Called as soon as the Supervisor is known. It can raise an exception to abort the build."""
 
+    previous_supervisor: SupervisorChoice | None = None
+    """The Supervisor of the image that this one replaces. It is kept unless the package needs the other one."""
+
 
 def build_image(ident: Ident, sources: Sources, options: BuildOptions) -> Image:
     """Build an image that runs a service. Raises PackageError, BuilderError, and OSError."""
@@ -59,7 +62,7 @@ def build_image(ident: Ident, sources: Sources, options: BuildOptions) -> Image:
     if not service.is_service:
         raise PackageError(f"{ident} has no service to run; use a package with a run hook")
 
-    selection = resolve_supervisor(service, options.supervisor, sources)
+    selection = resolve_supervisor(service, options.supervisor, options.previous_supervisor, sources)
     options.on_selected(selection)
     base_packages = sorted(selection.packages - {ident})
     base_layers = writer.write_layers([(package,) for package in base_packages], sources.get(base_packages))

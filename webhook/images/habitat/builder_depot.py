@@ -25,6 +25,11 @@ _MAX_PARALLEL_DOWNLOADS = 4
 _MAX_KEY_BYTES = 64 * 1024
 
 
+def download_folder(cache: Path, builder_url: str) -> Path:
+    """Return the folder in `cache` that has the packages and keys of a Builder."""
+    return cache / quote(builder_url.rstrip("/").partition("://")[2], safe="")
+
+
 class Depot:
     """The packages and keys of one Builder. Its methods raise BuilderError if Builder fails.
 
@@ -36,7 +41,7 @@ class Depot:
         self, builder: BuilderClient, cache: Path, pins: PinnedKeys, limit: SizeLimit, progress: Progress = no_progress
     ) -> None:
         self.builder = builder
-        self._cache = cache / quote(builder.url.partition("://")[2], safe="")
+        self._cache = download_folder(cache, builder.url)
         self._pins = pins
         self._limit = limit
         self._progress = progress

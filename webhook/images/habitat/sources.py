@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from webhook.images.habitat.builder_client import BuilderError
+from webhook.images.habitat.builder_client import BuilderError, NoReleaseError
 from webhook.images.habitat.builder_depot import Depot
 from webhook.images.habitat.errors import CorruptFileError, NotFoundError
 from webhook.images.habitat.hart import Hart, open_verified
@@ -38,6 +38,9 @@ class Sources:
     override_advice: str = "add --supervisor"
     """How the user can select a Supervisor. Error messages append the version to this text."""
 
+    downloads: LocalFolder | None = None
+    """The earlier downloads from Builder, which take its place offline."""
+
     def local_releases(self, package: Package) -> list[Ident]:
         """Return the local releases of a package, in folder order and newest first within each folder."""
         return [ident for folder in self.folders for ident in folder.releases(package, self.target)]
@@ -47,7 +50,10 @@ class Sources:
         if releases := self.local_releases(package):
             return releases[0]
         if self.depot:
-            return self.depot.latest(package, channel)
+            with self.explain_builder_errors(f"a release of {package}"):
+                return self.depot.latest(package, channel)
+        if self.downloads and (releases := self.downloads.releases(package, self.target)):
+            return releases[0]
         raise NotFoundError(
             f"{self._local_store_name} has no release of {package} for {self.target}; {_OFFLINE_ADVICE}"
         )
@@ -57,19 +63,36 @@ class Sources:
         local = {ident: self._open_local(ident) for ident in sorted(set(idents))}
         harts = {ident: hart for ident, hart in local.items() if hart}
         missing = [ident for ident in local if ident not in harts]
-        if missing and not self.depot:
-            names = list_names([ident.file_name(self.target) for ident in missing])
+        if not missing:
+            return harts
+        names = list_names([ident.file_name(self.target) for ident in missing])
+        if not self.depot:
             raise NotFoundError(f"{self._local_store_name} lacks {names}; {_OFFLINE_ADVICE}")
-        return {**harts, **self.depot.fetch(missing)} if missing and self.depot else harts
+        with self.explain_builder_errors(names):
+            return {**harts, **self.depot.fetch(missing)}
+
+    @contextmanager
+    def explain_builder_errors(self, missing: str) -> Iterator[None]:
+        """If there are local folders, add to an error of Builder what they lack. A user may not expect a request."""
+        try:
+            yield
+        except BuilderError as error:
+            if self.folders and not isinstance(error, NoReleaseError):
+                error.args = (f"{self._local_store_name} lacks {missing}, and {error}",)
+            raise
+
+    @property
+    def _folders_and_downloads(self) -> Sequence[LocalFolder]:
+        return [*self.folders, self.downloads] if self.downloads else self.folders
 
     @property
     def _local_store_name(self) -> str:
-        return f"the local package store ({', '.join(folder.name for folder in self.folders)})"
+        return f"the local package store ({', '.join(folder.name for folder in self._folders_and_downloads)})"
 
     def _open_local(self, ident: Ident) -> Hart | None:
         if ident in self.explicit_files:
             return open_verified(self.explicit_files[ident], ident, self._load_key, self.pins)
-        for folder in self.folders:
+        for folder in self._folders_and_downloads:
             if file := folder.file(ident.file_name(self.target)):
                 # An interrupted `hab` can leave a corrupt file in its cache. Builder has another copy.
                 with suppress(*([CorruptFileError] if folder.is_cache and self.depot else [])):
@@ -77,7 +100,7 @@ class Sources:
         return None
 
     def _load_key(self, name: str) -> PublicKey:
-        for folder in self.folders:
+        for folder in self._folders_and_downloads:
             if file := folder.file(f"{name}.pub"):
                 return PublicKey.read(file, name)
         cause = ""

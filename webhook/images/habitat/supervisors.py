@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from webhook.images.habitat.builder_client import NoReleaseError
+from webhook.images.habitat.builder_client import BuilderError, NoReleaseError
 from webhook.images.habitat.contents import PackageContents
 from webhook.images.habitat.errors import NotFoundError, PackageError
 from webhook.images.habitat.ident import Ident
@@ -77,9 +77,8 @@ class SupervisorSelection:
         return warnings
 
 
-def choose_supervisor(service: PackageContents) -> SupervisorChoice:
+def _choose_for_package(service: PackageContents, differences: Sequence[Difference]) -> SupervisorChoice:
     """Return the Supervisor that a package was written for, based only on its contents and release date."""
-    differences = find_differences(service)
     for effect in (Effect.FAILS, Effect.MISREADS):
         for version in ("1.6",) if _predates_habitat_2(service) else ("1.6", "2"):
             if difference := next(
@@ -99,18 +98,21 @@ def choose_supervisor(service: PackageContents) -> SupervisorChoice:
 
 
 def resolve_supervisor(
-    service: PackageContents, requested: SupervisorChoice | None, sources: Sources
+    service: PackageContents, requested: SupervisorChoice | None, previous: SupervisorChoice | None, sources: Sources
 ) -> SupervisorSelection:
-    """Resolve the requested or the best-suited Supervisor to releases. Raises PackageError and BuilderError."""
-    choice, (hab, sup) = _find_available(requested or choose_supervisor(service), sources)
+    """Choose a Supervisor, and resolve it to releases. Raises PackageError and BuilderError.
+
+    The order of precedence is: `requested`, the one that the package needs, `previous`, and the one that suits it best.
+    """
+    differences = find_differences(service)
+    suited = _choose_for_package(service, differences)
+    is_settled = suited.is_required and not requested
+    choice, (hab, sup) = _find_available(suited if is_settled else requested or previous or suited, sources)
     supervisor = choice.supervisor
     tools = (Package("core", "busybox-static"), Package("core", "cacerts"), Package(supervisor.origin, "hab-launcher"))
     busybox, certificates, launcher = (sources.latest(package, supervisor.channel) for package in tools)
     is_certain = supervisor.version == "1.6" and _predates_habitat_2(service)
-    concerns = (
-        [] if is_certain else [diff for diff in find_differences(service) if diff.written_for != supervisor.version]
-    )
-    is_settled = choice.is_required and not requested
+    concerns = [] if is_certain else [diff for diff in differences if diff.written_for != supervisor.version]
     harmless = {Effect.REFORMATS, Effect.UNCLEAR} if is_settled else {Effect.REFORMATS}
     concerns = [diff for diff in concerns if diff.effect not in harmless]
     packages = frozenset({hab, sup, launcher, busybox, certificates})
@@ -130,16 +132,20 @@ def _find_available(choice: SupervisorChoice, sources: Sources) -> tuple[Supervi
         return SupervisorChoice(other, "it is available locally, and the package does not rule it out", False), pair
     try:
         return choice, _latest_hab_and_sup(preferred, sources)
-    except _NOT_FOUND_ERRORS as error:
+    except (NotFoundError, BuilderError) as error:
+        pair = _local_hab_and_sup(other, sources)
+        if not pair and not isinstance(error, _NOT_FOUND_ERRORS):
+            raise
         missing = f"Supervisor {preferred.version} is not available: {error}"
+    missing += f". It was chosen for this reason: {choice.reason}" if choice.is_required else ""
     try:
-        pair = _local_hab_and_sup(other, sources) or _latest_hab_and_sup(other, sources)
+        pair = pair or _latest_hab_and_sup(other, sources)
     except _NOT_FOUND_ERRORS:
         raise PackageError(missing) from None
     if choice.is_required:
         raise PackageError(
-            f"{missing}. It was chosen for this reason: {choice.reason}. Only Supervisor {other.version} is available; "
-            f"to use it anyway, {sources.override_advice} {other.version}"
+            f"{missing}. Only Supervisor {other.version} is available; to use it anyway, {sources.override_advice} "
+            f"{other.version}"
         )
     reason = f"Supervisor {preferred.version} is not available, and the package does not rule this one out"
     return SupervisorChoice(other, reason, is_required=False), pair

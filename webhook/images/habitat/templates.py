@@ -24,9 +24,15 @@ _RENAMED_HOOKS = {
     "post_stop": "post-stop",
     "reload": "reconfigure",
 }
+MAX_CHECKED_TAGS = 50_000
+"""The number of tags that are checked in one package, which takes about a second. Repeated expressions do not count."""
+
 _MAX_TAG_LENGTH = 1000
 _TAG = re.compile(rf"\{{\{{\{{?(?P<left>~?)(?P<body>[^{{}}]{{0,{_MAX_TAG_LENGTH}}}?)(?P<right>~?)\}}\}}\}}?")
-_STRING = re.compile(r'"(?:[^"\\]|\\.)*"')
+_STRING = re.compile(r'"(?:[^"\\]|\\.)*+"?')
+_PLAIN_EXPRESSION = re.compile(r"(?!\s*else\b)[^#/^!~]*+")
+"""The text of a tag that has the same effect wherever it stands in a block."""
+
 _BLOCK_PARAMETERS = re.compile(r"\bas\s*\|([^|]*)\|")
 _ROOT_PATH = re.compile(r"(?<![\w./@-])(?:(?:cfg|sys|pkg|svc|bind)\.|@index\b|this\b)")
 _NEW_HELPERS = "eq|ne|gt|gte|lt|lte|and|or|not|len"
@@ -130,12 +136,15 @@ def has_templates(service: PackageContents) -> bool:
 def find_differences(service: PackageContents) -> list[Difference]:
     """Return the parts of a service's templates and hooks whose behavior depends on the Supervisor."""
     defaults = parse_config(service.texts.get("default.toml", ""))
-    in_templates = (diff for path, text in service.templates.items() for diff in _check_template(path, text, defaults))
-    too_large = (
-        Difference(path, "", Effect.UNCLEAR, "this template is too large to be checked")
-        for path in service.oversized_templates
+    budget = iter(range(MAX_CHECKED_TAGS, 0, -1))
+    in_templates = (
+        diff for path, text in service.templates.items() for diff in _check_template(path, text, defaults, budget)
     )
-    return [*in_templates, *_check_hook_names(service), *too_large]
+    return [*in_templates, *_check_hook_names(service), *map(_too_large, service.oversized_templates)]
+
+
+def _too_large(path: str) -> Difference:
+    return Difference(path, "", Effect.UNCLEAR, "this template is too large to be checked")
 
 
 def _check_hook_names(service: PackageContents) -> Iterator[Difference]:
@@ -146,12 +155,24 @@ def _check_hook_names(service: PackageContents) -> Iterator[Difference]:
             yield Difference(f"hooks/{old}", "1.6", Effect.MISREADS, explanation)
 
 
-def _check_template(path: str, text: str, defaults: Mapping[str, Any] | None) -> Iterator[Difference]:
-    """Yield the first occurrence of each kind of difference in a template."""
+def _check_template(
+    path: str, text: str, defaults: Mapping[str, Any] | None, budget: Iterator[int]
+) -> Iterator[Difference]:
+    """Yield the first occurrence of each kind of difference in a template. Each check takes one item of `budget`."""
     line, previous_start, trimmed_until = 1, 0, -1
     blocks = [_Block("", [])]
     reported: set[str] = set()
+    checked: set[tuple[str, str]] = set()
     for tag in _TAG.finditer(text):
+        expression = (tag[0], blocks[-1].scope)
+        is_escaped = text[tag.start() - 1] == "\\"
+        if expression in checked and not is_escaped:
+            continue
+        if not next(budget, 0):
+            yield _too_large(path)
+            return
+        if not is_escaped and _PLAIN_EXPRESSION.fullmatch(tag[0].lstrip("{")):
+            checked.add(expression)
         line += text.count("\n", previous_start, tag.start())
         body = _STRING.sub('""', tag["body"].strip())
         placement = _placement(tag, body, trimmed_until)

@@ -98,7 +98,7 @@ def push(
 
 def push_to(repository: Repository, image: Image, tag: str, options: PushOptions) -> PushResult:
     """Push an image to a repository. The tag keeps its images for other platforms. Raises RegistryError."""
-    existing = _read_existing_tag(repository, tag, is_required=options.keep_existing)
+    existing = read_existing_tag(repository, tag, is_required=options.keep_existing)
     previous = existing.entry(image.config["architecture"]) if existing else None
     if previous and (result := _result_if_unchanged(repository, image, tag, previous, options)):
         options.advance(sum({layer.digest: layer.size for layer in image.layers}.values()))
@@ -131,7 +131,8 @@ def parse_push_destination(reference: str) -> ImageReference:
     return name
 
 
-def _read_existing_tag(repository: Repository, tag: str, *, is_required: bool) -> Tag | None:
+def read_existing_tag(repository: Repository, tag: str, *, is_required: bool) -> Tag | None:
+    """Return the images under a tag. Unless `is_required`, a forbidden tag counts as missing. Raises RegistryError."""
     try:
         return read_tag(repository, tag)
     except RejectedRequestError as error:
@@ -208,7 +209,7 @@ def _store_under_tag(
     """Point the tag at an image. Return its descriptor, and the platforms of the tag if it has several."""
     architecture = image.config["architecture"]
     # Another platform may have been pushed while the layers were uploaded.
-    existing = _read_existing_tag(repository, tag, is_required=False) or existing
+    existing = read_existing_tag(repository, tag, is_required=False) or existing
     previous = existing.entry(architecture) if existing else None
     try:
         if not existing or all(other is previous for other in existing.entries):

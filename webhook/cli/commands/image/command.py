@@ -11,7 +11,7 @@ from typing import Any
 
 import click
 
-from webhook.cli.commands.image.push import PushFlags, push_image
+from webhook.cli.commands.image.push import PushFlags, push_image, supervisor_of_tag
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_by
 from webhook.cli.options.common import parsed_by
@@ -95,10 +95,11 @@ def _check_host(text: str) -> str:
     type=click.Choice(["auto", *SUPERVISORS]),
     default="auto",
     show_default=True,
-    help="Version of the Supervisor. auto selects the version that the package was written for.",
+    help="Version of the Supervisor. auto selects the version that the package needs, or else keeps that of "
+    "an existing tag.",
 )
 @package_options
-@click.option("--offline", is_flag=True, help="Use only local packages and keys, and do not contact Builder.")
+@click.option("--offline", is_flag=True, help="Use only local files and earlier downloads, and do not contact Builder.")
 @click.option(
     "--key-fingerprint",
     "pins",
@@ -144,9 +145,11 @@ def image(
         ident, sources = PackageOptions(**values).find(pins, None if offline else download_limit)
         archive_name = _image_name_for("", repository, ident) if output else ""
         pushed_name = _image_name_for(destination, repository, ident) if destination else ""
-        built = build_image(
-            ident, sources, BuildOptions(layer_directory, unpack_limit, choice, progress, _report_supervisor)
-        )
+        previous = None
+        if destination and not choice:
+            previous = supervisor_of_tag(pushed_name, sources.target, flags, layer_directory, unpack_limit.max_bytes)
+        options = BuildOptions(layer_directory, unpack_limit, choice, progress, _report_supervisor, previous)
+        built = build_image(ident, sources, options)
         if pins.unused:
             note(f"--key-fingerprint had no effect for {list_names(pins.unused)}, which has no package in the image")
         if output:

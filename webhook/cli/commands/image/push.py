@@ -1,4 +1,4 @@
-"""Push the image that `habitat-webhook image` built, and report what happened to its tag."""
+"""Read the tag that `habitat-webhook image` pushes to, push the image, and report what happened to the tag."""
 
 from __future__ import annotations
 
@@ -9,12 +9,21 @@ from pathlib import Path
 from webhook.cli.errors import CommandError
 from webhook.cli.output.formats import note
 from webhook.cli.output.progress import progress
-from webhook.images.building.build import SUPERVISOR_LABEL
+from webhook.images.building.build import ARCHITECTURES, SUPERVISOR_LABEL
 from webhook.images.building.supervisor_detection import detect_supervisor
+from webhook.images.habitat.supervisors import SupervisorChoice
 from webhook.images.oci.connection import connect
 from webhook.images.oci.errors import RegistryError
 from webhook.images.oci.image import Image
-from webhook.images.oci.push import ImmutableTagError, PushOptions, PushResult, parse_push_destination, push_to
+from webhook.images.oci.push import (
+    ImmutableTagError,
+    PushOptions,
+    PushResult,
+    parse_push_destination,
+    push_to,
+    read_existing_tag,
+)
+from webhook.images.oci.reference import ImageReference
 from webhook.images.oci.repository import Repository
 from webhook.images.oci.tags import read_image
 from webhook.runtime.findings import pluralize
@@ -31,13 +40,35 @@ class PushFlags:
     token_service: str
 
 
+def supervisor_of_tag(
+    name: str, target: str, flags: PushFlags, temporary_directory: Path, max_bytes: int
+) -> SupervisorChoice | None:
+    """Return the Supervisor of the image that a tag has, or None if it is unknown. Raises CommandError.
+
+    If the tag has no image for this platform, that for another one counts, because the pods share a ring.
+    """
+    try:
+        reference = parse_push_destination(name)
+        repository = _connect(reference, flags)
+        tag = read_existing_tag(repository, reference.tag, is_required=False)
+        if not tag or not tag.entries:
+            return None
+        image = read_image(repository, tag.entry(ARCHITECTURES[target]) or tag.entries[0])
+        supervisor = detect_supervisor(repository, image, temporary_directory, max_bytes)
+    except RegistryError as error:
+        raise CommandError(str(error)) from None
+    return SupervisorChoice(supervisor, f"the image {name} has it already") if supervisor else None
+
+
+def _connect(reference: ImageReference, flags: PushFlags) -> Repository:
+    return connect(reference, threading.Event(), plain_http=flags.plain_http, token_service=flags.token_service)
+
+
 def push_image(image: Image, name: str, flags: PushFlags, temporary_directory: Path, *, err: bool) -> None:
     """Push an image, and print the result, on standard error if `err` is set. Raises CommandError."""
     try:
         reference = parse_push_destination(name)
-        repository = connect(
-            reference, threading.Event(), plain_http=flags.plain_http, token_service=flags.token_service
-        )
+        repository = _connect(reference, flags)
         try:
             with progress("Pushing", sum(layer.size for layer in image.layers)) as advance:
                 options = PushOptions(flags.keep_existing, flags.recompress, advance)
