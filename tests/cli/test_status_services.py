@@ -11,6 +11,7 @@ import pytest
 from testbed.processes.command_line import inject_with_engine, template
 from testbed.samples.ring_pods import stored
 from testbed.servers.apiserver import FakeApiServer
+from tests.support.kubelet_events import NO_SHELL, NOT_RUNNING, probe_event
 from webhook.annotations.rings import Ring
 from webhook.rings import service
 from webhook.rings.healing import service_state
@@ -148,6 +149,18 @@ def test_startup_probe_that_holds_back_a_running_service_is_explained(
     assert finding["code"] == code
     assert text in finding["message"]
     assert "habitat.sh/ready-port" in finding["message"]
+
+
+@pytest.mark.parametrize("pod_log", [403, log(STARTED, age=25)], ids=["forbidden", "readable"])
+@pytest.mark.parametrize(("message", "code"), [(NO_SHELL, "StartupProbeFails"), (NOT_RUNNING, "NotReady")])
+def test_image_without_a_shell_is_recognized_by_the_kubelets_event(
+    api: FakeApiServer, pod_log: Any, message: str, code: str
+) -> None:
+    [pod] = pods(ready=False, age=25)
+    [finding] = findings(api, None, pods=[pod], log=pod_log, events=[probe_event(pod, message)]).values()
+    assert finding["code"] == code
+    is_named = "the image has no /bin/sh" in finding["message"] and "habitat.sh/ready-port" in finding["message"]
+    assert is_named == (message == NO_SHELL)
 
 
 NO_ENTRYPOINT = 'unable to start container process: exec: "--group=default": executable file not found in $PATH'

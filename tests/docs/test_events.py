@@ -8,6 +8,7 @@ import pytest
 
 from testbed.manual.page import DOCS
 from webhook.admission.events import POLICY_REFUSED, REASONS
+from webhook.controller import missing_shell
 from webhook.controller.uninjected import REASON
 
 _EVENT_REASON = re.compile(r'"(?:Normal|Warning)",\s*"([A-Z]\w+)"')
@@ -20,7 +21,7 @@ SOURCE_BY_REASON = (
         if reason != "Warning"
     }
     | dict.fromkeys(REASONS, "events.py")
-    | {REASON: "uninjected.py", POLICY_REFUSED: "run.py"}
+    | {REASON: "uninjected.py", missing_shell.REASON: "missing_shell.py", POLICY_REFUSED: "run.py"}
 )
 
 

@@ -85,7 +85,7 @@ class ControllerSettings:
         "Seconds between two checks that a ring's managed key still exists. Less often with hundreds of rings.",
     )
     injection_check: float = setting(
-        300.0, "Seconds between two searches for annotated pods that were not injected. 0 disables the search."
+        300.0, "Seconds between two searches for pods that were not injected, or lack a shell. 0 disables the search."
     )
     workers: int = setting(16, "Maximum number of concurrent writes to the pods of one ring.")
     log_level: str = setting("info", f"Lowest level that is logged: {', '.join(LOG_LEVELS)}.", choices=LOG_LEVELS)

@@ -1,4 +1,7 @@
-"""Find annotated pods that the webhook did not inject, count them, and write Events on their owners."""
+"""Find annotated pods that the webhook did not inject, count them, and write Events on their owners.
+
+The same pass over all pods also reports those that `missing_shell` finds.
+"""
 
 from __future__ import annotations
 
@@ -11,6 +14,7 @@ from typing import Any
 
 from webhook.annotations.context import EngineSettings, InjectionContext, Rules
 from webhook.annotations.keys import INJECTED
+from webhook.controller import missing_shell
 from webhook.controller.manager import ControllerContext
 from webhook.inject.decide import decide
 from webhook.inject.target import runs_supervisor
@@ -153,13 +157,25 @@ class UninjectedPodChecker:
             for page, _ in self._client.list("/api/v1/namespaces", metadata_only=True)
             for raw in page
         }
-        count = 0
+        count, waiting = 0, missing_shell.WaitingPods()
         for page, _ in self._client.list("/api/v1/pods"):
             if self._stopping.is_set() or not self._is_leader():
                 return
             owners = list(find_uninjected(page, labels, scope))
             count += len(owners)
+            waiting.add(page)
             page.clear()  # Otherwise two pages would be in memory.
             for namespace, workload in dict.fromkeys(owners):
                 self._events.event(workload.reference(namespace), "Warning", REASON, NOTE, action="Look")
         self._metrics.pods.set(count)
+        self._report_missing_shells(waiting)
+
+    def _report_missing_shells(self, waiting: missing_shell.WaitingPods) -> None:
+        try:
+            for namespace, workload in waiting.owners_without_shell(self._client):
+                if self._stopping.is_set() or not self._is_leader():
+                    return
+                regarding = workload.reference(namespace)
+                self._events.event(regarding, "Warning", missing_shell.REASON, missing_shell.NOTE, action="Look")
+        except ApiError as error:
+            self._log("warning", "failed startup probes not examined", error=str(error))

@@ -267,6 +267,10 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [list]
+  # To learn from the kubelet's Events that an image has no shell for the injected startup probe.
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list]
   # Each ring has a headless Service, which the controller creates, repairs and deletes.
   - apiGroups: [""]
     resources: [services]

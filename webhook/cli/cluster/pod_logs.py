@@ -9,15 +9,18 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import NamedTuple
 
+from webhook.controller.missing_shell import pods_without_shell
 from webhook.diagnosis.rings.causes import UnreadyReason
 from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog, parse_log
 from webhook.diagnosis.rings.startup import (
+    NO_SHELL,
     LogUnavailable,
     Stage,
     UnreadyContainer,
     explain_startup_probe,
     explain_unready,
+    may_lack_shell,
 )
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
@@ -70,6 +73,9 @@ class PodLogs:
         self._cache: dict[CacheKey, tuple[float, Log]] = {}
         """Each log, with the monotonic time at which it was read."""
 
+        self._without_shell: dict[str, tuple[float, set[str]]] = {}
+        """The uids of the pods that have no shell by namespace, with the monotonic time at which they were read."""
+
     def examine(
         self,
         pods: Collection[ObservedPod],
@@ -87,10 +93,23 @@ class PodLogs:
         for pod in pods:
             _, log = self._cache.get(_cache_key(pod, now), (0.0, LogUnavailable.MISSING))
             if reason := _unready_reason(pod, log, now):
-                reasons[pod.member.uid] = reason
+                reasons[pod.member.uid] = NO_SHELL if self._lacks_shell(pod, reason) else reason
             if isinstance(log, ServiceLog) and _stage(pod, now) is not Stage.EXITED:
                 logs[pod.member.uid] = log
         return reasons, logs
+
+    def _lacks_shell(self, pod: ObservedPod, reason: UnreadyReason) -> bool:
+        """Return whether the user may list Events, and one of them says that the pod has no shell."""
+        if not (pod.container and pod.safeguards and may_lack_shell(reason, pod.container, pod.safeguards)):
+            return False
+        namespace, now = pod.member.namespace, time.monotonic()
+        if namespace not in self._without_shell or now - self._without_shell[namespace][0] >= _CACHE_SECONDS:
+            try:
+                uids = pods_without_shell(self._client, namespace)
+            except ApiError:
+                uids = set()
+            self._without_shell[namespace] = now, uids
+        return pod.member.uid in self._without_shell[namespace][1]
 
     def _refresh(self, needed: dict[CacheKey, _LogRequest]) -> None:
         """Read the logs that are needed, unless they are cached, and forget all others."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any
 
+from webhook.controller import missing_shell
 from webhook.diagnosis.rings.causes import (
     Cause,
     UnreadyReason,
@@ -43,6 +44,8 @@ _NO_SUPERVISOR = UnreadyReason(
     Cause.NO_HABITAT,
     "the container's log has no line from a Supervisor, so the image probably does not contain Habitat",
 )
+
+NO_SHELL = UnreadyReason(Cause.STARTUP_PROBE, f"{missing_shell.CAUSE} for habitat.sh/ready-port: auto")
 
 ContainerStatus = Mapping[str, Any]
 
@@ -200,6 +203,12 @@ def explain_unready(
     if log is LogUnavailable.FORBIDDEN:
         return UnreadyReason(reason.cause, f"{reason.message}; for details, you need permission to get pods/log")
     return reason
+
+
+def may_lack_shell(reason: UnreadyReason, container: UnreadyContainer, safeguards: Safeguards) -> bool:
+    """Return whether a pod waits for the injected startup script, and nothing else is known to be wrong with it."""
+    waits = container.startup_probe_pending and container.running_since is not None
+    return waits and safeguards.optional_ports is not None and reason.cause in (Cause.NOT_READY, Cause.STARTUP_PROBE)
 
 
 def explain_startup_probe(

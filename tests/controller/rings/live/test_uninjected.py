@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from pathlib import Path
 
-from testbed.rings.installation import Installation, deployment
-from testbed.rings.observing import leading, wait_for_event
+from testbed.rings.installation import Installation, bare_pod, deployment
+from testbed.rings.observing import events, leading, wait_for_event
+from tests.support.kubelet_events import NO_SHELL, NOT_RUNNING, probe_event
+from webhook.controller import missing_shell
 from webhook.controller.uninjected import NOTE, REASON
 
 DISABLED = {"habitat.sh/injection": "disabled"}
@@ -45,3 +48,21 @@ def test_uninjected_pods_that_request_injection_are_counted_and_reported(rings: 
             rings.cluster.kubectl("rollout", "restart", "deployment/early", "-n", namespace)
             rings.wait("none to be left", lambda: process.metric("pods_not_injected") == others)
             assert len(rings.pods(namespace)) == 3
+
+
+def test_pod_without_a_shell_gets_an_event_that_names_the_annotation(rings: Installation, namespace: str) -> None:
+    container = {"name": "main", "image": "app", "imageID": "", "ready": False, "restartCount": 0, "started": False}
+    status = json.dumps({"status": {"containerStatuses": [container | {"state": {"running": {}}}]}})
+    kubectl = partial(rings.cluster.kubectl, f"--namespace={namespace}")
+    for name, message in {"a-slow": NOT_RUNNING, "b-no-shell": NO_SHELL}.items():
+        manifest = bare_pod(name)
+        manifest["metadata"]["namespace"] = namespace
+        manifest["spec"]["schedulerName"] = "none"  # so that no simulated kubelet writes its status
+        rings.cluster.apply(json.dumps(manifest))
+        kubectl("patch", "pod", name, "--subresource=status", "--type=merge", f"--patch={status}")
+        rings.cluster.apply(json.dumps(probe_event(rings.cluster.get("pod", name, "-n", namespace), message)))
+    with leading(rings, "--injection-check=0.5"):
+        wait_for_event(rings, namespace, missing_shell.REASON, "Pod", note="habitat.sh/ready-port")
+    assert {event["regarding"]["name"] for event in events(rings, namespace, missing_shell.REASON, "Pod")} == {
+        "b-no-shell"
+    }
