@@ -63,7 +63,7 @@ def test_release_that_was_built_from_its_tag_knows_its_image(monkeypatch: pytest
 def test_namespace_that_looks_like_another_type_stays_a_name(namespace: str) -> None:
     for documents in (
         installed_objects("--image", IMAGE, "-n", namespace),
-        parse_yaml_stream(run("uninstall", "-n", namespace).stdout),
+        parse_yaml_stream(run("uninstall", "--offline", "-n", namespace).stdout),
     ):
         assert {item["metadata"].get("namespace") for item in documents} == {namespace, None}
 
@@ -101,19 +101,62 @@ def configuration(namespace: str = "habitat-webhook", **annotations: str) -> dic
     }
 
 
+@pytest.mark.parametrize("policy", [POLICY, "invalid"])
+def test_install_refuses_to_remove_a_policy(api: FakeApiServer, policy: str) -> None:
+    api["habitat-webhook-policy"] = {"data": {"policy.yaml": policy}}
+    assert "add --policy policy.yaml" in error_message(api.run("install", "--image", IMAGE))
+    assert api.run("install", "--image", IMAGE, "--offline").exit_code == 0
+
+
+def deployment(namespace: str, **pod: Any) -> dict[str, Any]:
+    return {"metadata": {"namespace": namespace}, "spec": {"template": {"spec": pod}}}
+
+
+@pytest.mark.parametrize("command", [("install", "--image", IMAGE), ("uninstall",)])
 @pytest.mark.parametrize(
     ("cluster", "advice"),
     [
-        ({"habitat-webhook-policy": {"data": {"policy.yaml": POLICY}}}, "add --policy policy.yaml"),
-        ({"habitat-webhook-policy": {"data": {"policy.yaml": "invalid"}}}, "add --policy policy.yaml"),
         ({"mutatingwebhookconfigurations": [configuration("platform")]}, "add --namespace platform"),
+        ({"deployments": [deployment("platform")]}, "add --namespace platform"),
         ({"mutatingwebhookconfigurations": [configuration(**{"meta.helm.sh/release-name": "hab"})]}, "with Helm"),
     ],
 )
-def test_install_refuses_to_damage_an_installation(api: FakeApiServer, cluster: dict[str, Any], advice: str) -> None:
+def test_other_installation_is_left_alone(
+    api: FakeApiServer, command: tuple[str, ...], cluster: dict[str, Any], advice: str
+) -> None:
     api.update(cluster)
-    assert advice in error_message(api.run("install", "--image", IMAGE))
-    assert api.run("install", "--image", IMAGE, "--offline").exit_code == 0
+    assert advice in error_message(api.run(*command))
+    assert api.run(*command, "--offline").exit_code == 0
+
+
+OURS = {"app.kubernetes.io/name": "habitat-webhook", "pod-security.kubernetes.io/enforce": "restricted"}
+
+
+@pytest.mark.parametrize(
+    ("labels", "is_printed"),
+    [(None, True), (OURS, True), ({}, False), (OURS | {"pod-security.kubernetes.io/enforce": "baseline"}, False)],
+)
+def test_namespace_is_printed_only_if_it_is_new_or_as_it_was_installed(
+    api: FakeApiServer, labels: dict[str, str] | None, *, is_printed: bool
+) -> None:
+    api["namespaces/platform"] = 404 if labels is None else {"metadata": {"labels": labels}}
+    result = api.run("install", "--image", IMAGE, "-n", "platform")
+    everything = installed_objects("--image", IMAGE, "-n", "platform")
+    assert parse_yaml_stream(result.stdout) == [
+        item for item in everything if is_printed or item["kind"] != "Namespace"
+    ]
+    assert ("stays as it is" in result.stderr) != is_printed
+
+
+@pytest.mark.parametrize("name", ["", "Login", "a\n", 'a"}]', "a" * 254])
+def test_invalid_pull_secret_is_refused(name: str) -> None:
+    assert "is not the name of a Secret" in error_message(run("install", "--image", IMAGE, "--pull-secret", name))
+
+
+def test_upgrade_without_the_pull_secret_gets_a_note(api: FakeApiServer) -> None:
+    api["deployments"] = [deployment("habitat-webhook", imagePullSecrets=[{"name": "login"}])]
+    assert "with the Secret login; to keep that, add --pull-secret" in api.run("install", "--image", IMAGE).stderr
+    assert not api.run("install", "--image", IMAGE, "--pull-secret", "login").stderr
 
 
 def test_unreadable_cluster_only_causes_a_note(api: FakeApiServer, tmp_path: Path) -> None:
@@ -127,7 +170,7 @@ def test_unreadable_cluster_only_causes_a_note(api: FakeApiServer, tmp_path: Pat
 
 
 def test_uninstall_begins_with_the_webhooks_and_leaves_the_master_key() -> None:
-    result = run("uninstall")
+    result = run("uninstall", "--offline")
     deleted = [(item["kind"], item["metadata"]["name"]) for item in parse_yaml_stream(result.stdout)]
     kinds = [kind for kind, _ in deleted]
     assert kinds[:2] == ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -17,9 +18,11 @@ from tools.chart.render import NAMESPACE, template
 
 
 @pytest.mark.usefixtures("programs")
-def test_install_in_another_namespace_prints_what_helm_does() -> None:
-    by_helm = template("--set=namespace.create=true,image.repository=example.com/hw", namespace="platform")
-    printed = habitat_webhook("install", "--offline", "--image=example.com/hw", "--namespace=platform").stdout
+def test_install_with_options_prints_what_helm_does() -> None:
+    values = "--set=namespace.create=true,image.repository=example.com/hw", '--set-json=image.pullSecrets=["a","123"]'
+    by_helm = template(*values, namespace="platform")
+    options = "--image=example.com/hw", "--namespace=platform", "--pull-secret=a", "--pull-secret=123"
+    printed = habitat_webhook("install", "--offline", *options).stdout
     assert parse_yaml_stream(printed) == parse(by_helm)
 
 
@@ -45,3 +48,16 @@ def test_documented_commands_install_upgrade_and_uninstall(empty_cluster: Cluste
     secrets = empty_cluster.get("secrets", "-n", NAMESPACE)["items"]
     assert [secret["metadata"]["name"] for secret in secrets] == ["habitat-webhook-ring-keys"]
     installed.assert_removed()
+
+
+def test_namespace_with_other_workloads_stays_as_it_is(empty_cluster: Cluster) -> None:
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "platform", "labels": {"team": "a"}}}
+    empty_cluster.apply(json.dumps(namespace))
+    before = empty_cluster.get("namespace", "platform")
+    connection = ("--kubeconfig", empty_cluster.kubeconfig)
+    for _ in ("install", "upgrade"):
+        empty_cluster.apply(habitat_webhook("install", "--image=a", "--namespace=platform", *connection).stdout)
+    assert empty_cluster.get("namespace", "platform") == before
+    empty_cluster.kubectl("delete", "mutatingwebhookconfiguration", "habitat-webhook")
+    assert "add --namespace platform" in error_message(habitat_webhook("uninstall", *connection))
+    assert habitat_webhook("uninstall", "--namespace=platform", *connection).exit_code == 0

@@ -532,6 +532,8 @@ spec:
       automountServiceAccountToken: true
       # Variables of the Service (HABITAT_WEBHOOK_SERVICE_HOST, …) would have the same prefix as the settings.
       enableServiceLinks: false
+      imagePullSecrets:
+        - name: pull-secret-placeholder
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -641,6 +643,8 @@ spec:
       automountServiceAccountToken: true
       # Variables of the Service (HABITAT_WEBHOOK_SERVICE_HOST, …) would have the same prefix as the settings.
       enableServiceLinks: false
+      imagePullSecrets:
+        - name: pull-secret-placeholder
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532

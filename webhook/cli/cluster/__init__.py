@@ -2,6 +2,6 @@
 
 These modules make the API requests, pass the objects to webhook/diagnosis, and turn API errors into messages for the
 user. `installation` connects and reads the installed webhook. `rings` reads pods and Services once or continuously, and
-`pod_logs` their logs. `doctor`, `pod_watch`, `preflight` and `upgrade_check` serve the commands `doctor`, `switchover`,
-`new` and `install`.
+`pod_logs` their logs. `doctor`, `pod_watch`, `preflight` and `existing_installation` serve the commands `doctor`,
+`switchover`, `new`, and `install` and `uninstall`.
 """

@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import click
 
 from webhook import REPOSITORY, __version__
 from webhook.annotations.context import DOCS_URL
-from webhook.cli.cluster.upgrade_check import check_upgrade
+from webhook.cli.cluster.existing_installation import ENFORCE_LABEL, ExistingInstallation, read_existing
 from webhook.cli.errors import CommandError
 from webhook.cli.group import PROGRAM, Command
-from webhook.cli.options.common import connection_options, namespace_option, parsed_by
+from webhook.cli.options.common import connection_arguments, connection_options, namespace_option, parsed_by
 from webhook.cli.options.manifests import policy_errors
-from webhook.manifests.installation import render
+from webhook.cli.output.formats import note
+from webhook.manifests.installation import POLICY_CONFIG_MAP, render
 from webhook.policy.policy import Policy
 from webhook.policy.reader import policy_text, read_bytes, source_of
 from webhook.runtime.build import commit, released_image, version_text
-from webhook.text import escape_controls, quote_value
+from webhook.text import escape_controls, list_names, quote_value
 
 DEFAULT_NAMESPACE = "habitat-webhook"
 
@@ -31,6 +33,8 @@ _IMAGE_REFERENCE = re.compile(
     re.ASCII,
 )
 """The grammar of github.com/distribution/reference."""
+
+_SECRET_NAME = re.compile(r"(?=.{1,253}$)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:\.[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*")
 
 _MAX_CLIENT_SIDE_APPLY_BYTES = 200_000
 """`kubectl apply` copies an object into an annotation, and annotations are limited to 256 KiB."""
@@ -57,6 +61,14 @@ def _check_image(reference: str) -> str:
     return reference
 
 
+def _check_secret_name(name: str) -> str:
+    if not _SECRET_NAME.fullmatch(name):
+        raise ValueError(
+            f"{quote_value(name)} is not the name of a Secret; allowed: lowercase letters, digits, - and ."
+        )
+    return name
+
+
 @click.command(cls=Command, epilog=_EPILOG)
 @click.option(
     "--image",
@@ -65,17 +77,32 @@ def _check_image(reference: str) -> str:
     help="Image of habitat-webhook. The tag defaults to this version. Development versions require this option.  "
     "[default: the released image]",
 )
-@namespace_option("Namespace to create and install into.", default=DEFAULT_NAMESPACE)
+@click.option(
+    "--pull-secret",
+    "pull_secrets",
+    multiple=True,
+    callback=parsed_by(lambda names: tuple(dict.fromkeys(map(_check_secret_name, names)))),
+    metavar="NAME",
+    help="Secret in the namespace with the login for the image's registry. Can be repeated.",
+)
+@namespace_option("Namespace to install into. It is created if it does not exist.", default=DEFAULT_NAMESPACE)
 @click.option(
     "--policy",
     type=click.Path(path_type=Path, allow_dash=True),
     metavar="FILE",
     help="File with the cluster's policy, or - for standard input.  [default: no rules]",
 )
-@click.option("--offline", is_flag=True, help="Do not look for an existing installation in the cluster.")
+@click.option("--offline", is_flag=True, help="Do not look for an existing installation or namespace in the cluster.")
 @connection_options
 def install(
-    image: str | None, namespace: str, policy: Path | None, kubeconfig: Path | None, context: str, *, offline: bool
+    image: str | None,
+    pull_secrets: Sequence[str],
+    namespace: str,
+    policy: Path | None,
+    kubeconfig: Path | None,
+    context: str,
+    *,
+    offline: bool,
 ) -> None:
     """Print the manifests that install the webhook, for `kubectl apply`.
 
@@ -83,21 +110,69 @@ def install(
     values. For any other option, use the chart.
 
     The command changes nothing in the cluster. If it can read the cluster, it refuses to print manifests that would
-    remove the current policy or that conflict with the existing installation.
+    remove the current policy or that conflict with the existing installation, and it leaves out a
+    namespace that it did not create.
     """
     if namespace in _BUILT_IN_NAMESPACES:
         raise CommandError(
-            f"namespace {namespace} has other pods, and the manifests would enforce the Pod Security Standard "
-            f"restricted on them; choose a namespace of its own, such as {DEFAULT_NAMESPACE}"
+            f"namespace {namespace} belongs to Kubernetes, and has other pods; "
+            f"choose a namespace of its own, such as {DEFAULT_NAMESPACE}"
         )
     image = image or released_image(__version__, REPOSITORY)
     if not image:
         raise CommandError(_no_image_message())
     policy_yaml = _read_policy(policy) if policy else None
-    if not offline:
-        check_upgrade(kubeconfig, context, namespace, has_policy=policy_yaml is not None)
+    existing = None if offline else read_existing(kubeconfig, context, namespace)
+    if existing:
+        kubectl = f"kubectl{connection_arguments(kubeconfig, context)}"
+        _check_conflicts(existing, kubectl, has_policy=policy_yaml is not None)
+        note(*_notes(existing, kubectl, pull_secrets))
+    elif namespace != DEFAULT_NAMESPACE:
+        note(
+            f"the manifests replace the labels of namespace {namespace}, and enforce the Pod Security Standard "
+            "restricted there; if it has other workloads, remove the Namespace from them"
+        )
+    manifests = render(
+        namespace, image, policy_yaml, pull_secrets, with_namespace=not existing or existing.manages_namespace
+    )
     header = f"# habitat-webhook {version_text(__version__, commit())}, printed by `{PROGRAM} install`.\n"
-    click.echo((header + render(namespace, image, policy_yaml)).encode(), nl=False)
+    click.echo((header + manifests).encode(), nl=False)
+
+
+def _check_conflicts(existing: ExistingInstallation, kubectl: str, *, has_policy: bool) -> None:
+    """Raise CommandError if the manifests would damage the existing installation."""
+    if release := existing.helm_release:
+        raise CommandError(
+            f"habitat-webhook is installed by the Helm release {release}, whose values these manifests would undo; "
+            f"upgrade it with Helm: {DOCS_URL}/upgrade-uninstall.md#upgrade-with-helm"
+        )
+    if other := existing.other_namespace:
+        raise CommandError(
+            f"habitat-webhook is installed in namespace {other}, and a cluster can have only one installation; "
+            f"add --namespace {other} to upgrade it"
+        )
+    if existing.has_policy and not has_policy:
+        raise CommandError(
+            "the cluster has a policy, which these manifests would remove. To keep it, save it, and add "
+            "--policy policy.yaml:\n"
+            f"  {kubectl} -n {existing.namespace_name} get configmap {POLICY_CONFIG_MAP} "
+            "-o jsonpath='{.data.policy\\.yaml}' > policy.yaml\n"
+            "To remove it, add --offline."
+        )
+
+
+def _notes(existing: ExistingInstallation, kubectl: str, pull_secrets: Sequence[str]) -> Iterator[str]:
+    if not existing.manages_namespace:
+        yield (
+            f"namespace {existing.namespace_name} exists, and stays as it is. The webhook injects no pods there. If it "
+            f"has no other workloads, restrict it: {kubectl} label namespace {existing.namespace_name} "
+            f"{ENFORCE_LABEL}=restricted"
+        )
+    if existing.pull_secrets and not pull_secrets:
+        yield (
+            f"the installation pulls its image with the Secret {list_names(existing.pull_secrets)}; to keep that, "
+            "add --pull-secret"
+        )
 
 
 def _no_image_message() -> str:

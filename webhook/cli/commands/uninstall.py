@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 from typing import Any
 
 import click
 import yaml
 
 from webhook.annotations.context import DOCS_URL
+from webhook.cli.cluster.existing_installation import ExistingInstallation, read_existing
 from webhook.cli.commands.install import DEFAULT_NAMESPACE
+from webhook.cli.errors import CommandError
 from webhook.cli.group import PROGRAM, Command
-from webhook.cli.options.common import namespace_option
+from webhook.cli.options.common import connection_options, namespace_option
 from webhook.controller.settings import ControllerSettings
 from webhook.manifests.installation import render
 
@@ -30,19 +33,28 @@ _DELETION_ORDER = [kind for step in _DELETION_STEPS for kind in step]
 _EPILOG = f"""\b
 Example:
   {PROGRAM} uninstall | kubectl delete --ignore-not-found -f -
+
+\b
+Exit status:
+  0  the objects were printed
+  2  invalid usage, or the cluster has another installation; nothing was printed
 """
 
 
 @click.command(cls=Command, epilog=_EPILOG)
 @namespace_option("Namespace of the installation.", default=DEFAULT_NAMESPACE)
-def uninstall(namespace: str) -> None:
+@click.option("--offline", is_flag=True, help="Do not look for the installation in the cluster.")
+@connection_options
+def uninstall(namespace: str, kubeconfig: Path | None, context: str, *, offline: bool) -> None:
     """Print the objects that `install` creates, in a safe order for `kubectl delete`.
 
     The namespace is kept, with the master key from which all ring keys are derived, so that a later installation can
     manage the rings that still run. Injected pods keep running, and the Services and keys of their rings are kept.
 
-    If you installed with Helm, use `helm uninstall` instead.
+    If the command can read the cluster, it prints nothing for an installation in another namespace, or one by Helm.
     """
+    if not offline and (existing := read_existing(kubeconfig, context, namespace)):
+        _check_conflicts(existing)
     settings = ControllerSettings()
     installed = [
         item for item in yaml.safe_load_all(render(namespace, "unused")) if item and item["kind"] != "Namespace"
@@ -60,6 +72,20 @@ def uninstall(namespace: str) -> None:
         f"To remove these too, see {DOCS_URL}/upgrade-uninstall.md#clean-up-rings",
         err=True,
     )
+
+
+def _check_conflicts(existing: ExistingInstallation) -> None:
+    """Raise CommandError if the objects outside of namespaces belong to another installation."""
+    if release := existing.helm_release:
+        raise CommandError(
+            f"habitat-webhook is installed by the Helm release {release}; uninstall it with Helm: "
+            f"{DOCS_URL}/upgrade-uninstall.md#uninstall-with-helm"
+        )
+    if other := existing.other_namespace:
+        raise CommandError(
+            f"habitat-webhook is installed in namespace {other}, not in {existing.namespace_name}; add "
+            f"--namespace {other} to uninstall it"
+        )
 
 
 def _object_reference(api_version: str, kind: str, metadata: dict[str, Any]) -> dict[str, Any]:
