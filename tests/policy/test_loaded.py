@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import errno
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -64,3 +66,15 @@ def test_loaded_policy_reports_an_unusable_file_once_and_keeps_the_last_good_one
     assert (refused, policy.error.endswith(fault)) == ([policy.error], True)
     assert (group_after(GOOD[2]), policy.error) == ("g2", "")
     assert len(loaded) == 2, "each version is read once"
+
+
+def test_policy_that_could_not_be_read_is_read_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    mounted, refused = Mounted(tmp_path), list[str]()
+    mounted.show(GOOD[0])
+    policy = LoadedPolicy(mounted.file, loaded=lambda _: None, refused=refused.append)
+    with monkeypatch.context() as outage:
+        outage.setattr(Policy, "load", Mock(side_effect=OSError(errno.EMFILE, "Too many open files")))
+        policy.read()
+        policy.read()
+    policy.read()
+    assert (policy.current is not None, policy.error, len(refused)) == (True, "", 1)

@@ -56,7 +56,6 @@ REFUSED = [
     (b"POST http:// HTTP/1.1\r\n\r\n", 400, "bad_request"),
     (POST + b"Content-Length: x\r\n\r\n", 400, "bad_request"),
     (POST + b"Content-Length: 1\r\nContent-Length: 2\r\n\r\n", 400, "bad_request"),
-    (POST + b"Connection: upgrade\r\nUpgrade: h2c\r\n\r\n", 400, "bad_request"),
     (POST + b"bad header\r\n\r\n", 400, "bad_request"),
     (POST + b"".join(b"a%d: %s\r\n" % (n, b"b" * 8000) for n in range(3)) + b"\r\n", 431, "bad_request"),
     (POST + b"".join(b"a%d: b\r\n" % n for n in range(200)), 431, "bad_request"),

@@ -65,7 +65,9 @@ class LoadedPolicy:
         try:
             policy = Policy.load(self.path)
         except OSError as error:
-            self._refuse(f"{self.path}: {error.strerror}")
+            self._file_identity = None  # Try again, because the cause can pass, such as a lack of file descriptors.
+            if (reason := f"{self.path}: {error.strerror}") != self.error:
+                self._refuse(reason)
         except PolicyError as error:
             self._refuse(str(error))
         except Exception as error:  # noqa: BLE001 - a thread has no caller that could report a bug

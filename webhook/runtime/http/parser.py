@@ -48,20 +48,43 @@ class RequestParser:
         self.requests: deque[Request] = deque()
         self._callbacks = _Callbacks(self.requests, max_body_bytes)
         self._parser = self._callbacks.parser = httptools.HttpRequestParser(self._callbacks)
+        self._upgrade: Request | None = None
+        """A request with an Upgrade header whose body is still arriving."""
 
     def feed(self, data: bytes) -> None:
         """Parse data. Raises HttpError."""
+        while data or self._upgrade:
+            if request := self._upgrade:
+                missing = request.content_length - request.body.tell()
+                request.body.write(data[:missing])
+                request.complete = len(data) >= missing
+                if not request.complete:
+                    return
+                data, self._upgrade = data[missing:], None
+            data = self._parse(data)
+
+    def _parse(self, data: bytes) -> bytes:
+        """Parse data, and return what follows the head of a request with an Upgrade header.
+
+        A server may ignore that header (RFC 9110, 7.8), but httptools stops at it, and skips the body.
+        """
         self._callbacks.unreported_bytes += len(data)
         try:
             self._parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade):
+        except httptools.HttpParserUpgrade as upgrade:
+            self._upgrade = self.requests[-1]
+            self._parser = self._callbacks.parser = httptools.HttpRequestParser(self._callbacks)
+            return data[upgrade.args[0] :]
+        except httptools.HttpParserError:
             invalid = HttpError(Failure.BAD_REQUEST, 400, "the request is not valid HTTP/1.1")
             raise self._callbacks.refusal or invalid from None
         if self._callbacks.unreported_bytes > MAX_HEAD_BYTES:
             raise _head_too_large_error()
+        return b""
 
     def close(self) -> None:
         """Free the requests and the parser now, instead of at the next garbage collection."""
+        self._upgrade = None
         while self.requests:
             self.requests.pop().body.close()
         with contextlib.suppress(AttributeError):

@@ -39,6 +39,7 @@ class Certificate:
         self.validity: tuple[datetime, datetime] | None = None
         self._on_loaded, self._on_refused = loaded, refused
         self._identities: tuple[FileIdentity, ...] | None = None
+        self._is_unreadable = False
         # Initialize OpenSSL before the fork, or each worker would copy 2 MiB. `current` reports any errors.
         with contextlib.suppress(OSError, ValueError):
             _create_context(certificate, key)
@@ -46,7 +47,8 @@ class Certificate:
     def current(self) -> ssl.SSLContext | None:
         """Return the context for a new connection, or None if there is no valid certificate yet.
 
-        This takes two stat calls. Invalid files are not read again until they change.
+        This takes two stat calls. Invalid files are not read again until they change, but unreadable ones are, because
+        the cause can pass, such as a lack of file descriptors.
         """
         try:
             identities = tuple(file_identity(path) for path in self.paths)
@@ -54,12 +56,12 @@ class Certificate:
             identities = ()
             if identities != self._identities:
                 self._on_refused(f"{error.filename}: {error.strerror}; {self._consequence}")
-        if identities and identities != self._identities:
-            self._load()
+        if identities and (identities != self._identities or self._is_unreadable):
+            self._load(is_retry=identities == self._identities)
         self._identities = identities
         return self.context
 
-    def _load(self) -> None:
+    def _load(self, *, is_retry: bool) -> None:
         certificate, key, *client_ca = self.paths
         try:
             context, validity = _create_context(certificate, key), _read_validity(certificate)
@@ -67,12 +69,18 @@ class Certificate:
                 context.load_verify_locations(file)
                 context.verify_mode = ssl.CERT_REQUIRED
         except (OSError, ValueError) as error:  # ssl.SSLError is an OSError
+            self._is_unreadable = isinstance(error, OSError) and not isinstance(error, ssl.SSLError)
+            if self._is_unreadable:
+                if not is_retry:
+                    files, cause = " or ".join(map(str, self.paths)), getattr(error, "strerror", error)
+                    self._on_refused(f"{files} cannot be read: {cause}; {self._consequence}")
+                return
             reason = getattr(error, "reason", None) or error
             pair_problem = f"{certificate} and {key} are not a certificate in PEM and its key"
             ca_problem = f", or {client_ca[0]} has no CA certificate" if client_ca else ""
             self._on_refused(f"{pair_problem}{ca_problem} ({reason}); {self._consequence}")
             return
-        self.context, self.validity = context, validity
+        self.context, self.validity, self._is_unreadable = context, validity, False
         self._on_loaded(validity[1])
 
     @property
