@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from random import Random
 
@@ -39,8 +40,8 @@ OPERATIONS = {
     "delete_pod": Kind(2, _PODS, (0,), "A person deletes {target}"),
 }
 GLITCHES = {
-    "lose_probe": Kind(2, _PODS, (0, 1, 2, 3, 4), "A probe of {target} will time out, after {amount:g} others"),
-    "fail_send": Kind(1, _PODS, (0, 0, 1), "A message to {target} will time out, after {amount:g} others"),
+    "lose_probe": Kind(4, _PODS, (0, 1, 2, 3, 4), "A probe of {target} will time out, after {amount:g} others"),
+    "fail_send": Kind(2, _PODS, (0, 0, 1), "A message to {target} will time out, after {amount:g} others"),
     "slow_copy": Kind(1, _NO_TARGET, (15, 30), "No follower completes a copy for {amount:g} s"),
 }
 """These faults must not cost a planned operation any write."""
@@ -76,6 +77,8 @@ class Step:
     action: str
     target: str = ""
     amount: float = 0
+    awaits_vacancy: bool = False
+    """Whether `wait` begins only when no pod has the leader label, so that the step hits a change of the leader."""
 
     def __str__(self) -> str:
         return KINDS[self.action].text.format(target=self.target, amount=self.amount) + "."
@@ -97,17 +100,23 @@ class History:
 def generate(seed: int) -> History:
     random = Random(f"history {seed}")
     setup = _draw_setup(random)
-    kinds = OPERATIONS | GLITCHES if random.random() < _PLANNED_FRACTION else KINDS
-    actions = [action for action in kinds if setup.package.replicates or action not in _NEED_READY_FOLLOWERS]
+    is_planned = random.random() < _PLANNED_FRACTION
     steps: list[Step] = []
-    for action in random.choices(
-        actions, [kinds[name].weight for name in actions], k=random.choice((1, 2, 2, 3, 3, 4))
-    ):
-        wait = round(random.uniform(0, random.choice((0.3, 2, 8, 8, 25)) if steps else 5), 1)
-        steps.append(Step(wait, action, random.choice(kinds[action].targets), random.choice(kinds[action].amounts)))
-        if action == "scale" and steps[-1].amount == 0:
+    for _ in range(random.choice((1, 2, 2, 3, 3, 4))):
+        kinds = KINDS if not is_planned else OPERATIONS | GLITCHES if steps else OPERATIONS
+        steps.append(_draw_step(random, setup, kinds, is_first=not steps))
+        if steps[-1].action == "scale" and steps[-1].amount == 0:
             steps.append(Step(random.choice((2, 10, 10)), "scale", "", random.randint(1, 5)))
     return History(seed, setup, tuple(steps))
+
+
+def _draw_step(random: Random, setup: Setup, kinds: Mapping[str, Kind], *, is_first: bool) -> Step:
+    actions = [action for action in kinds if setup.package.replicates or action not in _NEED_READY_FOLLOWERS]
+    [action] = random.choices(actions, [kinds[name].weight for name in actions])
+    awaits_vacancy = not is_first and random.random() < (0.7 if action in GLITCHES else 0.25)
+    longest = 5 if is_first else random.choice((0, 1, 3) if awaits_vacancy else (0.3, 2, 8, 8, 25))
+    target, amount = random.choice(kinds[action].targets), random.choice(kinds[action].amounts)
+    return Step(round(random.uniform(0, longest), 1), action, target, amount, awaits_vacancy)
 
 
 def _draw_setup(random: Random) -> Setup:

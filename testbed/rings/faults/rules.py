@@ -100,6 +100,7 @@ class Judge:
     def watch(self, pod: Pod, process: Supervisor) -> None:
         """Follow a Supervisor that starts."""
         process.on_elected = partial(self._check_members_never_elect, pod, process)
+        process.service.on_copied = partial(self._check_if_new_leader, pod, process.service)
 
     def fail(self, rule: Rule, text: str) -> None:
         if rule not in self.violations:
@@ -127,12 +128,12 @@ class Judge:
         if self.cluster.setup.has_data:
             self._observe_readiness(running)
             for pod, service in writable:
-                if service not in self._writable:
-                    self._check_only_a_member_with_the_data_leads(pod, service)
+                self._check_if_new_leader(pod, service)
             if served_by is not None:
                 self._observe_write(served_by, served_by.running.service)
             self._check_no_silent_loss()
         self._check_never_two_leaders(running, writable)
+        self._expire_elections(served_by if len(writable) == 1 else None)
         self._check_label_returns()
         self._writable = [service for _, service in writable]
 
@@ -181,6 +182,16 @@ class Judge:
             while now - self._recent[0][0] >= ASYNCHRONOUS_SECONDS:
                 self.old |= {self._recent.popleft()[1]} & service.entries
 
+    def _expire_elections(self, sole_leader: Pod | None) -> None:
+        """Forget who won an election by votes, once the winner is the labeled leader or has been replaced."""
+        named = {
+            p for p in self._self_elected if p.running and p.identity in (p.service.leader, p.elections[p.group].leader)
+        }
+        if sole_leader is not None and sole_leader.stored.is_labeled and self._managed_seconds:
+            named.discard(sole_leader.running)
+        self._self_elected = named
+        self._unsupervised &= {process.service for process in named}
+
     def _copies_of(self, entries: set[Hashable]) -> Iterator[tuple[str, Storage]]:
         """Yield the places that have any of these entries. Of a terminating pod, only the claim counts."""
         places = {storage: f"the claim {name}" for name, storage in self.nodes.claims.items()}
@@ -191,6 +202,11 @@ class Judge:
         return ((name, storage) for storage, name in places.items() if not entries.isdisjoint(storage.entries))
 
     # -- rule 1 -------------------------------------------------------------------------------------------------------
+    def _check_if_new_leader(self, pod: Pod, service: Service) -> None:
+        """Check a service that has just begun to accept writes, before a follower overwrites the evidence."""
+        if service not in self._writable:
+            self._check_only_a_member_with_the_data_leads(pod, service)
+
     def _check_only_a_member_with_the_data_leads(self, pod: Pod, service: Service) -> None:
         """A service that accepts writes has each old entry of which a copy exists, even on a node that is off."""
         missing = self.old - service.entries
@@ -258,12 +274,6 @@ class Judge:
             if process not in self._leaders and process not in self._self_elected:
                 self._check_no_majority_elsewhere(pod)
         self._leaders = [process for _, process in leaders]
-        self._unsupervised = {s for s in self._unsupervised if s.leader is None or s in self._candidates(running)}
-
-    @staticmethod
-    def _candidates(running: list[tuple[Pod, Supervisor]]) -> list[Service]:
-        """Return the services whose Supervisor is named in its own election."""
-        return [p.service for _, p in running if p.listening and p.elections[p.group].leader == p.identity]
 
     def _check_no_majority_elsewhere(self, promoted: Pod) -> None:
         cut = {node for node, since in self._cut_since.items() if self.clock.now - since >= CUT_SECONDS}

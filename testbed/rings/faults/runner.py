@@ -57,6 +57,8 @@ class Run:
     def _take_steps(self) -> None:
         cluster = self.cluster
         for step in self.history.steps:
+            if step.awaits_vacancy:
+                self._await_vacancy()
             cluster.run(step.wait)
             target = self.actions.take(step)
             self._note("STEP", f"{step} ({target})" if target else str(step))
@@ -64,6 +66,15 @@ class Run:
         self._note("STEP", "All faults have ended.")
         if not cluster.workload.replicas:
             self._scale(len(self.history.setup.placement))
+
+    def _await_vacancy(self) -> None:
+        """Run until no pod has the label, unless the earlier steps turn out not to change the leader."""
+        cluster = self.cluster
+        earliest, latest = cluster.clock.now + AFTERMATH_SECONDS, cluster.clock.now + RECOVERY_SECONDS
+        while cluster.labeled and cluster.clock.now < latest:
+            if cluster.clock.now >= earliest and cluster.workload.is_complete and self.client.is_served:
+                return
+            cluster.run(0.1)
 
     def _scale(self, replicas: int) -> None:
         self.cluster.workload.replicas = replicas

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 
-from testbed.rings.faults.history import History
+from testbed.rings.faults.history import History, Step
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.gossip import ALIVE
@@ -65,6 +65,10 @@ def _describe_supervisor(process: Supervisor) -> Iterator[str]:
         yield ", ".join(doubted)
 
 
+def _describe_time(step: Step) -> str:
+    return f"{step.wait:g} s after the label is removed" if step.awaits_vacancy else f"After {step.wait:g} s"
+
+
 def describe(history: History) -> str:
     """Return the setup and the steps of a history."""
     setup, package = history.setup, history.setup.package
@@ -82,6 +86,6 @@ def describe(history: History) -> str:
         f"Volume: {setup.volume}. Active controller: on {setup.controllers[0]}. Standby: on {setup.controllers[1]}.",
         f"The service {', '.join(trait for trait, applies in traits.items() if applies)}."
         + (" The client keeps its connection." if setup.keeps_connection else ""),
-        *(f"  {number}. After {step.wait:g} s: {step}" for number, step in enumerate(history.steps, 1)),
+        *(f"  {number}. {_describe_time(step)}: {step}" for number, step in enumerate(history.steps, 1)),
     ]
     return "\n".join(lines)

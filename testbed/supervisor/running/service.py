@@ -111,6 +111,8 @@ class Service:
         self.crashes_at_start = False
         """Whether each process that is started from now on exits at once."""
         self.copy_seconds = package.copy_seconds
+        self.on_copied: Callable[[], None] = lambda: None
+        """This is called just before a follower replaces its entries by those of this service."""
         self.leader: str | None = None
         """The leader according to the configuration with which the process runs."""
         self.config = ""
@@ -266,6 +268,7 @@ class Service:
             self._source = None
             self._copying_since = self.clock.now if self._copying_since is None else self._copying_since
             if self.clock.now - self._copying_since >= self.copy_seconds:
+                upstream.on_copied()
                 self._source, self._copying_since, self.entries = upstream, None, set(upstream.entries)
                 if self not in upstream._followers:
                     upstream._followers.append(self)
