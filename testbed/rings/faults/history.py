@@ -40,7 +40,9 @@ OPERATIONS = {
     "delete_pod": Kind(2, _PODS, (0,), "A person deletes {target}"),
 }
 GLITCHES = {
-    "lose_probe": Kind(4, _PODS, (0, 1, 2, 3, 4), "A probe of {target} will time out, after {amount:g} others"),
+    "lose_probe": Kind(
+        4, (LEADER, LEADER, *_PODS), (0, 0, 0, 1, 2, 4), "A probe of {target} will time out, after {amount:g} others"
+    ),
     "fail_send": Kind(2, _PODS, (0, 0, 1), "A message to {target} will time out, after {amount:g} others"),
     "slow_copy": Kind(1, _NO_TARGET, (15, 30), "No follower completes a copy for {amount:g} s"),
 }
@@ -103,10 +105,11 @@ def generate(seed: int) -> History:
     is_planned = random.random() < _PLANNED_FRACTION
     steps: list[Step] = []
     for _ in range(random.choice((1, 2, 2, 3, 3, 4))):
-        kinds = KINDS if not is_planned else OPERATIONS | GLITCHES if steps else OPERATIONS
-        steps.append(_draw_step(random, setup, kinds, is_first=not steps))
+        steps.append(_draw_step(random, setup, OPERATIONS if is_planned else KINDS, is_first=not steps))
         if steps[-1].action == "scale" and steps[-1].amount == 0:
             steps.append(Step(random.choice((2, 10, 10)), "scale", "", random.randint(1, 5)))
+        if is_planned and random.random() < 0.6:
+            steps.append(_draw_step(random, setup, GLITCHES, is_first=False))
     return History(seed, setup, tuple(steps))
 
 
