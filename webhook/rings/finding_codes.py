@@ -8,7 +8,7 @@ from __future__ import annotations
 from enum import Enum
 
 from webhook.annotations.context import DOCS_URL
-from webhook.runtime.findings import FindingKind, Severity
+from webhook.runtime.findings import STATUS_ONLY, FindingKind, Severity
 
 BY_CONTROLLER = "The controller repairs this within seconds: check that it runs."
 _NETWORK_POLICY = f"{DOCS_URL}/rings.md#let-the-controller-reach-the-supervisors"
@@ -145,6 +145,7 @@ class RingCode(FindingKind, Enum):
             "If you need these, remove habitat.sh/gateway-auth-secret, and protect port 9631 with a NetworkPolicy "
             "that admits the controller."
         ),
+        STATUS_ONLY,
     )
     KEY_UNKNOWN = (
         "RingKeyUnknown",
@@ -158,6 +159,7 @@ class RingCode(FindingKind, Enum):
             "already managed, add the ring's name to the chart value rings.adoptKeys, so that the controller can read "
             "its Secret."
         ),
+        STATUS_ONLY,
     )
     NOTHING_TO_JOIN = (
         "NothingToJoin",
@@ -255,16 +257,19 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "A changed configuration is being rolled out: some pods of the ring still have the old version.",
         "",
+        STATUS_ONLY,
     )
     PARTIAL_VIEW = (
         "SeenInPart",
         Severity.NOTE,
         "The ring may have pods in other namespaces. Without them, dead addresses and groups are not reported.",
         "Run the command with -A. This requires permission to list pods in all namespaces.",
+        STATUS_ONLY,
     )
     RING_EMPTY = (
         "RingEmpty",
         Severity.NOTE,
         "A ring has a Service, but no pods. The controller removes the Service after a while.",
         "",
+        STATUS_ONLY,
     )

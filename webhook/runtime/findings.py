@@ -28,6 +28,12 @@ class FindingKind:
     meaning: str
     advice: str
     """What the user should do, or "" if no action is needed."""
+    status_only: bool = False
+    """Whether `doctor` omits the finding, because it describes a passing state or a choice that the user has made."""
+
+
+STATUS_ONLY = True
+"""The last value in the declaration of a finding that `doctor` omits."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,11 +21,7 @@ from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.paths import path_to
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject
-from webhook.rings.finding_codes import RingCode
-from webhook.runtime.findings import Finding, Severity, pluralize
-
-_ACTIONABLE_RING_NOTES = (RingCode.NO_KEY, RingCode.NO_HEALTH_CHECK, RingCode.DATA_AT_RISK, RingCode.NO_BUDGET)
-"""The notes of `status` that `doctor` also shows. It shows all errors."""
+from webhook.runtime.findings import Finding, pluralize
 
 
 def examine_cluster(client: Client, namespace: str) -> DoctorReport:
@@ -112,7 +108,7 @@ def _check_endpoints(client: Client, entry: WebhookEntry, examiner: Examiner, re
 
 
 def _ring_findings(client: Client, namespace: str, installation: Installation, report: DoctorReport) -> list[Finding]:
-    """Return the errors that `status` shows, and those of its notes that call for action."""
+    """Return the findings of `status`, except for those that are declared as STATUS_ONLY."""
     shared = installation.context.settings.shared_rings
     cluster = RingReader(client, RingOptions(namespace=namespace, all_namespaces=not namespace, shared=shared))
     ring_report = cluster.report(cluster.read())
@@ -123,8 +119,4 @@ def _ring_findings(client: Client, namespace: str, installation: Installation, r
         for status in ring_report.rings
         for finding in status.findings
     ]
-    return [
-        finding
-        for finding in (*in_rings, *ring_report.findings)
-        if finding.kind.severity is Severity.ERROR or finding.kind in _ACTIONABLE_RING_NOTES
-    ]
+    return [finding for finding in (*in_rings, *ring_report.findings) if not finding.kind.status_only]

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import Enum
 
 from webhook.annotations.context import DOCS_URL
-from webhook.runtime.findings import FindingKind, Severity
+from webhook.runtime.findings import STATUS_ONLY, FindingKind, Severity
 
 MAX_LINE_LENGTH = 1000
 """Only this much of a log line or message is searched, because some patterns take quadratic time."""
@@ -177,6 +177,7 @@ class Cause(FindingKind, Enum):
         Severity.NOTE,
         "A pod takes longer than usual to become ready, and neither its status nor its log says why.",
         "kubectl describe pod shows failing probes, missing volumes and scheduling problems.",
+        STATUS_ONLY,
     )
 
 

@@ -7,8 +7,8 @@ To add a finding:
 3. Add a test to tests/diagnosis/rings/test_rules.py.
 4. Add its row to docs/troubleshooting.md. tests/diagnosis/test_findings_documented.py prints the row that it expects.
 
-The text and JSON output and the dashboard show every finding. `doctor` shows every error, and the notes that
-webhook/cli/cluster/doctor.py lists.
+The text and JSON output and the dashboard show every finding. So does `doctor`, unless the finding is declared as
+STATUS_ONLY.
 
 The rules also report what a running controller repairs within seconds, because the controller may be down.
 """
