@@ -62,7 +62,7 @@ lint: venv docs-check ## ruff, mypy --strict, the layers of the code, workflows,
 	@echo "  import-linter" && $(BIN)/lint-imports --no-logo >$(VENV)/lint-imports.log || { cat $(VENV)/lint-imports.log; exit 1; }
 
 # As with `make cluster`, an exported KUBECONFIG is ignored.
-test-node: venv ## the installation and injected pods on a real kubelet (root and ../shared/node, or KUBECONFIG=FILE)
+test-node: venv ## the installation, injected pods, drains and a dead node on three real kubelets (root, or KUBECONFIG=FILE)
 	@$(BIN)/python -m testbed.node $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') -- $(PYTEST)
 
 test-services: venv ## real services under a real Supervisor on a real kubelet (SUPERVISOR=FOLDER; SERVICES=--help)

@@ -27,7 +27,11 @@ jobs:
         with:
           path: ~/.cache/habitat-webhook
           key: controlplane-${{ runner.arch }}-${{ hashFiles('testbed/controlplane/modules/**') }}
-      - run: .ci/run
+      - name: Run all suites as root, which the tests on nodes need
+        run: |
+          sudo modprobe br_netfilter
+          sudo --preserve-env=HOME .ci/run
+          sudo chown --recursive "$USER" . ~/.cache
       - run: make test-cluster KUBERNETES=1.30 # the oldest release that the product supports
 
   packages:

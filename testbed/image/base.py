@@ -63,7 +63,7 @@ def _python_layer() -> bytes:
     stdlib = Path(sysconfig.get_path("stdlib"))
     programs = {f"usr/local/bin/{name}": Path(sys.base_prefix, "bin", python) for name in (python, "python3")}
     programs |= {f"usr/bin/{name}": Path(path) for name in _TEST_PROGRAMS if (path := shutil.which(name))}
-    libraries = _shared_libraries([*programs.values(), *stdlib.glob("lib-dynload/*.so")])
+    libraries = shared_libraries([*programs.values(), *stdlib.glob("lib-dynload/*.so")])
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         archive.add(stdlib, f"usr/local/lib/{python}", filter=_unless_excluded)
@@ -80,7 +80,7 @@ def _unless_excluded(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
     return None if _EXCLUDED.fullmatch(Path(entry.name).name) else entry
 
 
-def _shared_libraries(binaries: list[Path]) -> dict[str, Path]:
+def shared_libraries(binaries: list[Path]) -> dict[str, Path]:
     """Return the libraries that programs and extension modules load, by their path in the image."""
     included = [binary for binary in binaries if not _EXCLUDED.fullmatch(binary.name)]
     output = subprocess.run(["ldd", *included], check=True, capture_output=True, text=True).stdout

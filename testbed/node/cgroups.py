@@ -14,6 +14,9 @@ CGROUPS = Path("/sys/fs/cgroup")
 def create(name: str) -> None:
     for hierarchy in _hierarchies():
         (hierarchy / name).mkdir(exist_ok=True)
+    # With cgroup v2, a cgroup has only the controllers that its parent passes on, and the kubelet needs most of them.
+    if (controllers := CGROUPS / "cgroup.controllers").exists():
+        (CGROUPS / "cgroup.subtree_control").write_text(" ".join(f"+{c}" for c in controllers.read_text().split()))
     # A new cpuset of cgroup v1 is empty, and accepts no process.
     for setting in ("cpuset.cpus", "cpuset.mems"):
         if (inherited := CGROUPS / "cpuset" / setting).exists():

@@ -11,8 +11,10 @@ from __future__ import annotations
 import argparse
 import contextlib
 import shlex
+import shutil
 import sys
 from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from testbed.controlplane.cache import ProgramError
@@ -45,8 +47,15 @@ class NodeCluster(Cluster):
 
     def load_image(self, archive: Path) -> None:
         """Load an image archive on every worker."""
-        for worker in self.workers:
-            worker.load_image(archive)
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(lambda worker: worker.load_image(archive), self.workers))
+
+    def save_logs(self, folder: Path) -> None:
+        """Replace a folder with the logs of the nodes' programs, which are deleted with the cluster."""
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        for log in self.folder.glob("*/*.log"):
+            shutil.copyfile(log, folder / f"{log.parent.name}-{log.name}")
 
     def restore(self) -> None:
         """Undo every failure and every cordon, and wait until all workers are Ready."""

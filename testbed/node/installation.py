@@ -21,8 +21,7 @@ from testbed.image import product
 from testbed.installation.manifests import DEPLOY
 from testbed.manual.documented import run as run_documented
 from testbed.node import standin
-from testbed.node.clusters import network_prefix, temporary_namespace
-from testbed.node.pods import Manifest, Pods
+from testbed.node.pods import Manifest, Pods, temporary_namespace
 
 NAMESPACE = "habitat-webhook"
 DEPLOYMENTS = {"admission": "habitat-webhook", "controller": "habitat-webhook-controller"}
@@ -83,9 +82,27 @@ class Installation:
         configuration: dict[str, Any] = self.cluster.get("mutatingwebhookconfiguration", "habitat-webhook")
         return configuration
 
-    def certs(self, *arguments: str) -> str:
-        """Run `habitat-webhook certs`, which must succeed, and return its output."""
-        command = [*network_prefix(self.cluster), sys.executable, "-m", "webhook", "certs", *arguments]
+    def active_controller(self) -> Manifest:
+        """Wait until one of the controller's pods holds the Lease, and return it."""
+
+        def holder() -> Manifest | None:
+            leases = self.cluster.administer("GET", f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases")
+            holders = [lease["spec"].get("holderIdentity") or "" for lease in leases["items"]]
+            pods = self.pods("controller").items()
+            return next((pod for name, pod in pods if any(holder.startswith(name) for holder in holders)), None)
+
+        return self.cluster.wait("an active controller", holder)
+
+    def describe(self) -> str:
+        """Return the pods, and the logs of the controllers."""
+        selector = "--selector=app.kubernetes.io/component=controller"
+        logs = ("logs", selector, "--prefix", "--tail=100", "--ignore-errors", "--request-timeout=10s")
+        commands = (("get", "pods", "--output=wide"), logs)
+        return "".join(self.cluster.kubectl(f"--namespace={NAMESPACE}", *command, check=False) for command in commands)
+
+    def cli(self, *arguments: str) -> str:
+        """Run `habitat-webhook`, which must succeed, and return its output."""
+        command = [sys.executable, "-m", "webhook", *arguments]
         command.append(f"--kubeconfig={self.cluster.kubeconfig}")
         result = subprocess.run(command, capture_output=True, text=True, cwd=ROOT)
         assert result.returncode == 0, result.stdout + result.stderr

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import json
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -86,8 +87,21 @@ def control_without(injected: Manifest, name: str, *, volumes: Collection[str] =
     return control
 
 
-def _has_ready_condition(conditions: Iterable[Manifest]) -> bool:
-    return any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
+@contextlib.contextmanager
+def temporary_namespace(cluster: Cluster, **pod_security: str) -> Iterator[str]:
+    """Yield a new namespace with Pod Security labels. At the end, wait until its pods are gone."""
+    labels = {f"pod-security.kubernetes.io/{mode}": level for mode, level in pod_security.items()}
+    name = ""
+    try:
+        with cluster.namespace(labels=labels) as name:
+            yield name
+    finally:
+        if name:
+            cluster.kubectl("wait", f"namespace/{name}", "--for=delete", "--timeout=180s")
+
+
+def is_ready(status: Manifest) -> bool:
+    return any(c["type"] == "Ready" and c["status"] == "True" for c in status.get("conditions", ()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,11 +144,10 @@ class Pods:
 
     def ready(self, name: str) -> Manifest:
         """Wait until the pod is Ready without a restart, and return its status."""
-        return self.wait(name, "ready", lambda status: _has_ready_condition(status.get("conditions", ())))
+        return self.wait(name, "ready", is_ready)
 
     def is_ready(self, name: str) -> bool:
-        conditions = self.cluster.get("pod", name, f"--namespace={self.namespace}")["status"].get("conditions", ())
-        return _has_ready_condition(conditions)
+        return is_ready(self.cluster.get("pod", name, f"--namespace={self.namespace}")["status"])
 
     def exited(self, name: str) -> str:
         """Wait until the container has exited with code 1 and restarted, and return its output."""

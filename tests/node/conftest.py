@@ -1,4 +1,4 @@
-"""The two namespaces of a run: `plain`, and `restricted`, which enforces Pod Security `restricted`."""
+"""The cluster of a run, and its two namespaces: `plain`, and `restricted`, which enforces that Pod Security level."""
 
 from __future__ import annotations
 
@@ -8,14 +8,16 @@ import pytest
 
 from testbed.controlplane.client import Access, Cluster
 from testbed.node import matrix
-from testbed.node.clusters import temporary_namespace
-from testbed.node.pods import Pods
+from testbed.node.cluster import NodeCluster
+from testbed.node.pods import Pods, temporary_namespace
+from testbed.node.state import State
 
-OPTION = "--node-access"
+OPTION, OWN_CLUSTER_OPTION = "--node-access", "--node-cluster"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(OPTION, help="the cluster with a kubelet, as `make test-node` writes it")
+    parser.addoption(OWN_CLUSTER_OPTION, help="the name of that cluster, if `make test-node` has started it")
 
 
 def pytest_ignore_collect(config: pytest.Config) -> bool | None:
@@ -33,6 +35,15 @@ def cluster(pytestconfig: pytest.Config) -> Cluster:
     if existing := cluster.kubectl("get", *names, "--ignore-not-found", "--output=name").split():
         pytest.exit(f"this cluster has {existing[0]}, which the tests would delete; use one without habitat-webhook", 1)
     return cluster
+
+
+@pytest.fixture(scope="session")
+def nodes(cluster: Cluster, pytestconfig: pytest.Config) -> NodeCluster:
+    """The same cluster, for tests that disturb its workers or use its registry."""
+    name = pytestconfig.getoption(OWN_CLUSTER_OPTION)
+    if name is None:
+        pytest.skip("this test needs the cluster that `make test-node` starts without KUBECONFIG")
+    return NodeCluster(cluster.access, State.named(name))
 
 
 @pytest.fixture

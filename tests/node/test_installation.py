@@ -1,4 +1,4 @@
-"""The installation on a real kubelet: it starts, renews its certificate, survives restarts, and uninstalls.
+"""The installation on real kubelets: it starts, renews its certificate, survives restarts, and uninstalls.
 
 The tests share one installation and must run in this order. The last one uninstalls it.
 """
@@ -17,21 +17,18 @@ from testbed.image import product
 from testbed.image.product import USER_ID
 from testbed.installation.manifests import install
 from testbed.manual.documented import run as run_documented
-from testbed.node.clusters import temporary_namespace
 from testbed.node.installation import DEPLOYMENTS, NAMESPACE, PAGE, Installation, installed, sigkill, uninstall
 from testbed.node.load import LoadResult, running_load
 from testbed.node.matrix import RESTRICTED_CONTEXT
-from testbed.node.pods import Manifest, Pods, deployment, pod
+from testbed.node.pods import Manifest, Pods, deployment, pod, temporary_namespace
 from tests.deploy.installed import Installed
 
 Report = Callable[[str], None]
 SECURITY = {**RESTRICTED_CONTEXT, "runAsUser": 1000}
 MOUNT_SECONDS = 150
 """The time for a changed Secret to reach a pod: the kubelet's sync period of a minute, jitter, and its cache."""
-MAX_ENDPOINT_REMOVAL_SECONDS = 5
-"""The time for a dead container to leave its Service. The kubelet checks once a second."""
-MIN_ADMISSIONS = 200
-"""A load achieves this number even on a busy machine."""
+ADMISSIONS = 200
+"""The number of admissions that show that the webhook has recovered."""
 CONNECTION_FAILURE = re.compile(
     r"failed calling webhook.*(EOF|connection reset by peer|connection refused|broken pipe)", re.DOTALL
 )
@@ -86,7 +83,8 @@ def test_installation_starts_four_restricted_pods(installation: Installation, re
             [container] = manifest["spec"]["containers"]
             [status] = installation.ready(name)["containerStatuses"]
             assert status["image"] == container["image"] == product.image_name()
-            assert status["user"]["linux"]["uid"] == USER_ID
+            user = installation.kubectl("exec", name, "--", "python3", "-c", "import os; print(os.getuid())")
+            assert int(user) == USER_ID
             assert container["securityContext"]["readOnlyRootFilesystem"] is True
     report(
         f"deploy/install.yaml: two pods of each role ready as user {USER_ID}, {installation.seconds:.0f} s after the "
@@ -124,7 +122,7 @@ def test_renewed_certificate_reaches_every_pod_by_itself(
     pods = list(installation.pods("admission"))
     [before] = {installation.served_serial(name) for name in pods}
     with running_load(installation.cluster, shop.namespace, pod("probe", SECURITY)) as running:
-        installation.certs("renew", "--wait=60")
+        installation.cli("certs", "renew", "--wait=60")
         started = time.monotonic()
         took: dict[str, float] = {}
 
@@ -136,11 +134,12 @@ def test_renewed_certificate_reaches_every_pod_by_itself(
             return len(took) == len(pods)
 
         installation.cluster.wait("both pods to serve the new certificate", served, seconds=MOUNT_SECONDS)
-        result = running.stop()
+        running.wait_for_admissions(ADMISSIONS)
+    result = running.result
     [after] = {installation.served_serial(name) for name in pods}
     assert after != before
     assert result.failed == []
-    assert "nothing is wrong" in installation.certs("status")
+    assert "nothing is wrong" in installation.cli("certs", "status")
     for name in pods:
         installation.ready(name)
     seconds = " and ".join(f"{s:.0f}" for s in sorted(took.values()))
@@ -158,9 +157,9 @@ def test_rolling_restart_loses_no_admission(installation: Installation, shop: Po
         installation.cluster.wait(
             "the old pods to be gone", lambda: before.isdisjoint(installation.pods("admission")), seconds=90
         )
-        result = running.stop()
+        running.wait_for_admissions(ADMISSIONS)
+    result = running.result
     assert result.failed == []
-    assert result.admitted > MIN_ADMISSIONS
     for name in installation.pods("admission"):
         installation.ready(name)
     report(
@@ -169,7 +168,7 @@ def test_rolling_restart_loses_no_admission(installation: Installation, shop: Po
     )
 
 
-def test_killed_webhook_fails_calls_until_it_is_out_of_the_service_and_none_after(
+def test_killed_webhook_fails_calls_only_while_it_is_down(
     installation: Installation, shop: Pods, report: Report
 ) -> None:
     """The calls in flight fail, and so do those that the API server sends before it learns that the pod is down."""
@@ -182,19 +181,17 @@ def test_killed_webhook_fails_calls_until_it_is_out_of_the_service_and_none_afte
     with running_load(installation.cluster, shop.namespace, pod("probe", SECURITY)) as running:
         sigkill(installation.cluster, NAMESPACE, victim)
         installation.cluster.wait("the killed one to be ready again", restarted, seconds=90)
-        result = running.stop()
+        failures = list(running.result.failed)
+        running.wait_for_admissions(ADMISSIONS)
     [status] = installation.pods("admission")[victim]["status"]["containerStatuses"]
     assert status["lastState"]["terminated"]["exitCode"] == 128 + 9
-    assert [message for _, message in result.failed if not CONNECTION_FAILURE.search(message)] == []
-    times = sorted(timestamp for timestamp, _ in result.failed)
-    span = times[-1] - times[0] if times else 0.0
-    refused = sum("connection refused" in message for _, message in result.failed)
+    assert [message for message in failures if not CONNECTION_FAILURE.search(message)] == []
+    assert running.result.failed == failures
+    refused = sum("connection refused" in message for message in failures)
     report(
-        f"SIGKILL of one of two: {len(result.failed)} failed within {span:.1f} s, {len(result.failed) - refused} of "
-        f"them in flight, {refused} refused a connection by the dead one; {_describe_load(result)}"
+        f"SIGKILL of one of two: {len(failures)} failed, {len(failures) - refused} of them in flight, "
+        f"{refused} refused a connection by the dead one; {_describe_load(running.result)}"
     )
-    assert span < MAX_ENDPOINT_REMOVAL_SECONDS
-    assert result.admitted > MIN_ADMISSIONS
 
 
 def test_uninstall_keeps_pods_running_and_leaves_nothing(

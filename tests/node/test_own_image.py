@@ -12,9 +12,8 @@ from certs import dev
 from testbed.controlplane.client import Cluster, KubectlError
 from testbed.image import product
 from testbed.image.product import USER_ID
-from testbed.node.clusters import temporary_namespace
 from testbed.node.matrix import RESTRICTED_CONTEXT
-from testbed.node.pods import Manifest, Pods, secret
+from testbed.node.pods import Manifest, Pods, secret, temporary_namespace
 from webhook import __version__
 
 TLS = "/etc/habitat-webhook/tls"
@@ -52,8 +51,8 @@ def test_image_prints_its_version_and_ends(image_pods: Pods) -> None:
 
 
 def test_serve_is_ready_with_a_mounted_secret(image_pods: Pods) -> None:
-    status = image_pods.ready("serve")
-    assert status["containerStatuses"][0]["user"]["linux"]["uid"] == USER_ID
+    image_pods.ready("serve")
+    assert image_pods.kubectl("exec", "serve", "--", "python3", "-c", "import os; print(os.getuid())") == f"{USER_ID}\n"
     log = image_pods.kubectl("logs", "serve")
     assert '"message":"certificate loaded"' in log
     assert '"level":"error"' not in log

@@ -5,29 +5,18 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from testbed.controlplane.client import Cluster
-from testbed.node import standin
-from testbed.node.clusters import network_prefix, temporary_namespace
+from testbed.node import busybox, standin
+from testbed.node.cluster import REGISTRY, NodeCluster
 from testbed.node.matrix import RESTRICTED_CONTEXT
-from testbed.node.pods import Pods, deployment, inject, pod
+from testbed.node.pods import Pods, deployment, inject, pod, temporary_namespace
 from testbed.samples.harts import BUSYBOX, HAB, Origins, supervisor
-from testbed.servers.registry import docker_registry
 
 WEB = "acme/web/1.4.0/20261201101500"
-
-
-@pytest.fixture
-def registry(cluster: Cluster, tmp_path: Path) -> Iterator[str]:
-    """The name of a registry in the node's network, from which containerd pulls without TLS."""
-    if not network_prefix(cluster):
-        pytest.skip("only the node of ../shared/node shares a network with a registry of this test")
-    with docker_registry(tmp_path, network_prefix(cluster)) as name:
-        yield name
 
 
 @pytest.fixture
@@ -37,8 +26,8 @@ def packages(tmp_path: Path) -> Path:
     folder.mkdir()
     origins = Origins(folder)
     supervisor(origins)
-    applets = subprocess.run([standin.BUSYBOX, "--list"], capture_output=True, text=True, check=True).stdout.split()
-    shell = {f"bin/{name}": "-> busybox" for name in applets} | {"bin/busybox": standin.BUSYBOX.read_bytes()}
+    applets = subprocess.run([busybox.BUSYBOX, "--list"], capture_output=True, text=True, check=True).stdout.split()
+    shell = {f"bin/{name}": "-> busybox" for name in applets} | {"bin/busybox": busybox.BUSYBOX.read_bytes()}
     origins.package(BUSYBOX, shell)
     hab_bin = f"/hab/pkgs/{HAB}/bin"
     folders = "mkdir -p /hab/sup /hab/svc /hab/launcher"  # as the real one makes them
@@ -51,16 +40,16 @@ def packages(tmp_path: Path) -> Path:
 
 
 def test_package_becomes_a_pod_without_hab_or_docker(
-    cluster: Cluster, registry: str, packages: Path, tmp_path: Path, report: Callable[[str], None]
+    nodes: NodeCluster, packages: Path, tmp_path: Path, report: Callable[[str], None]
 ) -> None:
-    command = [*network_prefix(cluster), sys.executable, "-m", "webhook", "image", "acme/web", f"--from={packages}"]
+    command = [sys.executable, "-m", "webhook", "image", "acme/web", f"--from={packages}"]
     environment = os.environ | {"XDG_CACHE_HOME": str(tmp_path / "cache")}
-    result = subprocess.run([*command, f"--push={registry}"], capture_output=True, text=True, env=environment)
+    result = subprocess.run([*command, f"--push={REGISTRY}"], capture_output=True, text=True, env=environment)
     assert result.returncode == 0, result.stderr
     name, _, layers = result.stdout.strip().partition(": ")
-    assert name == f"{registry}/acme/web:1.4.0-20261201101500"
-    with temporary_namespace(cluster, enforce="restricted") as test_namespace:
-        pods = Pods(cluster, test_namespace)
+    assert name == f"{REGISTRY}/acme/web:1.4.0-20261201101500"
+    with temporary_namespace(nodes, enforce="restricted") as test_namespace:
+        pods = Pods(nodes, test_namespace)
         template = pod("web", {**RESTRICTED_CONTEXT, "runAsUser": 1000})
         template["spec"]["containers"][0] |= {"image": name, "imagePullPolicy": "Always"}
         pods.apply(inject([deployment(template, replicas=2)], test_namespace))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,8 +11,7 @@ import pytest
 from testbed.controlplane.client import Cluster
 from testbed.installation.manifests import as_text
 from testbed.installation.rights import PLAIN, shipped
-from testbed.node.clusters import network_prefix, temporary_namespace
-from testbed.node.pods import Manifest, Pods, deployment, inject, pod
+from testbed.node.pods import Manifest, Pods, deployment, inject, pod, temporary_namespace
 from testbed.processes.controller import FAST_LEASE_FLAGS, ControllerProcess, controller
 from webhook.annotations.keys import PEERS
 
@@ -30,9 +28,8 @@ def rings(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterato
     try:
         cluster.apply(manifests)
         kubeconfig = cluster.kubeconfig_for(*ACCOUNT)
-        program = (*network_prefix(cluster), sys.executable, "-m", "webhook")
         directory = tmp_path_factory.mktemp("rings")
-        with controller(directory, kubeconfig, *FAST_LEASE_FLAGS, "--gossip=managed", program=program) as process:
+        with controller(directory, kubeconfig, *FAST_LEASE_FLAGS, "--gossip=managed") as process:
             yield process
     finally:
         cluster.kubectl("delete", "-f", "-", "--ignore-not-found", input=manifests)

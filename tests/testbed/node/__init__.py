@@ -1,1 +1,1 @@
-"""Tests of testbed/node that need no node."""
+"""Tests of testbed/node that need no root."""
