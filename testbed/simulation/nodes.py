@@ -15,35 +15,16 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import Any
 
+from testbed.kubelet import timing
 from testbed.kubelet.api import KubeletClient
 from testbed.kubelet.nodes import Nodes
 from testbed.kubelet.pod import timestamp
 from testbed.simulation.network import LoopbackAddresses, LoopNetwork
 from testbed.simulation.pod import Reference, SupervisorPod
 from testbed.simulation.process import Process
-from testbed.supervisor.running.probes import startup_passes
+from testbed.supervisor.running.probes import Prober
 from testbed.supervisor.startup import Exit, Foreign, Image, Running, World, probe_passes, start
 from webhook.annotations.keys import PEERS
-
-SANDBOX_SECONDS = 0.5
-"""The time from the binding of a pod until it has an address."""
-
-FILE_SECONDS = (0.005, 0.17)
-"""The range of the time from a changed annotation to its mounted file (docs/notes/supervisor.md#kubelet)."""
-
-VOLUME_SYNC_SECONDS = (64.0, 79.0)
-"""The range of the time until a kubelet refreshes a mounted ConfigMap or Secret, unless the pod changes earlier."""
-
-BUSY_SECONDS = 5.0
-"""The time from the first containers of a restarted node to its first report.
-
-By then, the Supervisors have contacted the addresses in their old files (docs/notes/supervisor.md#gossip)."""
-
-MISSING_OBJECT_RETRY_SECONDS = 10.0
-"""The time until a kubelet looks for a missing Secret or ConfigMap again, unless the pod changes earlier."""
-
-RESTART_DELAY_SECONDS = (1.0, 10.0, 20.0, 40.0, 80.0, 160.0, 300.0)
-"""The time from the end of a container to its next start, by the number of its restarts."""
 
 BLOCKED = "simulated.network/blocked"
 """Connections to the gateway of a pod with this annotation time out, as behind a NetworkPolicy."""
@@ -102,13 +83,13 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         for pod, address in zip(pods, addresses, strict=True):
             pod.address, pod.restarts = address, pod.restarts + 1
             pod.run_task = self._loop.start(self._run_pod(pod, seconds))
-            pod.status_task = self._loop.start(self._report_status(pod, seconds + BUSY_SECONDS))
+            pod.status_task = self._loop.start(self._report_status(pod, seconds + timing.BUSY_SECONDS))
 
     def _on_pod_updated(self, pod: SupervisorPod, previous: dict[str, Any]) -> None:
         if pod.annotations.get(PEERS) != (previous["metadata"].get("annotations") or {}).get(PEERS):
-            self.network.clock.after(self.network.random.uniform(*FILE_SECONDS), pod.mount_peers)
+            self.network.clock.after(self.network.random.uniform(*timing.FILE_SECONDS), pod.mount_peers)
 
-    async def _run_pod(self, pod: SupervisorPod, delay_seconds: float = SANDBOX_SECONDS) -> None:
+    async def _run_pod(self, pod: SupervisorPod, delay_seconds: float = timing.SANDBOX_SECONDS) -> None:
         if pod.container is None:
             await super()._run_pod(pod)
             return
@@ -123,7 +104,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
             pod.mount_peers()
             exit_code = await self._run_container(pod, pod.container)
             pod.set_state({"terminated": {"exitCode": exit_code, "finishedAt": timestamp()}})
-            await asyncio.sleep(RESTART_DELAY_SECONDS[min(pod.restarts, len(RESTART_DELAY_SECONDS) - 1)])
+            await asyncio.sleep(timing.restart_delay(pod.restarts))
             pod.restarts += 1
 
     async def _run_container(self, pod: SupervisorPod, container: dict[str, Any]) -> int:
@@ -163,20 +144,16 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         """Keep the pod's readiness up to date until the process ends, and return its exit code."""
         container = pod.container or {}
         probe = container.get("readinessProbe") or {}
-        period, failure_threshold = probe.get("periodSeconds", 10), probe.get("failureThreshold", 3)
-        failures, started = 0, False
+        prober = Prober(process.supervisor, container.get("startupProbe"), probe.get("failureThreshold", 3))
         while not process.ended.done():
-            started = started or startup_passes(container.get("startupProbe"), process.supervisor)
             passes = probe_passes(probe, command, container, process.state)
             if passes is None and probe:  # This is the user's own probe, which checks the service.
                 service = process.supervisor.service
                 passes = service.caught_up if process.supervisor.leads else service.listens
-            passes = started and passes is not False
-            failures = 0 if passes else failures + 1
-            if passes != pod.ready and (passes or failures >= failure_threshold):
-                pod.set_state(pod.state, ready=passes)
-            # The startup probe runs once a second until it has passed.
-            await asyncio.wait({process.ended}, timeout=period if started else 1)
+            if prober.changes_readiness(passes=passes is not False):
+                pod.set_state(pod.state, ready=prober.ready)
+            period = probe.get("periodSeconds", 10) if prober.started else timing.PROBE_SECONDS
+            await asyncio.wait({process.ended}, timeout=period)
         return process.ended.result()
 
     async def _sync_config(self, pod: SupervisorPod) -> None:
@@ -184,7 +161,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         while pod.config_source:
             pod.updated.clear()
             _mount_config(pod, await self._read_object(pod, pod.config_source) or {})
-            await _wait_for_update(pod, self.network.random.uniform(*VOLUME_SYNC_SECONDS))
+            await _wait_for_update(pod, self.network.random.uniform(*timing.VOLUME_SYNC_SECONDS))
 
     async def _wait_for_object(self, pod: SupervisorPod, reference: Reference, waiting_reason: str) -> Data:
         """Return the data of a Secret or ConfigMap as soon as it exists. Until then, the container waits."""
@@ -193,7 +170,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
             pod.missing_object = reference
             message = f'{reference.kind.lower()} "{reference.name}" not found'
             pod.set_state({"waiting": {"reason": waiting_reason, "message": message}})
-            await _wait_for_update(pod, MISSING_OBJECT_RETRY_SECONDS)
+            await _wait_for_update(pod, timing.MISSING_OBJECT_RETRY_SECONDS)
             pod.updated.clear()
         pod.missing_object = None
         return data

@@ -9,19 +9,18 @@ from itertools import count
 from random import Random
 from typing import Any
 
+from testbed.kubelet.timing import FILE_SECONDS, PROBE_SECONDS
 from testbed.rings.model.apiserver import ApiServer, StoredPod, Volume
 from testbed.samples.pods import a_pod, injected, with_redis
-from testbed.simulation.nodes import FILE_SECONDS
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.network import Network
-from testbed.supervisor.running.probes import startup_passes
+from testbed.supervisor.running.probes import Prober
 from testbed.supervisor.running.service import HEALTHY, Package, Storage
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
 
 MAX_REPORT_SECONDS = 1.5
 """The maximum delay until a change of a container appears in the pod's status."""
-PROBE_SECONDS = 1.0
 BACK_OFF_SECONDS = 10.0
 """The delay before a container that has exited by itself is restarted."""
 
@@ -318,23 +317,17 @@ class Nodes(Network):
         self.processes.append((pod.ring, pod.process))
         self.on_started(pod, pod.process)
         self._report(pod, running_since=self.clock.now, container_id=f"containerd://{pod.stored.uid}-{pod.starts}")
-        self.clock.after(self.random.uniform(0, PROBE_SECONDS), self._probe_startup, pod, pod.process)
+        prober = Prober(pod.process, pod.template.startup_probe, pod.template.failure_threshold)
+        self.clock.after(self.random.uniform(0, PROBE_SECONDS), self._probe, pod, prober)
 
-    def _probe_startup(self, pod: Pod, process: Supervisor) -> None:
-        if startup_passes(pod.template.startup_probe, process):
-            self._probe_readiness(pod, process, pod.template.failure_threshold)
-        elif process is pod.running:
-            self.clock.after(PROBE_SECONDS, self._probe_startup, pod, process)
-
-    def _probe_readiness(self, pod: Pod, process: Supervisor, failures: int) -> None:
-        """Run the readiness probe once, after this many consecutive failures."""
+    def _probe(self, pod: Pod, prober: Prober) -> None:
+        process = prober.supervisor
         if process is not pod.running:
             return
         passes = process.service.caught_up if pod.template.probes_replication else process.healthy
-        threshold = pod.template.failure_threshold
-        if (failures >= threshold) if passes else (failures + 1 == threshold):
-            self._report(pod, ready=passes)
-        self.clock.after(PROBE_SECONDS, self._probe_readiness, pod, process, 0 if passes else failures + 1)
+        if prober.changes_readiness(passes=passes):
+            self._report(pod, ready=prober.ready)
+        self.clock.after(PROBE_SECONDS, self._probe, pod, prober)
 
     def _exited(self, pod: Pod, code: int) -> None:
         self.exits.append((pod.stored.uid, code))

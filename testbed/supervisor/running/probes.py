@@ -1,12 +1,33 @@
-"""Evaluate the injected startup probe for a simulated service, which opens all ports of its container."""
+"""Run a kubelet's probes against a simulated service, which opens all ports of its container."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.inject import startup
+
+
+@dataclass(slots=True)
+class Prober:
+    """Decides whether one run of a container is Ready. It is not before its startup probe has passed."""
+
+    supervisor: Supervisor
+    startup_probe: Mapping[str, Any] | None
+    failure_threshold: int
+    started: bool = False
+    ready: bool = False
+    _failures: int = 0
+
+    def changes_readiness(self, *, passes: bool) -> bool:
+        """Run one period, in which the readiness probe `passes` or fails. Return whether `ready` has changed."""
+        was_ready = self.ready
+        self.started = self.started or startup_passes(self.startup_probe, self.supervisor)
+        self._failures = 0 if passes else self._failures + 1
+        self.ready = self.started and (passes or (was_ready and self._failures < self.failure_threshold))
+        return self.ready != was_ready
 
 
 def startup_passes(probe: Mapping[str, Any] | None, supervisor: Supervisor) -> bool:
