@@ -19,6 +19,7 @@ from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject import startup
 from webhook.inject.patch import Patch
+from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.inject.target import Target
 from webhook.objects.raw import mapping, sequence
 from webhook.text import quote_value
@@ -34,13 +35,13 @@ _HOST = re.compile(rf"(?:[\w.:\[\]-]|{_VARIABLE.pattern})+", re.ASCII)
 _TIMING: Mapping[str, dict[str, Any]] = {
     # A new pod becomes Ready within a second of its service. A restarting service reports 500 for two seconds, which
     # must make the pod unready. A busy Supervisor that does not respond keeps its traffic for ten seconds.
-    "readiness": {"periodSeconds": 1, "timeoutSeconds": 5, "failureThreshold": 2},
+    "readiness": {"periodSeconds": 1, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 2},
     # Five minutes: a version that is not in the image is downloaded before the gateway listens.
-    "startup": {"periodSeconds": 1, "timeoutSeconds": 5, "failureThreshold": 300},
-    "liveness": {"periodSeconds": 10, "timeoutSeconds": 5, "failureThreshold": 3},
+    "startup": {"periodSeconds": 1, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 300},
+    "liveness": {"periodSeconds": 10, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 3},
 }
 
-_EXEC_READINESS = {"periodSeconds": 3, "timeoutSeconds": 5, "failureThreshold": 3}
+_EXEC_READINESS = {"periodSeconds": 3, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 3}
 """The timing of a readiness probe that runs a command. Starting a process costs far more than an HTTP request.
 
 A pod with `restart-delay` keeps the faster timing, because its crash must be noticed well within that delay.

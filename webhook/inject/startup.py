@@ -22,7 +22,10 @@ from webhook.inject.target import Target, keeps_entrypoint
 from webhook.objects.raw import mapping, sequence
 from webhook.text import list_names, quote_value
 
-TIMING = {"periodSeconds": 1, "timeoutSeconds": 5, "failureThreshold": 2**31 - 1}
+PROBE_TIMEOUT_SECONDS = 5
+"""The timeout of every probe that is injected, or that `new` prints."""
+
+TIMING = {"periodSeconds": 1, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 2**31 - 1}
 """The threshold is the largest that Kubernetes accepts, which is 68 years at this period."""
 
 MIN_UPTIME_SECONDS = 1

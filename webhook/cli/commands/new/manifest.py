@@ -31,6 +31,7 @@ from webhook.images.habitat.description import Description
 from webhook.images.habitat.release import release_number
 from webhook.images.naming import default_repository
 from webhook.images.oci.reference import ImageReference
+from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.manifests.scalars import render_scalar
 from webhook.manifests.write import entry_lines
 from webhook.text import escape_controls
@@ -195,7 +196,7 @@ def _readiness_probe(command: str) -> Iterator[str]:
     yield "              command:"
     yield from (f"                - {render_scalar(word)}" for word in ("/bin/sh", "-c", command))
     yield "            periodSeconds: 1"
-    yield "            timeoutSeconds: 5"
+    yield f"            timeoutSeconds: {PROBE_TIMEOUT_SECONDS}"
     yield "            failureThreshold: 2"
 
 
