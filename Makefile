@@ -105,7 +105,7 @@ screenshot: venv ## take the pictures in docs/ (needs chromium and chromium-driv
 	@$(BIN)/python -m testbed.demo.screenshot
 
 install-yaml: venv ## regenerate install.yaml, the manifests of `install`, and the test renders from deploy/chart
-	@$(BIN)/python -m tools.chart.render
+	@$(BIN)/python -m testbed.installation.chart
 
 compatibility: venv ## check that everything the recorded releases offer still works (part of test and test-cluster)
 	@$(TESTS) tests/compatibility $(PYTEST)

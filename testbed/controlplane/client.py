@@ -22,8 +22,8 @@ import urllib3
 
 from testbed.controlplane import paths
 from testbed.controlplane.config import write_kubeconfig
+from testbed.controlplane.documents import Document, parse
 from testbed.controlplane.pki import Pair
-from testbed.installation.manifests import Document, parse
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping

@@ -6,7 +6,7 @@ import argparse
 from collections.abc import Sequence
 from urllib.parse import urlencode
 
-from testbed.installation.manifests import Document
+from testbed.controlplane.documents import Document
 
 _API_VERSIONS = {
     **dict.fromkeys(("configmap", "event", "namespace", "persistentvolumeclaim", "pod", "secret", "service"), "v1"),

@@ -6,10 +6,10 @@ import shlex
 from pathlib import Path
 
 from testbed.controlplane.client import Cluster
+from testbed.installation.chart import helm
 from testbed.installation.manifests import DEPLOY
 from testbed.manual.page import commands
 from testbed.processes import command_line
-from tools.chart.render import helm
 
 
 def run(cluster: Cluster, page: str, heading: str, *extra_arguments: str) -> None:

@@ -21,6 +21,7 @@ from testbed.controlplane.cache import ProgramError
 from testbed.controlplane.client import KubectlError
 from testbed.controlplane.programs import ensure_program
 from testbed.image.product import cached_image
+from testbed.installation.chart import HelmError
 from testbed.node.local import NodeError, NodeUnavailableError
 from testbed.servers.builder import fake_builder
 from testbed.services import cuts, outage, redis, upgrade, volume, web
@@ -30,7 +31,6 @@ from testbed.services.product import Product, previous_tree
 from testbed.services.registry import running_registry
 from testbed.services.results import table
 from testbed.services.scenario import Options, Run, Scenario, matches
-from tools.chart.render import HelmError
 from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 

@@ -7,11 +7,11 @@ import json
 from datetime import UTC, datetime
 from pathlib import Path
 
+from testbed.installation.chart import NAMESPACE
 from testbed.services.clients import FAILURES, http_get
 from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.workload import Pod
-from tools.chart.render import NAMESPACE
 
 GATEWAY_PORT = 9631
 

@@ -14,11 +14,11 @@ from testbed import ROOT
 from testbed.controlplane.cache import content_key, make_once
 from testbed.controlplane.client import Cluster
 from testbed.image.product import cached_image, content_tag
+from testbed.installation.chart import NAMESPACE, RELEASE, helm, run_helm
 from testbed.node.installation import DEPLOYMENTS, Installation
 from testbed.servers.builder import FakeBuilder
 from testbed.services.packages import Packages
 from testbed.services.registry import Registry
-from tools.chart.render import NAMESPACE, RELEASE, helm, run_helm
 
 PREVIOUS_COMMIT = "d957f710"
 """The commit from which the upgrade is tested."""

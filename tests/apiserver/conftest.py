@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from testbed.controlplane.admission import Installed, wait_until_called
 from testbed.controlplane.client import Cluster
 from testbed.installation.webhook_config import registration
+from testbed.processes.admission import Installed, wait_until_called
 from testbed.processes.server import WebhookServer
 
 

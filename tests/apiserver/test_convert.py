@@ -13,9 +13,9 @@ import pytest
 import yaml
 
 from testbed import ROOT
-from testbed.controlplane.admission import Installed, injected, wait_for_pods
 from testbed.controlplane.client import Cluster
 from testbed.manual.page import commands
+from testbed.processes.admission import Installed, injected, wait_for_pods
 from testbed.processes.command_line import parse_yaml_stream, run
 from tests.convert.cases import Case, all_cases
 from tests.docs.shop import shell

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from click.testing import Result
 
-from testbed.controlplane.admission import Installed, wait_for_pods
+from testbed.processes.admission import Installed, wait_for_pods
 from testbed.processes.command_line import run
 from testbed.servers.builder import FakeBuilder, fake_builder
 

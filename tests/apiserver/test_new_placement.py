@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from testbed.controlplane.admission import wait_for_pods
+from testbed.processes.admission import wait_for_pods
 from testbed.processes.command_line import parse_yaml_stream, run
 from testbed.servers.builder import fake_builder
 

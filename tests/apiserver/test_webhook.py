@@ -6,8 +6,8 @@ import json
 
 import pytest
 
-from testbed.controlplane.admission import Installed, dry_run, injected, wait_for_pods
 from testbed.controlplane.manifests import LABELS, PODS, annotated_pod
+from testbed.processes.admission import Installed, dry_run, injected, wait_for_pods
 
 
 @pytest.mark.parametrize("kind", sorted(PODS))

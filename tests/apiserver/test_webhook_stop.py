@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from testbed.controlplane.admission import injected, served_namespace
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.manifests import ANNOTATIONS, annotated_pod
 from testbed.installation.manifests import install, named
+from testbed.processes.admission import injected, served_namespace
 from testbed.processes.server import WebhookServer
 from tests.support.relay import relay
 

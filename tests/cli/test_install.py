@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
+from testbed.installation.chart import images
 from testbed.installation.manifests import install, named
 from testbed.processes.command_line import error_message, parse_yaml_stream, run
 from testbed.servers.apiserver import FakeApiServer
 from tests.policy.helpers import text_of
-from tools.chart.render import images
 from webhook import __version__
 from webhook.runtime import build
 

@@ -11,8 +11,8 @@ import yaml
 from testbed import ROOT
 from testbed.compatibility.facts import RELEASES, collect_facts, possible_event_reasons
 from testbed.controlplane.client import Cluster
+from testbed.installation.chart import CHART, helm, template
 from testbed.installation.manifests import parse
-from tools.chart.render import CHART, helm, template
 from webhook.inject import EngineSettings
 
 RECORDED = sorted(folder.name for folder in RELEASES.iterdir())

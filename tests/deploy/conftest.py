@@ -10,11 +10,11 @@ import pytest
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.cluster import ControlPlane
 from testbed.installation import audit
+from testbed.installation.chart import NAMESPACE
 from testbed.installation.manifests import DEPLOY
 from testbed.installation.rights import user_name
 from testbed.manual.page import files
 from tests.deploy.fenced import Fenced, behind_the_fence
-from tools.chart.render import NAMESPACE
 
 
 @pytest.fixture(scope="package")

@@ -6,8 +6,8 @@ import base64
 from typing import Any
 
 from testbed.controlplane.client import Cluster, WaitError
+from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE
 from tests.deploy.fenced import JSON_PATCH, add
-from tools.chart.render import CONTROLLER, NAMESPACE, SERVE
 
 CONFIGURATION = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/habitat-webhook"
 DEPLOYMENTS = (SERVE, CONTROLLER)

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from testbed.installation import chart
+from testbed.installation.chart import CHART, CONTROLLER, RENDERED, SERVE, HelmError, Render, container, pods, template
 from testbed.installation.manifests import RENDERS, Document, install, named, parse, rendered
 from tools.chart import added_values
-from tools.chart import render as chart
-from tools.chart.render import CHART, CONTROLLER, RENDERED, SERVE, HelmError, Render, container, pods, template
 from webhook.cli.commands.controller import controller
 from webhook.cli.commands.image_builder import image_builder
 from webhook.cli.commands.serve import serve

@@ -11,11 +11,11 @@ import pytest
 from cryptography import x509
 
 from testbed.controlplane.client import Cluster
+from testbed.installation.chart import CHART, NAMESPACE, RELEASE, helm
 from testbed.manual.documented import run
 from testbed.processes.controller import FAST_LEASE_FLAGS, controller
 from testbed.processes.inpod import InPod
 from tests.deploy.installed import Installed
-from tools.chart.render import CHART, NAMESPACE, RELEASE, helm
 
 HEALING_SECONDS = 10
 HELM_FLAGS = (f"--namespace={NAMESPACE}", "--create-namespace", "--server-side=false")

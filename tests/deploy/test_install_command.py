@@ -8,13 +8,13 @@ from pathlib import Path
 import pytest
 
 from testbed.controlplane.client import Cluster
+from testbed.installation.chart import NAMESPACE, template
 from testbed.installation.manifests import parse
 from testbed.manual.documented import run
 from testbed.processes.command_line import error_message, parse_yaml_stream
 from testbed.processes.command_line import run as habitat_webhook
 from tests.deploy.installed import Installed
 from tests.policy.helpers import text_of
-from tools.chart.render import NAMESPACE, template
 
 
 @pytest.mark.usefixtures("programs")

@@ -13,11 +13,11 @@ import pytest
 from testbed.controlplane.client import Cluster
 from testbed.installation import audit
 from testbed.installation import rights as controller_rights
+from testbed.installation.chart import NAMESPACE
 from testbed.installation.manifests import DEPLOY, INSTALL, Document, install
 from testbed.manual.documented import run
 from tests.deploy.installed import Installed
 from tests.deploy.test_fence_ring_objects import secret, service
-from tools.chart.render import NAMESPACE
 
 
 @pytest.fixture(scope="module")

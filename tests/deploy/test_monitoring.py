@@ -12,10 +12,10 @@ import pytest
 import yaml
 
 from testbed.controlplane.programs import ensure_program
+from testbed.installation.chart import template
 from testbed.installation.manifests import DEPLOY, parse
 from testbed.manual.page import anchors
 from tests.support.promql import Selector, selectors
-from tools.chart.render import template
 from tools.docs.dashboard import dashboard
 from tools.docs.metrics_page import RULES, roles, rules
 from webhook.annotations.context import DOCS_URL

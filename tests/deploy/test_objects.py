@@ -7,9 +7,9 @@ from collections.abc import Iterator
 import pytest
 
 from testbed.controlplane.client import Cluster
+from testbed.installation.chart import NAMESPACE, RENDERED, documents
 from testbed.installation.manifests import Document, as_text, install, named, rendered
 from tests.deploy.installed import DEPLOYMENTS
-from tools.chart.render import NAMESPACE, RENDERED, documents
 
 # No API server takes these without the definitions of cert-manager or of the Prometheus operator: they are compared
 # with a golden render and with what test_chart.py says of them, and nothing else.

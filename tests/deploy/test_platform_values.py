@@ -12,8 +12,19 @@ from typing import Any
 import pytest
 import yaml
 
+from testbed.installation.chart import (
+    CHART,
+    CONTROLLER,
+    NAMESPACE,
+    SERVE,
+    cases,
+    container,
+    helm,
+    images,
+    pods,
+    render_with,
+)
 from testbed.installation.manifests import Document, named, parse
-from tools.chart.render import CHART, CONTROLLER, NAMESPACE, SERVE, cases, container, helm, images, pods, render_with
 
 pytestmark = pytest.mark.usefixtures("programs")
 

@@ -13,8 +13,8 @@ import pytest
 
 from testbed import ROOT
 from testbed.controlplane.programs import ensure_program
+from testbed.installation.chart import helm, images, pods
 from testbed.installation.manifests import install, parse
-from tools.chart.render import helm, images, pods
 from tools.release import __main__ as program
 from tools.release import artifacts
 from tools.release.version import DECLARING_FILE, VERSION_PATTERNS, ReleaseError, check_version, sync_version, to_semver

@@ -1,4 +1,4 @@
-"""The cluster itself: its workers fail as promised, and it leaves nothing behind. These clusters run beside the first."""
+"""The cluster itself: its workers fail as promised, and it leaves nothing behind and other clusters alone."""
 
 from __future__ import annotations
 

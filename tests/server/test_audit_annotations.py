@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from testbed.controlplane.admission import served_namespace
 from testbed.installation import audit
+from testbed.processes.admission import served_namespace
 from testbed.processes.server import WebhookServer
 from testbed.rings.installation import deployment
 from tests.server.audited import Audited

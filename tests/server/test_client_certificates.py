@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from testbed.controlplane.admission import served_namespace
 from testbed.controlplane.pki import Authority, Pair
+from testbed.processes.admission import served_namespace
 from testbed.processes.server import WebhookServer
 from testbed.samples.reviews import encode_json, review
 from tests.server.audited import Audited

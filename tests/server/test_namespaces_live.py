@@ -13,11 +13,11 @@ from typing import Any
 
 import pytest
 
-from testbed.controlplane.admission import ENABLED, injected
 from testbed.controlplane.cluster import RunningControlPlane
 from testbed.installation import audit
 from testbed.installation.rights import NAMESPACE, SERVE, SERVE_ACCOUNT, InstalledRole, installed_as_shipped
 from testbed.installation.webhook_config import registration
+from testbed.processes.admission import ENABLED, injected
 from testbed.processes.inpod import InPod
 from testbed.processes.server import WebhookServer
 from testbed.rings.installation import deployment
