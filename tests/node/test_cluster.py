@@ -32,7 +32,7 @@ with running_cluster(sys.argv[1], workers=1):
 
 
 @pytest.fixture
-def name(nodes: NodeCluster) -> Iterator[str]:
+def name(nodes: NodeCluster, programs: object) -> Iterator[str]:
     """The name of another cluster. Afterwards, the first one must be untouched."""
     other = f"{nodes.name}-other"
     yield other
