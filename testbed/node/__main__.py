@@ -27,7 +27,7 @@ TESTS = ROOT / "tests" / "node"
 LOGS = ROOT / "build" / "node-logs"
 ERRORS = (NodeError, ProgramError, ImageBuildError, KubectlError, WaitError, ValueError, subprocess.CalledProcessError)
 MAX_TEST_SECONDS = 30 * 60
-"""About three times what the tests take. Each wait has its own timeout, but their sum has none."""
+"""Each wait has its own timeout, but their sum has none."""
 
 
 def main() -> int:

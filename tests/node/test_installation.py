@@ -17,7 +17,16 @@ from testbed.image import product
 from testbed.image.product import USER_ID
 from testbed.installation.manifests import install
 from testbed.manual.documented import run as run_documented
-from testbed.node.installation import DEPLOYMENTS, NAMESPACE, PAGE, Installation, installed, sigkill, uninstall
+from testbed.node.installation import (
+    DEPLOYMENTS,
+    NAMESPACE,
+    PAGE,
+    ROLLOUT_SECONDS,
+    Installation,
+    installed,
+    sigkill,
+    uninstall,
+)
 from testbed.node.load import LoadResult, running_load
 from testbed.node.matrix import RESTRICTED_CONTEXT
 from testbed.node.pods import Manifest, Pods, deployment, pod, temporary_namespace
@@ -155,7 +164,9 @@ def test_rolling_restart_loses_no_admission(installation: Installation, shop: Po
         installation.kubectl("rollout", "restart", f"deployment/{DEPLOYMENTS['admission']}")
         installation.wait_for_rollout("admission")
         installation.cluster.wait(
-            "the old pods to be gone", lambda: before.isdisjoint(installation.pods("admission")), seconds=90
+            "the old pods to be gone",
+            lambda: before.isdisjoint(installation.pods("admission")),
+            seconds=ROLLOUT_SECONDS,
         )
         running.wait_for_admissions(ADMISSIONS)
     result = running.result
@@ -180,7 +191,7 @@ def test_killed_webhook_fails_calls_only_while_it_is_down(
 
     with running_load(installation.cluster, shop.namespace, pod("probe", SECURITY)) as running:
         sigkill(installation.cluster, NAMESPACE, victim)
-        installation.cluster.wait("the killed one to be ready again", restarted, seconds=90)
+        installation.cluster.wait("the killed one to be ready again", restarted, seconds=ROLLOUT_SECONDS)
         failures = list(running.result.failed)
         running.wait_for_admissions(ADMISSIONS)
     [status] = installation.pods("admission")[victim]["status"]["containerStatuses"]
