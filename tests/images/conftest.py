@@ -12,7 +12,7 @@ import pytest
 
 from testbed.samples.harts import GLIBC, REDIS, SERVICE, Origins, supervisor
 from testbed.servers.builder import FakeBuilder, fake_builder
-from tests.images.fake_depot import FakeDepot, fake_depot
+from testbed.servers.depot import FakeDepot, fake_depot
 from webhook.images.habitat import builder_client as client
 from webhook.images.habitat import builder_download
 from webhook.images.oci import repository

@@ -16,7 +16,7 @@ from testbed.installation.rights import FENCE, FOLLOW, NAMESPACE, RIGHTS, Instal
 from testbed.processes.command_line import run
 from testbed.processes.controller import FAST_LEASE_FLAGS, ControllerProcess, controller
 from testbed.servers.builder import TOKEN, FakeBuilder, fake_builder
-from tests.images.fake_pull_registry import PASSWORD, USER, FakePullRegistry, fake_pull_registry
+from testbed.servers.pull_registry import PASSWORD, USER, FakePullRegistry, fake_pull_registry
 from webhook.controller.follow.workload import FollowRecord
 
 OLD, NEW, BROKEN = "1.3.2-20261020083000", "1.4.0-20261201101500", "1.5.0-20261231666666"

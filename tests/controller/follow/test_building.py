@@ -6,9 +6,9 @@ import pytest
 
 from testbed.processes.command_line import run
 from testbed.samples.harts import BUSYBOX, CACERTS, GLIBC, HAB, LAUNCHER, SERVICE, SUP, Origins, supervisor
+from testbed.servers.depot import fake_depot
 from testbed.servers.registry import docker_registry
 from tests.controller.follow.lab import OLD, Lab
-from tests.images.fake_depot import fake_depot
 from tests.support.imagebuilder import image_builder
 
 BEFORE = f"acme/web/{OLD.replace('-', '/')}"

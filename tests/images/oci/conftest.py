@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from testbed.servers.pull_registry import PASSWORD, USER
+from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
 from testbed.servers.registry import docker_registry as registry_process
-from tests.images.fake_pull_registry import PASSWORD, USER
-from tests.images.fake_push_registry import FakePushRegistry, fake_push_registry
 
 _PASSWORD_HASH = "$2b$04$pfAOlzJvKGVRi.iDj5HqWelfVPjd1HCgOKGu590NR3OtrwiqEXXOu"
 

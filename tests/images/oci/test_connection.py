@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from testbed.installation.tls import CertificateFiles
-from tests.images.fake_push_registry import FakePushRegistry, fake_push_registry
+from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
 from tests.images.oci.conftest import log_in
 from tests.images.random_images import random_image
 from webhook.images.oci.errors import RegistryError

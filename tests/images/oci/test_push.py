@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from testbed.installation.tls import CertificateFiles
+from testbed.servers.pull_registry import BASIC, PASSWORD
+from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
 from testbed.servers.scripted import Request, scripted
-from tests.images.fake_pull_registry import BASIC, PASSWORD
-from tests.images.fake_push_registry import FakePushRegistry, fake_push_registry
 from tests.images.oci.conftest import log_in
 from tests.images.random_images import random_image
 from webhook.images.oci import upload

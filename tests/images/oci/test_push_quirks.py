@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from testbed.servers.push_registry import FakePushRegistry
 from testbed.servers.scripted import Request
-from tests.images.fake_push_registry import FakePushRegistry
 from tests.images.random_images import random_image
 from webhook.images.oci.errors import RegistryError
 from webhook.images.oci.push import push

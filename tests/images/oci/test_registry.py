@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from testbed.servers.pull_registry import BASIC, PASSWORD, USER, FakePullRegistry, fake_pull_registry
 from testbed.servers.scripted import Request, RequestHandler, scripted
-from tests.images.fake_pull_registry import BASIC, PASSWORD, USER, FakePullRegistry, fake_pull_registry
 from webhook.images.http import HttpClient
 from webhook.images.oci.challenge import realm_is_trusted
 from webhook.images.oci.reference import ImageReference

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.images.fake_push_registry import FakePushRegistry
+from testbed.servers.push_registry import FakePushRegistry
 from tests.images.random_images import random_image
 from webhook.images.oci.push import push
 

@@ -13,8 +13,8 @@ import pytest
 from testbed.installation.tls import CertificateFiles
 from testbed.processes.command_line import run
 from testbed.samples.harts import Origins
+from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
 from testbed.servers.scripted import Request
-from tests.images.fake_push_registry import FakePushRegistry, fake_push_registry
 from tests.images.oci.conftest import log_in
 from webhook.images.http import HttpClient
 from webhook.images.oci.errors import RegistryError

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.images.fake_depot import FakeDepot
+from testbed.servers.depot import FakeDepot
 from tests.images.oci.conftest import docker_registry, home
 from webhook.images.service.settings import ImageBuilderSettings
 from webhook.images.service.worker import ImageBuildWorker

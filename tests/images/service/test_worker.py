@@ -9,8 +9,8 @@ import pytest
 
 from testbed.samples.harts import BUSYBOX, GLIBC, REDIS, SERVICE
 from testbed.servers.builder import TOKEN
-from tests.images.fake_depot import FakeDepot
-from tests.images.fake_push_registry import fake_push_registry
+from testbed.servers.depot import FakeDepot
+from testbed.servers.push_registry import fake_push_registry
 from webhook.images.cache import evict_oldest_packages
 from webhook.images.habitat.builder_client import BuilderError
 from webhook.images.habitat.errors import PackageError

@@ -10,17 +10,20 @@ import contextlib
 import json
 import math
 import re
-from collections.abc import Callable, Iterator
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from urllib.parse import parse_qs, urlsplit
 
 from testbed.installation.tls import CertificateFiles
+from testbed.servers.pull_registry import BASIC
 from testbed.servers.scripted import Request, ScriptedServer, scripted
-from tests.images.fake_pull_registry import BASIC
 from webhook.images.oci.image import digest
 
 Fault = Callable[[Request], None]
 """Handles a request instead of the registry."""
+
+_STORES = ("blobs", "manifests", "_by_digest")
 
 
 @dataclass
@@ -55,6 +58,21 @@ class FakePushRegistry:
     @property
     def host(self) -> str:
         return f"127.0.0.1:{self.server.server_port}"
+
+    def dump(self) -> dict[str, dict[str, str]]:
+        """Return the content of the registry as JSON values."""
+        return {
+            name: {key: b64encode(content).decode() for key, content in getattr(self, name).items()} for name in _STORES
+        }
+
+    def restore(self, dump: Mapping[str, Mapping[str, str]]) -> None:
+        """Replace the content of the registry by a result of `dump`. An empty mapping empties the registry."""
+        for name in _STORES:
+            setattr(self, name, {key: b64decode(content) for key, content in dump.get(name, {}).items()})
+
+    def blob(self, name: str) -> bytes:
+        """Return the blob with this digest from any repository."""
+        return next(content for key, content in self.blobs.items() if key.endswith(f"/{name}"))
 
     def requests_to(self, method: str, text: str = "") -> list[Request]:
         return [request for request in self.server.requests if request.command == method and text in request.path]
