@@ -1,6 +1,10 @@
 """Record what a release offers its users, so that tests/compatibility can check that it still works.
 
-`facts` describes a source tree as a set of sentences. For the command line and the library, it runs `probe` with that
-tree on the path, and with the commands and servers of `scenarios`. `make record-release` runs `__main__`, which stores
-the facts of a release in tests/compatibility/releases.
+Names and defaults: `facts` describes a source tree as a set of sentences. For the command line and the library, it runs
+`probe` with that tree on the path, and with the commands and servers of `scenarios`.
+
+Behavior: `documented` collects the commands, Helm values, and example files of a release. `behavior` runs them with any
+source tree, through `driver`, in each of the `situations`. `results` describes the images and manifests that come out.
+
+`make record-release` runs `__main__`, which stores both in tests/compatibility/releases.
 """

@@ -9,18 +9,24 @@ import tempfile
 from pathlib import Path
 
 from testbed import ROOT
+from testbed.compatibility.behavior import runner_for
 from testbed.compatibility.facts import RELEASES, chart_values, collect_facts
+from testbed.controlplane.client import Cluster
+from testbed.controlplane.cluster import ControlPlane
 
 
-def record(commit: str) -> Path:
-    """Record the facts and the default chart values of a commit, and return their folder."""
+def record(commit: str, cluster: Cluster) -> Path:
+    """Record the facts, the behavior, and the default chart values of a commit, and return their folder."""
     folder = RELEASES / commit
     with tempfile.TemporaryDirectory() as directory:
         archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
         subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
         tree = Path(directory)
         facts, values = collect_facts(tree), chart_values(tree)
+        with runner_for(tree, cluster) as runner:
+            behavior = runner.record()
     folder.mkdir(exist_ok=True)
+    behavior.write(folder)
     (folder / "facts.txt").write_text("".join(f"{fact}\n" for fact in sorted(facts)))
     (folder / "values.json").write_text(json.dumps(values, indent=1) + "\n")
     return folder
@@ -29,8 +35,10 @@ def record(commit: str) -> Path:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m testbed.compatibility", description=__doc__)
     parser.add_argument("commits", nargs="*", metavar="COMMIT", help="a commit or a tag; default: all recorded ones")
-    for commit in parser.parse_args().commits or sorted(folder.name for folder in RELEASES.iterdir()):
-        print(f"wrote {record(commit).relative_to(ROOT)}")
+    commits = parser.parse_args().commits or sorted(folder.name for folder in RELEASES.iterdir())
+    with ControlPlane() as cluster:
+        for commit in commits:
+            print(f"wrote {record(commit, cluster).relative_to(ROOT)}")
 
 
 if __name__ == "__main__":
