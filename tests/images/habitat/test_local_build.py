@@ -142,6 +142,16 @@ def test_folder_without_a_report_needs_exactly_one_package(workstation):
     assert "run `hab pkg build` first" in error_of(run_image(workstation.keys))
 
 
+def test_folder_without_a_report_may_have_a_damaged_older_build(workstation):
+    (workstation.results / "last_build.env").unlink()
+    (workstation.results / APP_FILE.replace("202612", "202611")).touch()
+    result = run_image("results")
+    assert APP in packages_in(result)
+    assert "20261101000000-x86_64-linux.hart cannot be read" in result.stderr
+    (workstation.results / APP_FILE.replace("202612", "202701")).touch()
+    assert "20270101000000-x86_64-linux.hart is not a Habitat package" in error_of(run_image("results"))
+
+
 def test_channel_is_stable_or_else_base_or_that_of_the_environment(workstation, depot):
     newer = "core/redis/9.0.0/20261202120000"
     depot.origins.package(newer, SERVICE, GLIBC)

@@ -19,6 +19,7 @@ from webhook.images.text_file import read_text
 from webhook.text import list_names, quote_value
 
 _REPORT = "last_build.env"
+_RELEASE = re.compile(r"-([0-9]{14})-")
 _ARTIFACT = re.compile(r"""^[ \t]*(?:export[ \t]+)?pkg_artifact=["']?([^"'\s]+)""", re.MULTILINE)
 
 
@@ -44,9 +45,10 @@ def find_build(path: Path) -> LocalBuild:
     """Return the build for a .hart file, a `results` folder, or a build report. Raises PackageError and OSError."""
     if (path / "results").is_dir() and not (path / _REPORT).is_file():
         path /= "results"
+    warning = ""
     if path.is_dir():
-        path = path / _REPORT if (path / _REPORT).is_file() else _latest_build_in(path)
-    file, warning = path, ""
+        path, warning = (path / _REPORT, "") if (path / _REPORT).is_file() else _latest_build_in(path)
+    file = path
     if path.suffix in {".env", ".ps1"}:
         file = _reported_artifact(path)
         if path.with_name("pre_build.env").exists():
@@ -71,11 +73,19 @@ def _reported_artifact(report: Path) -> Path:
     return file
 
 
-def _latest_build_in(folder: Path) -> Path:
-    """Return the latest build in a folder that has no report. All builds in it must be of the same package."""
-    builds = sorted(
-        ((Hart.open(file).ident(), file) for file in folder.glob("*.hart")), key=lambda pair: pair[0].release
-    )
+def _latest_build_in(folder: Path) -> tuple[Path, str]:
+    """Return the latest build in a folder that has no report, and a warning. All builds must be of one package."""
+    builds, damaged = [], {}
+    for file in sorted(folder.glob("*.hart")):
+        try:
+            builds.append((Hart.open(file).ident(), file))
+        except PackageError as error:
+            damaged[file] = error
+    builds.sort(key=lambda pair: pair[0].release)
+    for file, cause in damaged.items():
+        release = _RELEASE.search(file.name)
+        if not (builds and release and release[1] < builds[-1][0].release):
+            raise cause  # It may be the latest build.
     packages = sorted({str(ident.package) for ident, _ in builds})
     if not packages:
         raise PackageError(f"{folder} has neither {_REPORT} nor a .hart file; run `hab pkg build` first")
@@ -83,4 +93,5 @@ def _latest_build_in(folder: Path) -> Path:
         raise PackageError(
             f"{folder} has no {_REPORT}, and several packages: {list_names(packages)}; name one .hart file"
         )
-    return builds[-1][1]
+    names = list_names([file.name for file in damaged])
+    return builds[-1][1], f"{names} cannot be read, so a later build in {folder} is used" if damaged else ""
