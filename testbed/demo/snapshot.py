@@ -20,7 +20,7 @@ from testbed.simulation.whole import problems
 from webhook.diagnosis.rings.causes import Cause
 from webhook.playground.picture import OVERVIEW
 from webhook.rings.finding_codes import RingCode
-from webhook.rings.leader_label import LEADS
+from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.pods import RingPod, full_name
 
 POD_ERRORS = {RingCode.CRASH_LOOP.code, *(cause.code for cause in Cause)}

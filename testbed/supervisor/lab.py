@@ -130,10 +130,10 @@ def departed(member: Supervisor, incarnation: int = 0) -> MemberRumor:
     return MemberRumor(member.identity, member.address, incarnation, Health.DEPARTED)
 
 
-def elected(leader: str, receiver: Supervisor, votes: Iterable[Supervisor], *, terms_ahead: int = 0) -> ElectionRumor:
+def elected(leader: str, receiver: Supervisor, *, terms_ahead: int = 0) -> ElectionRumor:
     """Return a rumor that appoints a leader, in the receiver's term or in a later one."""
     term = receiver.elections[receiver.group].term + terms_ahead
-    return ElectionRumor(leader, receiver.group, term, tuple(s.identity for s in votes))
+    return ElectionRumor(leader, receiver.group, term)
 
 
 def agree(times: Sequence[float], *observed: float, slack: float = ROUND_SECONDS) -> None:

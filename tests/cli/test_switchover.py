@@ -14,8 +14,10 @@ from testbed.servers.apiserver import FakeApiServer
 from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.cli.commands import switchover as command
 from webhook.diagnosis.switchover import GapTimer, SwitchoverError, successor
+from webhook.rings.leadership.record import Copy, Record, to_text
+from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.pods import ring_pod
-from webhook.rings.switchover import Refusal
+from webhook.rings.service import LEADER_RECORDS
 
 LEADS = {"habitat.sh/leader": "true"}
 
@@ -92,6 +94,47 @@ def test_switchover_withdraws_an_unanswered_request(
         {SWITCHOVER: "any", SWITCHOVER_REFUSED: None},
         {SWITCHOVER: None},
     ]
+
+
+def copy_of(raw: dict[str, Any], since: float = 0) -> Copy:
+    return Copy.of(ring_pod(raw), "id", 0, since)
+
+
+@pytest.mark.parametrize(
+    ("record", "loss"),
+    [
+        (None, "All data that web-3 does not have is lost"),
+        (
+            Record(in_sync=(copy_of(LEADER),)),
+            "never been in sync. It may be empty, and its data replaces that of pod web-1",
+        ),
+        (
+            Record(in_sync=(copy_of(LEADER),), behind=(copy_of(UNREADY, 60),)),
+            "fell behind at about 1970-01-01 00:01:00 UTC",
+        ),
+        (Record(in_sync=(copy_of(LEADER), copy_of(UNREADY))), "web-3 was in sync"),
+    ],
+)
+def test_forced_switchover_needs_no_leader_and_says_what_is_lost(
+    record: Record | None, loss: str, api: FakeApiServer
+) -> None:
+    ring_service = {"metadata": {"annotations": {LEADER_RECORDS: to_text({"web.default": record} if record else {})}}}
+    api.update({"pods": [UNREADY], "pods/web-3": UNREADY, "services/habitat-ring-default": ring_service})
+    assert loss in api.run("switchover", "deployment/web", "--to=web-3", "--force", "--timeout=1").stderr
+    assert api.patches[0][1]["metadata"]["annotations"][SWITCHOVER] == "force:web-3"
+
+
+def test_forced_switchover_needs_a_running_target(api: FakeApiServer) -> None:
+    api["pods"] = [pod(1, running=False), UNREADY]
+    assert "--force needs --to POD" in error_message(api.run("switchover", "deployment/web", "--force"))
+    result = api.run("switchover", "deployment/web", "--force", "--to=web-1")
+    assert (result.exit_code, "Running members: web-3." in result.stderr, api.patches) == (1, True, [])
+
+
+def test_forced_switchover_is_complete_when_its_own_pod_serves() -> None:
+    requested = replace(ring_pod(FOLLOWER), switchover="force:web-2")
+    assert successor(requested, [ring_pod(LEADER), ring_pod(FOLLOWER)]) is None
+    assert successor(requested, [ring_pod(pod(2, LEADS))]).name == "web-2"
 
 
 def test_successor_ignores_the_refusal_of_an_earlier_request() -> None:

@@ -52,6 +52,8 @@ class ControllerContext:
     identity: str
     metrics: MetricsRegistry
     log: Log
+    lease_is_vacant: Callable[[], bool] = lambda: False
+    """Returns whether no process seems to be the leader. See `LeaseElection.vacant`."""
 
     def recorder(self, controller: str) -> Recorder:
         """Return a new Event recorder that reports as the given controller."""
@@ -95,6 +97,9 @@ class Manager:
     def leading(self) -> bool:
         """Return whether this process is certainly the only leader. Check this before each write."""
         return self._election.leading
+
+    def lease_is_vacant(self) -> bool:
+        return self._election.vacant
 
     def run(self, runnables: Sequence[Runnable], stop: threading.Event) -> None:
         """Run the runnables until `stop` is set, then release the Lease. The election starts when all are synced."""

@@ -43,7 +43,9 @@ def run(settings: ControllerSettings) -> None:
     metrics = ControllerMetrics()
     client.on_call = metrics.called
     manager = Manager(client, settings, identity=identity, set_leader_metric=metrics.leader.set, log=log)
-    context = ControllerContext(client, settings, manager.namespace, manager.leading, identity, metrics.exposition, log)
+    context = ControllerContext(
+        client, settings, manager.namespace, manager.leading, identity, metrics.exposition, log, manager.lease_is_vacant
+    )
     rings = RingController(context, metrics)
     runnables: list[Runnable] = [rings]
     if settings.certificates == "managed":

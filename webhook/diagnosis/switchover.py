@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
 from webhook.annotations.context import DOCS_URL
 from webhook.annotations.keys import PREFIX, SWITCHOVER
-from webhook.rings.leader_label import LEADS, can_lead
+from webhook.rings.leadership.leader_label import LEADS, can_lead
+from webhook.rings.leadership.record import Copy, Record
+from webhook.rings.leadership.switchover import ANY, Refusal, forced
 from webhook.rings.pods import RingPod
-from webhook.rings.switchover import ANY, Refusal
 from webhook.runtime.findings import join_names
 from webhook.text import quote_value
 
@@ -28,8 +30,7 @@ def current_leader(workload: Sequence[RingPod], pods: Collection[RingPod]) -> Ri
 
     `pods` has all injected pods of the namespace, because the leader may belong to another workload.
     """
-    if not any(pod.has_leader_topology for pod in workload):
-        raise SwitchoverError(f"Its pods elect no leader, because they do not have {PREFIX}topology: leader.")
+    _check_topology(workload)
     for pod in pods:
         if pod.leader_label == LEADS and any(in_same_group(member, pod) for member in workload):
             return pod
@@ -37,6 +38,11 @@ def current_leader(workload: Sequence[RingPod], pods: Collection[RingPod]) -> Ri
         f"No pod of its group in this namespace has the label {PREFIX}leader. `habitat-webhook status` says why. "
         f"See {DOCS_URL}/leaders.md#when-no-pod-has-the-label"
     )
+
+
+def _check_topology(workload: Sequence[RingPod]) -> None:
+    if not any(pod.has_leader_topology for pod in workload):
+        raise SwitchoverError(f"Its pods elect no leader, because they do not have {PREFIX}topology: leader.")
 
 
 def check_request(leader: RingPod, target: str, pods: Collection[RingPod]) -> None:
@@ -70,6 +76,42 @@ def check_request(leader: RingPod, target: str, pods: Collection[RingPod]) -> No
         raise SwitchoverError(Refusal.TARGET_NOT_READY.explanation + choices)
 
 
+def forced_target(name: str, workload: Sequence[RingPod], pods: Collection[RingPod]) -> RingPod:
+    """Return the pod that is to lead by force, or raise SwitchoverError. The group need not have a leader."""
+    _check_topology(workload)
+    running = {pod.name: pod for pod in pods if can_lead(pod) and any(in_same_group(pod, own) for own in workload)}
+    target = running.get(name)
+    if target is None or target.node_lost:
+        choices = sorted(pod.name for pod in running.values() if not pod.node_lost)
+        listed = f" Running members: {join_names(choices)}." if choices else ""
+        raise SwitchoverError(f"{quote_value(name)} is not a running member of its group.{listed}")
+    if not target.controller_picks_leader:
+        raise SwitchoverError(Refusal.APPOINTMENT_OFF.explanation)
+    if serves_as_leader(target):
+        raise SwitchoverError(f"{name} already leads.")
+    return target
+
+
+def describe_loss(target: RingPod, record: Record | None) -> str:
+    """Return what is lost if a pod leads by force. The record is None if it cannot be read."""
+    if record is None:
+        return f"All data that {target.name} does not have is lost, because the other members copy their leader."
+    claim = target.data_volume.claim if target.data_volume else ""
+
+    def is_own(copy: Copy) -> bool:
+        is_same_pod = copy.uid == target.uid and (copy.on_volume or copy.started_at == target.running_since)
+        return is_same_pod or bool(claim and copy.claim == claim)
+
+    if not record.in_sync or any(map(is_own, record.in_sync)):
+        return f"{target.name} was in sync. Writes that unreachable members have accepted since then are lost."
+    places = join_names([copy.describe() for copy in record.in_sync])
+    fell_behind = next((copy.since for copy in record.behind if is_own(copy)), 0)
+    if not fell_behind:
+        return f"{target.name} has never been in sync. It may be empty, and its data replaces that of {places}."
+    time = datetime.fromtimestamp(fell_behind, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
+    return f"{target.name} fell behind at about {time}. The later writes are lost, which are in {places}."
+
+
 def withdraw_command(leader: RingPod) -> str:
     """Return the command that removes a request."""
     return f"kubectl -n {leader.namespace} annotate pod {leader.name} {SWITCHOVER}-"
@@ -83,7 +125,7 @@ def serves_as_leader(pod: RingPod) -> bool:
 def successor(requested: RingPod, pods: Collection[RingPod]) -> RingPod | None:
     """Return the new leader once the switchover is complete. Raise SwitchoverError if the controller has refused it.
 
-    `requested` is the old leader's pod as the API server returned it when the request was written.
+    `requested` is the pod with the request, as the API server returned it when the request was written.
     """
     former = next((pod for pod in pods if pod.uid == requested.uid and not pod.terminating_or_finished), None)
     if former and (former.resource_version < requested.resource_version or former.switchover is not None):
@@ -92,7 +134,8 @@ def successor(requested: RingPod, pods: Collection[RingPod]) -> RingPod | None:
         refusal = Refusal.of(code)
         explanation = refusal.explanation if refusal else f"See {DOCS_URL}/leaders.md#switch-over"
         raise SwitchoverError(f"The controller refused the request ({code}). {explanation}")
-    members = (pod for pod in pods if in_same_group(pod, requested) and pod.uid != requested.uid)
+    is_forced = requested.switchover == forced(requested.name)
+    members = (pod for pod in pods if in_same_group(pod, requested) and (pod.uid == requested.uid) == is_forced)
     return next(filter(serves_as_leader, members), None)
 
 

@@ -18,7 +18,7 @@ from webhook.diagnosis.rings.report import KeyStatus, PodState, PodStatus, Prese
 from webhook.diagnosis.rings.startup import UnreadyContainer
 from webhook.playground.events import ControllerEvent, newest_first
 from webhook.playground.members import member_json, next_command, short_labels, state_of
-from webhook.rings.leader_label import LEADS
+from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.pods import RingPod, full_name, short_name
 from webhook.runtime.findings import Finding, Severity, pluralize
 

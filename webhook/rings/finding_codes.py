@@ -79,6 +79,18 @@ class RingCode(FindingKind, Enum):
         "The members of a leader group have not agreed on a leader.",
         BY_CONTROLLER + " Without a controller, an election needs at least two members; three are recommended.",
     )
+    WAITING_FOR_DATA = (
+        "WaitingForData",
+        Severity.ERROR,
+        "No member that has the data of a leader group is reachable. Another leader would erase that data.",
+        "The group continues by itself when one of these copies is back: start its node, or scale up to its volume.",
+    )
+    WAITING_FOR_MAJORITY = (
+        "WaitingForMajority",
+        Severity.ERROR,
+        "Half or more of the members of a leader group are unreachable. They may still run, and have a leader.",
+        "The group continues by itself when those members are back, or when their pods are gone.",
+    )
     CRASH_LOOP = (
         "ServiceCrashLoop",
         Severity.ERROR,

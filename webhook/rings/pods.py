@@ -28,6 +28,7 @@ from webhook.inject.membership import (
     UNHEALTHY_AFTER_LABEL,
 )
 from webhook.objects.raw import containers_of, controller_of, mapping, sequence
+from webhook.rings.data_volume import DataVolume, data_volume
 from webhook.rings.gossip.message import GOSSIP_PORT
 from webhook.rings.service import HTTP_PORT, RING_LABEL
 
@@ -143,6 +144,8 @@ class RingPod:
     ready: bool
     ready_since: float | None = None
     unready_since: float | None = None
+    node_lost: bool = False
+    """Whether Kubernetes has marked it as not Ready because its kubelet no longer reports. It may still run."""
     terminating_or_finished: bool
     finished: bool = False
 
@@ -163,6 +166,8 @@ class RingPod:
     service_group: str
     has_leader_topology: bool
     controller_picks_leader: bool = True
+    stateless: bool = False
+    data_volume: DataVolume | None = None
     unhealthy_after: float | None = None
     """The seconds after which an unhealthy leader is replaced, or None if it never is."""
     leader_label: str = ""
@@ -172,7 +177,7 @@ class RingPod:
     owns_deletion_cost: bool = False
     """Whether the controller wrote the deletion cost, and not a user."""
     switchover: str | None = None
-    """The target of a requested switchover (see switchover.py), or None without a request."""
+    """The target of a requested switchover (see leadership/switchover.py), or None without a request."""
     switchover_refused: str = ""
     """The code with which the last request was refused."""
 
@@ -223,7 +228,9 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     namespace = sys.intern(str(metadata.get("namespace") or ""))
     label = labels.get(RING_LABEL) or labels.get(JOINS_LABEL) or ""
     peers = _bounded_annotation(annotations.get(PEERS))
-    condition: Mapping[str, Any] = next((c for c in sequence(status, "conditions") if c.get("type") == "Ready"), {})
+    conditions = {str(condition.get("type")): condition for condition in sequence(status, "conditions")}
+    condition, containers_ready = mapping(conditions, "Ready"), mapping(conditions, "ContainersReady").get("status")
+    has_leader_topology = labels.get(PREFIX + "topology") == "leader"
     ready, transition = condition.get("status") == "True", _parse_time(condition.get("lastTransitionTime"))
     key = mapping(mapping(_find_by_name(sequence(target, "env"), RING_KEY[0]), "valueFrom"), "secretKeyRef")
     return RingPod(
@@ -235,7 +242,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         has_peers_file=PEERS_VOLUME in volumes,
         injected=injection is not None,
         service_group=sys.intern(f"{labels.get(SELECTOR, '')}.{labels.get(PREFIX + 'group', '')}"),
-        has_leader_topology=labels.get(PREFIX + "topology") == "leader",
+        has_leader_topology=has_leader_topology,
         address=_address(status, _port("gossip_port", injection, target)),
         created=_parse_time(metadata.get("creationTimestamp")) or 0.0,
         terminating_or_finished=metadata.get("deletionTimestamp") is not None
@@ -244,6 +251,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         running_since=running,
         has_started=started,
         ready=ready,
+        # The node controller changes only Ready (MarkPodsNotReady in Kubernetes' pkg/controller/util/node).
+        node_lost=condition.get("status") == "False" and containers_ready == "True" and not spec.get("readinessGates"),
         node=sys.intern(_bounded_name(spec.get("nodeName"))),
         # Blank lines are kept, because a write tests for the exact old value and must repair them.
         peers=None if peers is None else tuple(peers.split("\n")) if peers else (),
@@ -276,6 +285,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         switchover=_bounded_annotation(annotations.get(SWITCHOVER)),
         switchover_refused=_bounded_name(annotations.get(SWITCHOVER_REFUSED)),
         controller_picks_leader=labels.get(APPOINTMENT_LABEL) != "none",
+        stateless=annotations.get(PREFIX + "stateless") == "true",
+        data_volume=data_volume(spec, target, labels.get(SELECTOR, "")) if has_leader_topology else None,
         unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
         resource_version=int(metadata.get("resourceVersion") or 0),
     )

@@ -33,7 +33,10 @@ KEY_REVISION = PREFIX + "ring-key-revision"
 cannot read the key's Secret, that the ring has a key (keys.py)."""
 
 LEADER_CLAIMS = PREFIX + "leader-claims"
-"""This annotation names the pods that may have the label habitat.sh/leader (leader_label.py)."""
+"""This annotation names the pods that may have the label habitat.sh/leader (leadership/leader_label.py)."""
+
+LEADER_RECORDS = PREFIX + "leader-records"
+"""This annotation says which members of each leader group have its data (leadership/record.py)."""
 
 RING_STATE = PREFIX + "ring-state"
 """This annotation has what the ring's Supervisors report (healing/health.py)."""
@@ -68,6 +71,14 @@ _MAX_ENTRIES = 10
 _MAX_REVISION_LENGTH = 100
 STATE_LENGTH = 1000
 SERVICE_STATE_LENGTH = 4000
+LEADER_RECORDS_LENGTH = 128_000
+"""This is half of what Kubernetes allows for all annotations, and enough for 100 groups of three in one ring."""
+_MAX_ANNOTATION_LENGTHS = {
+    KEY_REVISION: _MAX_REVISION_LENGTH,
+    RING_STATE: STATE_LENGTH,
+    SERVICE_STATE: SERVICE_STATE_LENGTH,
+    LEADER_RECORDS: LEADER_RECORDS_LENGTH,
+}
 
 
 def managed_labels(ring_label: str) -> dict[str, str]:
@@ -114,7 +125,7 @@ def projection(raw: Mapping[str, Any]) -> dict[str, Any] | None:
     spec = raw.get("spec") or {}
     metadata = {name: raw["metadata"][name] for name in _METADATA_FIELDS if name in raw["metadata"]}
     metadata["labels"] = {name: value for name, value in _labels(raw).items() if name in (MANAGED_BY[0], RING_LABEL)}
-    max_lengths = {KEY_REVISION: _MAX_REVISION_LENGTH, RING_STATE: STATE_LENGTH, SERVICE_STATE: SERVICE_STATE_LENGTH}
+    max_lengths = _MAX_ANNOTATION_LENGTHS
     metadata["annotations"] = {k: v[: max_lengths[k]] for k, v in _annotations(raw).items() if k in max_lengths and v}
     return {"metadata": metadata, "spec": {name: _truncated(spec[name]) for name in _SPEC_FIELDS if name in spec}}
 

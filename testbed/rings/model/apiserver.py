@@ -212,6 +212,8 @@ class ApiServer:
     services: dict[Ring, tuple[int, dict[str, str]]] = field(default_factory=dict)
     """The version and the annotations of each ring's Service."""
     events: list[Event] = field(default_factory=list)
+    claims_created: dict[str, float] = field(default_factory=dict)
+    """When each PersistentVolumeClaim was created."""
     leader_history: list[str] = field(default_factory=list)
     """The uids of the pods that have received the leader label, in order."""
     duplicate_leaders: list[str] = field(default_factory=list)
@@ -221,6 +223,8 @@ class ApiServer:
     def create(self, pod: StoredPod) -> None:
         assert pod.key not in self.pods
         self.pods[pod.key] = pod
+        if pod.volume is Volume.CLAIM:
+            self.claims_created.setdefault(pod.claim, self.clock.now)
         self._changed(pod)
 
     def update(self, pod: StoredPod, **changes: Any) -> None:
@@ -318,6 +322,13 @@ class ApiClient:
 
     def list(self, path: str, *, labels: str) -> Iterator[tuple[list[dict[str, Any]], str]]:
         return self._connect().list(path, labels=labels)
+
+    def get(self, path: str) -> dict[str, Any]:
+        """Return a PersistentVolumeClaim."""
+        created = self._connect().claims_created.get(path.rpartition("/")[2])
+        if created is None:
+            raise ApiError(404, "NotFound", path)
+        return {"metadata": {"creationTimestamp": timestamp(created)}}
 
     def patch(self, key: str, operations: Sequence[Mapping[str, Any]], manager: str) -> bool:
         return self._connect().patch(key, operations, manager)

@@ -12,6 +12,7 @@ from webhook.rings.gossip.reported import (
     MembershipEntry,
     ReportedState,
     SupervisorIdentity,
+    parse_census_leader,
     parse_identity,
     parse_reported_state,
 )
@@ -39,7 +40,7 @@ def reported(
     health = dict.fromkeys(living, Health.ALIVE) | dict(dead or {})
     members = {f"id{n}": MembershipEntry(pod(n).address, incarnation, state) for n, state in health.items()}
     election = Election(GROUP, term, f"id{leader or candidate}", finished=leader is not None)
-    return ReportedState(members, {GROUP: election})
+    return ReportedState(members, {GROUP: election}, {GROUP: frozenset(members)})
 
 
 def supervisor(number: int, state: ReportedState | None = None, **fields: object) -> LiveSupervisor:
@@ -61,8 +62,15 @@ class ScriptedClient:
     def fetch_state(self, target: RingPod) -> ReportedState | ProbeError:
         return ProbeError.UNREACHABLE if target.uid in self.blocked else self.reports
 
-    def send(self, _: RingPod, rumor: Rumor) -> None:
-        self.sent.append(rumor)
+    def fetch_census_leader(self, target: RingPod, group: str) -> str | ProbeError:
+        state = self.fetch_state(target)
+        return state if isinstance(state, ProbeError) else state.elections[group].leader or ""
+
+    def can_send(self, _: RingPod) -> bool:
+        return True
+
+    def send(self, _: RingPod, *rumors: Rumor) -> None:
+        self.sent.append(rumors[-1])
 
 
 class ModelClient:
@@ -91,6 +99,17 @@ class ModelClient:
         process = self.connect(target)
         return process if isinstance(process, ProbeError) else parse_reported_state(process.butterfly())
 
-    def send(self, target: RingPod, rumor: Rumor) -> ProbeError | None:
+    def fetch_census_leader(self, target: RingPod, group: str) -> str | ProbeError:
         process = self.connect(target)
-        return process if isinstance(process, ProbeError) else process.receive(frame(rumor, self.key_of(target)))
+        return process if isinstance(process, ProbeError) else parse_census_leader(process.census(), group)
+
+    def can_send(self, _: RingPod) -> bool:
+        return True
+
+    def send(self, target: RingPod, *rumors: Rumor) -> ProbeError | None:
+        process = self.connect(target)
+        if isinstance(process, ProbeError):
+            return process
+        for rumor in rumors:
+            process.receive(frame(rumor, self.key_of(target)))
+        return None

@@ -23,6 +23,7 @@ TICK_SECONDS = 0.5
 """The interval of the Kubernetes controllers, and of the attempts to renew or acquire the Lease."""
 RENEW_DEADLINE_SECONDS = 10.0
 LEASE_SECONDS = 15.0
+VACANT_SECONDS = 4.0
 CONTROLLER_START_SECONDS = 3.0
 NODE_GRACE_SECONDS = 50.0
 """The silence after which the node controller marks the pods of a node as not Ready."""
@@ -139,6 +140,7 @@ class Cluster:
     def _update_lease(self, controller: Controller) -> None:
         """Stall or restart the controller's watch, and let it renew, acquire, or lose the Lease."""
         age = self.clock.now - self._renewed_at
+        controller.lease_is_vacant = age > VACANT_SECONDS or not controller.link.reaches_api()
         if not controller.link.reaches_api():
             if controller.connected:
                 controller.disconnect()

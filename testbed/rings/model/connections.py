@@ -1,4 +1,4 @@
-"""Simulate a controller's connections to pods: those that time out, and the idle one to each leader."""
+"""Simulate a controller's connections to pods: those that time out, and the idle ones to members."""
 
 from __future__ import annotations
 
@@ -99,13 +99,13 @@ class Link:
 
 
 class IdleConnections:
-    """A controller's idle connections to the leaders of a ring, by pod uid.
+    """A controller's idle connections to the members of a ring, by pod uid.
 
     A connection closes at once when its process ends and the news can arrive. Otherwise it closes after `keepalive`
-    seconds of silence, or never if that is None. `on_closed` is called in both cases.
+    seconds of silence. `on_closed` is called in both cases.
     """
 
-    def __init__(self, link: Link, keepalive: float | None, on_closed: Callable[[], None]) -> None:
+    def __init__(self, link: Link, keepalive: float, on_closed: Callable[[], None]) -> None:
         self._link, self._keepalive, self._on_closed = link, keepalive, on_closed
         self._open: dict[str, Supervisor] = {}
         self._closed: set[str] = set()
@@ -120,10 +120,10 @@ class IdleConnections:
                 self._open[uid] = process
                 process.on_ended.append(partial(self._on_ended, uid, process))
 
-    def pop_changes(self) -> tuple[set[str], set[str]]:
-        """Return the pods that have a connection, and those that have lost it since the last call."""
+    def pop_closed(self) -> set[str]:
+        """Return the pods that have lost their connection since the last call."""
         closed, self._closed = self._closed, set()
-        return set(self._open), closed
+        return closed
 
     def _on_ended(self, uid: str, process: Supervisor) -> None:
         if self._link.reaches(process.address):
@@ -131,8 +131,10 @@ class IdleConnections:
 
     def _start_keepalive(self) -> None:
         for uid, process in self._open.items():
-            if self._keepalive is not None and self._is_silent(process):
-                self._link.nodes.clock.after(self._keepalive, self._on_keepalive_timeout, uid, process)
+            if self._is_silent(process):
+                self._link.nodes.clock.after(
+                    self._keepalive + self._link.nodes.random.random(), self._on_keepalive_timeout, uid, process
+                )
 
     def _is_silent(self, process: Supervisor) -> bool:
         return not process.running or not self._link.reaches(process.address)

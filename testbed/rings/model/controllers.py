@@ -10,17 +10,18 @@ from testbed.rings.model.apiserver import SHARED, ApiClient, WatchEvent, epoch
 from testbed.rings.model.client import ModelClient
 from testbed.rings.model.connections import IdleConnections, Link
 from testbed.rings.model.labels import LabelWriter
-from testbed.supervisor.lab import leader
-from testbed.supervisor.running.gossip import ALIVE
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.loop import LEADER_SWEEP_SECONDS
-from webhook.controller.rings.staleness import match_api_server
-from webhook.rings.gossip.message import ElectionRumor, Rumor
+from webhook.controller.rings.staleness import claim_created, healing_fields, match_api_server
+from webhook.rings.gossip.message import Rumor
 from webhook.rings.healing.healer import Healer
+from webhook.rings.healing.observer import SILENCE_SECONDS
+from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.observation.registry import ProbeError
 from webhook.rings.peers import plan_peers
 from webhook.rings.pods import RingPod, full_name, ring_pod
+from webhook.rings.service import LEADER_RECORDS
 
 MAX_LAG_SECONDS = 0.5
 """The maximum delay of a watch event. Each has its own delay, so the events of two pods can arrive out of order."""
@@ -39,8 +40,6 @@ CATCH_UP_SECONDS = 3.0
 """How long a controller works with a list from a stale replica."""
 LOSS_RATE = 0.1
 """The fraction of probes and messages that do not arrive."""
-KEEPALIVE_SECONDS: float | None = None
-"""The silence after which the idle connection to a leader is closed, or None if it stays open."""
 
 
 @lru_cache(maxsize=1024)
@@ -50,37 +49,22 @@ def _project(event: WatchEvent) -> RingPod | None:
 
 
 class LinkClient(ModelClient):
-    """A client whose probes and messages take a controller's link, where they may time out.
-
-    `minority_elections` has a message for each time that a member was sent a leader although it saw no majority of its
-    group, and no majority followed that leader.
-    """
+    """A client whose probes and messages take a controller's link, where they may time out."""
 
     def __init__(self, link: Link, log: Callable[..., None]) -> None:
         super().__init__(link.nodes.supervisor_at, lambda pod: link.nodes.key_of(pod.ring))
-        self.link, self.nodes, self.minority_elections = link, link.nodes, list[str]()
+        self.link = link
         self._log, self._sending = log, False
 
     def connect(self, target: RingPod) -> Supervisor | ProbeError:
         arrives = self.link.connect(target.address, is_message=self._sending)
         return super().connect(target) if arrives else ProbeError.UNREACHABLE
 
-    def send(self, target: RingPod, rumor: Rumor) -> ProbeError | None:
+    def send(self, target: RingPod, *rumors: Rumor) -> ProbeError | None:
         self._sending = True
-        error = super().send(target, rumor)
+        error = super().send(target, *rumors)
         self._sending = False
-        self._log("debug", "not sent" if error else "sent", to=target.name, rumor=rumor)
-        if error is None and isinstance(rumor, ElectionRumor):
-            running = {
-                p.address for p in self.nodes.pods if p.ring == target.ring and p.stored.running_since is not None
-            }
-            reported_members, _ = self.supervisor_at(target.address).shown
-            alive = {entry.address for entry in reported_members.values() if entry.health == ALIVE} | {target.address}
-            followers = [p for p in self.nodes.pods if p.running and leader(p.running) == rumor.leader]
-            if 2 * len(running & alive) <= len(running) and 2 * len(followers) <= len(running):
-                self.minority_elections.append(
-                    f"{target.uid} sees {len(running & alive)} of {len(running)}: it was sent a leader"
-                )
+        self._log("debug", "not sent" if error else "sent", to=target.name, rumor=rumors[-1])
         return error
 
 
@@ -101,13 +85,17 @@ class Controller:
         self.api = ApiClient(server, link.reaches_api)
         self._labels = LabelWriter(clock, self.api, random, reliable=reliable)
         self._sweep_seconds = LEADER_SWEEP_SECONDS if reliable else SWEEP_SECONDS
-        self._is_current = partial(match_api_server, self.api, log, SHARED)
+        self._cluster = Cluster(
+            partial(match_api_server, self.api, log, SHARED), partial(claim_created, self.api, log), log
+        )
         self._connections: dict[Ring, IdleConnections] = {}
         self._healers: dict[Ring, Healer] = {}
         self._due: dict[Ring, float] = {}
         self._healing: set[Ring] = set()
         self.cache: dict[str, WatchEvent] = {}
-        self.leading = False
+        self._records: dict[Ring, str] = {}
+        self._quiet: set[Ring] = set()
+        self.leading = self.lease_is_vacant = False
         self.writes = 0
         self._connection = 0  # Events from an earlier connection are dropped.
         self.connected = False
@@ -117,9 +105,10 @@ class Controller:
 
     # -- the informer -------------------------------------------------------------------------------------------------
     def start_leading(self) -> None:
-        """Start leading, without any state from an earlier term."""
+        """Start leading, without the decisions of an earlier term."""
         self.leading = True
-        self._healers = {}
+        for healer in self._healers.values():
+            healer.forget_leaders()
         for ring in self._rings():
             self._enqueue(ring)
 
@@ -172,14 +161,20 @@ class Controller:
         if connection != self._connection or (cached is not None and cached.version > event.version):
             return
         self.cache[event.key] = event
-        for pod in (_project(cached) if cached else None, _project(event)):
-            if pod is not None:
-                self._enqueue(pod.ring)
+        old, new = _project(cached) if cached else None, _project(event)
+        for pod in filter(None, (old, new)):
+            self._plan_soon(pod.ring)
+            if old is None or new is None or old.ring != new.ring or healing_fields(old) != healing_fields(new):
+                self._heal_now(pod.ring)
 
     # -- the reconciler -----------------------------------------------------------------------------------------------
 
     def _enqueue(self, ring: Ring) -> None:
         self._plan_soon(ring)
+        self._heal_now(ring)
+
+    def _heal_now(self, ring: Ring) -> None:
+        self._quiet.discard(ring)
         self._heal_soon(ring, HEAL_SECONDS)
 
     def _plan_soon(self, ring: Ring, seconds: float = 0.0) -> None:
@@ -229,32 +224,38 @@ class Controller:
 
     def _round(self, ring: Ring) -> None:
         """Run one round. The clock advances while a probe waits for its timeout."""
-        requeue_after = self._heal(ring) if self.leading else self._stand_by(ring)
+        # A standby outside the nodes stands for a controller that does not run.
+        stands_by = self.link.node is not None and (ring not in self._quiet or self.lease_is_vacant)
+        self._quiet.add(ring)
+        requeue_after = self._heal(ring) if self.leading or stands_by else None
+        if requeue_after is not None:
+            self._quiet.discard(ring)
         self._healing.discard(ring)
         if self._due.get(ring, math.inf) <= self.clock.now:  # The ring was queued during the round.
             self.clock.after(0, self._start_round, ring, self._due[ring])
         elif self._pods_of(ring):
             self._heal_soon(ring, self._sweep_seconds if requeue_after is None else max(requeue_after, HEAL_SECONDS))
 
-    def _stand_by(self, ring: Ring) -> float | None:
-        """Run the round of a controller that does not have the Lease, which leaves Supervisors alone."""
-        return None
-
     def _heal(self, ring: Ring) -> float | None:
         if self.client is None:
             return None
         if ring not in self._healers:
-            self._healers[ring] = Healer(self.client, self.link.in_parallel, self._may_send, self._is_current)
+            self._healers[ring] = Healer(self.client, self.link.in_parallel, self._may_send, self._cluster)
         if ring not in self._connections:
-            on_closed = partial(self._heal_soon, ring, HEAL_SECONDS)
-            self._connections[ring] = IdleConnections(self.link, KEEPALIVE_SECONDS, on_closed)
-        pods, connections = self._pods_of(ring), self._connections[ring]
-        connected, disconnected = connections.pop_changes()
-        result = self._healers[ring].heal(pods, self.now(), connected=connected, disconnected=disconnected)
-        if self._may_send():
+            self._connections[ring] = IdleConnections(self.link, SILENCE_SECONDS, partial(self._heal_now, ring))
+        if self.connected:
+            self._records[ring] = self.server.services.get(ring, (0, {}))[1].get(LEADER_RECORDS, "")
+        connections, standby = self._connections[ring], not self._may_send()
+        result = self._healers[ring].heal(
+            self._pods_of(ring),
+            self.now(),
+            records=self._records.get(ring, ""),
+            disconnected=connections.pop_closed(),
+            standby=standby,
+        )
+        if not standby and self._may_send():
             self._labels.reconcile(ring, self._pods(), result.leadership)
-        running = (pod for pod in pods if pod.running_since is not None)
-        connections.update({p.uid: p.address for p in running if (p.leader_label if p.live else p.uid in connected)})
+        connections.update({pod.uid: pod.address for pod in result.watched})
         return result.requeue_after
 
     def _may_send(self) -> bool:

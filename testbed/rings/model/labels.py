@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from itertools import count
 from random import Random
@@ -11,8 +12,8 @@ from testbed.rings.model.apiserver import ApiClient
 from testbed.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
 from webhook.kube.errors import ApiError
-from webhook.rings.follower_label import switchover_responses
-from webhook.rings.leader_label import (
+from webhook.rings.leadership.follower_label import switchover_responses
+from webhook.rings.leadership.leader_label import (
     ReadClaims,
     Step,
     WriteClaim,
@@ -23,9 +24,11 @@ from webhook.rings.leader_label import (
     unlabeled_leader,
     waits_for_older_pods,
 )
-from webhook.rings.leadership.current import Leadership
+from webhook.rings.leadership.record import Record, updated_text
+from webhook.rings.leadership.rules import Notice
+from webhook.rings.leadership.state import Leadership
 from webhook.rings.pods import LEADER_MANAGER, RingPod, full_name, leader_groups
-from webhook.rings.service import LEADER_CLAIMS
+from webhook.rings.service import LEADER_CLAIMS, LEADER_RECORDS
 
 MAX_WRITE_SECONDS = 0.3
 MAX_RELIABLE_WRITE_SECONDS = 0.03
@@ -38,7 +41,7 @@ ServiceState = tuple[int, dict[str, str]]
 
 
 class LabelWriter:
-    """Writes the leader labels for one controller.
+    """Writes the records and the leader labels for one controller.
 
     It finishes a sequence of writes even if the controller has lost its Lease meanwhile, as a stalled process would.
     """
@@ -47,12 +50,28 @@ class LabelWriter:
         self.clock, self.api, self.random, self.reliable = clock, api, random, reliable
         self._busy: set[Ring] = set()
         self._numbers = count()
+        self._stored: dict[Ring, Mapping[str, Record | None]] = {}
+        self._notices: list[Notice] = []
 
     def reconcile(self, ring: Ring, all_pods: Iterable[RingPod], leadership_by_group: Mapping[str, Leadership]) -> None:
         """Start the writes for a ring, unless earlier ones are in progress. `all_pods` covers all rings."""
+        self._notices += (notice for leadership in leadership_by_group.values() for notice in leadership.notices)
+        with contextlib.suppress(ApiError):
+            self._store(ring, {group: leadership.record for group, leadership in leadership_by_group.items()})
         if ring not in self._busy:
             self._busy.add(ring)
             self._advance(ring, self._steps(ring, list(all_pods), leadership_by_group), None, (0, {}))
+
+    def _store(self, ring: Ring, records: Mapping[str, Record | None]) -> None:
+        """Write the Warnings, and the records if they have changed."""
+        while self._notices:
+            self.api.create_event("Warning", self._notices[0].reason, self._notices[0].note)
+            del self._notices[0]
+        if records and records != self._stored.get(ring):
+            version, annotations = self.api.read_service(ring)
+            text = updated_text(annotations.get(LEADER_RECORDS, ""), records)
+            self.api.write_service(ring, version, annotations | {LEADER_RECORDS: text})
+            self._stored[ring] = records
 
     def _steps(
         self, ring: Ring, all_pods: Sequence[RingPod], leadership_by_group: Mapping[str, Leadership]
@@ -63,7 +82,7 @@ class LabelWriter:
             leadership = leadership_by_group.get(group, Leadership())
             # This must be a generator, because the iterator of a list has no send().
             yield from (change for change in labels_to_remove(pods, leadership))
-            for response in switchover_responses(pods, leadership, ""):
+            for response in switchover_responses(pods, leadership):
                 self.api.patch(full_name(response.pod), response.operations(), response.manager)
             leader = unlabeled_leader(pods, leadership)
             electing_separately = [pod for pod in all_pods if leader and pod.elects_separately_from(leader)]

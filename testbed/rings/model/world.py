@@ -202,7 +202,6 @@ class World:
         return [
             *(f"{uid} exited with {code}" for uid, code in self.nodes.exits),
             *self.server.duplicate_leaders,
-            *(problem for c in self.controllers if c.client for problem in c.client.minority_elections),
             *self._check_isolation(),
             *(
                 p

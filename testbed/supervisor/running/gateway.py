@@ -23,11 +23,21 @@ CENSUS_STATUS = {
 }
 
 
-def butterfly(known_members: Mapping[str, Known], known_elections: Mapping[str, Election]) -> dict[str, Any]:
+def butterfly(
+    known_members: Mapping[str, Known], known_elections: Mapping[str, Election], groups: Mapping[str, str]
+) -> dict[str, Any]:
+    """Return the response to GET /butterfly. `groups` has the service group of each member."""
     members = {identity: _member(identity, known) for identity, known in known_members.items()}
     health = {identity: HEALTH[known.health] for identity, known in known_members.items()}
     elections = {group: {"election": _election(election)} for group, election in known_elections.items()}
-    return {"member": {"members": members, "health": health}, "election": {"list": elections}}
+    rumors: dict[str, dict[str, Any]] = {}
+    for identity, group in groups.items():
+        rumors.setdefault(group, {})[identity] = {"member_id": identity}
+    return {
+        "member": {"members": members, "health": health},
+        "service": {"list": rumors},
+        "election": {"list": elections},
+    }
 
 
 def _member(identity: str, known: Known) -> dict[str, Any]:

@@ -95,6 +95,7 @@ class Supervisor(Gossip):
         self._last_wait: list[str] = []
         self.shown: tuple[Mapping[str, Known], Mapping[str, Election]] = ({}, {})
         """The members and the elections that the HTTP gateway reports."""
+        self._shown_groups: Mapping[str, str] = {}
         self._shown_version = 0
         self._peers_text: str | None = None
         self._peers_changed = True
@@ -146,7 +147,7 @@ class Supervisor(Gossip):
             self.renew_election(self.group)
         if self._shown_version != self.heat.news:
             self._shown_version = self.heat.news
-            self.shown = dict(self.members), dict(self.elections)
+            self.shown, self._shown_groups = (dict(self.members), dict(self.elections)), dict(self.groups)
             self._update_census()
         self._shown_status = self.service.status
         if not self.running:
@@ -240,7 +241,7 @@ class Supervisor(Gossip):
             self.receive_election(rumor)
 
     def butterfly(self) -> dict[str, Any]:
-        return gateway.butterfly(*self.shown)
+        return gateway.butterfly(*self.shown, self._shown_groups)
 
     def services(self) -> list[dict[str, Any]]:
         sys = {"member_id": self.identity, "hostname": self.hostname, "ip": self.address}

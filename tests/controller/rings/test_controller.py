@@ -39,15 +39,6 @@ def test_controller_backs_off_from_a_refused_secret_although_the_ring_changes(ha
     assert 10 <= sum("probe secrets" in call for call in harness.api.calls) <= 20
 
 
-def test_standby_queues_no_rings_to_heal(harness: Harness) -> None:
-    """A standby never takes a ring from its queue, so every ring that ever existed would stay there."""
-    harness.controller._leading.clear()
-    harness.watch(POD)
-    assert not harness.controller._healing._queue._timers
-    harness.controller.on_started_leading()
-    assert harness.controller._healing._queue._timers
-
-
 def test_controller_retries_a_ring_after_a_late_renewal_of_the_lease(harness: Harness, clock: Clock) -> None:
     """Leadership has not ended, so `on_started_leading` does not queue all rings again."""
     harness.controller._index.put(POD)
@@ -178,9 +169,3 @@ def test_writer_keeps_no_ring_waiting_for_the_slow_writes_of_another() -> None:
 def test_change_replaces_an_oversized_list_without_testing_its_value() -> None:
     operations = AnnotationChange(numbered_pod(1, peers=(UNKNOWN,)), peers=()).operations()
     assert [o["path"] for o in operations if o["op"] == "test"] == ["/metadata/uid"]
-
-
-def test_controller_that_loses_its_lease_closes_its_connections_to_supervisors(harness: Harness) -> None:
-    harness.controller._healing._connections = connections = Mock()
-    harness.controller.on_stopped_leading()
-    assert connections.clear.called

@@ -22,7 +22,6 @@ from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Li
 HISTORIES = 300
 
 
-@pytest.mark.xfail(strict=True, reason="The members still elect by themselves in some failures.")
 def test_no_history_breaks_a_rule() -> None:
     """The checker has its own process, because a seed decides a run only if the hashes of strings are fixed."""
     command = [sys.executable, "-m", "testbed.rings.faults", "--histories", str(HISTORIES), "--stop"]
@@ -95,15 +94,13 @@ def test_timeouts_add_up_unless_they_are_parallel(cluster: Cluster) -> None:
     assert times == [started_at + CONNECT_SECONDS, started_at + 3 * CONNECT_SECONDS]
 
 
-@pytest.mark.parametrize(
-    ("node_fails", "keepalive", "expected"), [(False, None, [0.0]), (True, 3.0, [3.0]), (True, None, [])]
-)
+@pytest.mark.parametrize(("node_fails", "expected"), [(False, [0]), (True, [3])])
 def test_idle_connection_closes_with_its_process_or_by_keepalive(
-    cluster: Cluster, node_fails: bool, keepalive: float | None, expected: list[float]
+    cluster: Cluster, node_fails: bool, expected: list[int]
 ) -> None:
     pod, started_at, closed_after = cluster.labeled, cluster.clock.now, []
     link = Link(cluster.nodes, "n3")
-    connections = IdleConnections(link, keepalive, lambda: closed_after.append(cluster.clock.now - started_at))
+    connections = IdleConnections(link, 3, lambda: closed_after.append(int(cluster.clock.now - started_at)))
     connections.update({pod.stored.uid: pod.address})
     if node_fails:
         cluster.power_off(pod.stored.node)

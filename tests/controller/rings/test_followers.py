@@ -10,14 +10,15 @@ import pytest
 
 from testbed.rings.model.pods import RING
 from tests.controller.rings.harness import Harness
-from tests.controller.rings.test_leaders import ONE, THREE, TWO, as_leader, report
+from tests.controller.rings.test_leaders import ONE, THREE, TWO, as_leader, replaced, report
 from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
-from webhook.rings.follower_label import SwitchoverResponse, follower_changes
-from webhook.rings.leader_label import LEADS, LabelChange
-from webhook.rings.leadership.current import Leadership
+from webhook.rings.leadership.follower_label import SwitchoverResponse, follower_changes
+from webhook.rings.leadership.leader_label import LEADS, LabelChange
+from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.pods import RingPod
-from webhook.rings.switchover import Refusal
 
 
 def as_follower(pod: RingPod, **fields: Any) -> RingPod:
@@ -41,6 +42,11 @@ def as_follower(pod: RingPod, **fields: Any) -> RingPod:
 def test_label_is_on_ready_members_that_do_not_lead(pod: RingPod, leader: RingPod | None, follows: bool | None) -> None:
     changes = follower_changes([pod], Leadership(leader.uid if leader else ""))
     assert [change.follows for change in changes] == ([] if follows is None else [follows])
+
+
+def test_label_is_removed_from_a_ready_pod_that_the_group_has_lost() -> None:
+    [change] = follower_changes([as_follower(TWO)], Leadership(ONE.uid, dead=frozenset({TWO.uid})))
+    assert not change.follows
 
 
 def test_new_leader_loses_the_label_in_the_write_that_makes_it_the_leader() -> None:
@@ -74,9 +80,28 @@ def test_request_is_removed_once_the_next_leader_has_the_label(harness: Harness)
     report(harness, as_leader(requesting), as_follower(TWO), not_leading={ONE.uid})
     report(harness, requesting, as_follower(TWO), not_leading={ONE.uid})
     assert switchover_responses(harness) == []
-    report(harness, as_follower(requesting), as_leader(TWO), leader=TWO)
+    report(
+        harness,
+        as_follower(requesting),
+        as_leader(TWO),
+        leader=TWO,
+        change=replaced(ONE, ChangeReason.SWITCHOVER, request=(ONE.uid, "any")),
+    )
     assert switchover_responses(harness) == [("web-1", "")]
     assert "SwitchoverRefused" not in {event.reason for event in harness.events}
+
+
+def test_request_on_a_pod_that_led_earlier_is_refused(harness: Harness) -> None:
+    pods = as_follower(ONE, switchover="any"), as_leader(TWO)
+    report(harness, *pods, leader=TWO, change=replaced(ONE, ChangeReason.SWITCHOVER))
+    assert switchover_responses(harness) == [("web-1", "NotTheLeader")]
+
+
+def test_forced_request_stays_until_its_pod_has_the_label(harness: Harness) -> None:
+    report(harness, as_leader(ONE), as_follower(TWO, switchover="force:web-2"), leader=ONE)
+    assert switchover_responses(harness) == []
+    report(harness, as_follower(ONE), as_leader(TWO, switchover="force:web-2"), leader=TWO)
+    assert switchover_responses(harness) == [("web-2", "")]
 
 
 def test_refused_request_gets_a_code_and_an_event(harness: Harness) -> None:

@@ -54,8 +54,17 @@ def test_key_is_the_same_in_every_namespace_and_only_the_master_key_is_read() ->
         key.material,
         None,
     ]
-    harness.controller.on_stopped_leading()
-    assert harness.material(keyed_pod()) is None
+
+
+def test_standby_has_the_key_of_a_ring_with_leaders_and_writes_nothing() -> None:
+    active, member = KeyHarness(), keyed_pod(has_leader_topology=True)
+    active.reconcile(member)
+    standby = KeyHarness(active.api)
+    standby.leading, active.api.calls = False, []
+    standby.watch(member, ring=SHARED)
+    standby.controller._stand_by(SHARED)
+    assert standby.material(member) == active.material(member) is not None
+    assert active.api.calls == [f"get secrets {MASTER}"]
 
 
 @pytest.mark.parametrize(("deleted", "restart"), [(OWN, False), (OWN, True), (MASTER, False)])

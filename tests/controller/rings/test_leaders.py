@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import time
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
@@ -21,7 +23,7 @@ from webhook.inject.membership import LEADER_LABEL
 from webhook.kube.client import ApiError
 from webhook.kube.election import NotLeadingError
 from webhook.rings import service
-from webhook.rings.leader_label import (
+from webhook.rings.leadership.leader_label import (
     LEADER_COST,
     LEADS,
     Claim,
@@ -35,7 +37,9 @@ from webhook.rings.leader_label import (
     read_claims,
     waits_for_older_pods,
 )
-from webhook.rings.leadership.current import Leadership
+from webhook.rings.leadership.record import Copy
+from webhook.rings.leadership.state import Change, Leadership
+from webhook.rings.leadership.succession import ChangeReason
 from webhook.rings.pods import DELETION_COST, LEADER_MANAGER, RingPod, ring_pod
 
 GROUP = "web.default"
@@ -46,6 +50,10 @@ ONE, TWO, THREE = (
 
 def as_leader(pod: RingPod, **fields: Any) -> RingPod:
     return replace(pod, leader_label=LEADS, **fields)
+
+
+def replaced(former: RingPod, reason: ChangeReason, **fields: Any) -> Change:
+    return Change(former=Copy.of(former, "id", 0, 0), reason=reason, decided_at=0, **fields)
 
 
 @pytest.fixture
@@ -80,13 +88,14 @@ def test_label_goes_to_the_first_leader_and_is_removed_before_the_next_gets_it(h
     )
     report(harness, ONE, TWO, leader=ONE)
     assert (label_writes(harness), harness.metric("leaderless_groups")) == ([("web-1", LEADS)], 0)
-    report(harness, as_leader(ONE), TWO, leader=TWO, reason=(reason := "which was asked"))
+    report(harness, as_leader(ONE), TWO, leader=TWO, change=replaced(ONE, ChangeReason.SWITCHOVER))
     assert label_writes(harness) == [("web-1", ""), ("web-1", "false"), ("web-2", LEADS), ("web-1", "")]
+    clause = ChangeReason.SWITCHOVER.clause
     assert [event[2:] for event in harness.service_events()] == [
         ("LeaderElected", "web-1 leads web.default."),
         (
             "LeaderHandedOver",
-            f"web-2 leads web.default after web-1, {reason}. No pod had the leader label for 0.0 seconds.",
+            f"web-2 leads web.default after web-1, {clause}. No pod had the leader label for 0.0 seconds.",
         ),
     ]
     harness.reconciler.leaders.record(RING, {}, [])
@@ -112,21 +121,25 @@ def test_label_is_removed_from_an_ending_pod_and_from_duplicates(
 
 
 @pytest.mark.parametrize(
-    ("state", "ended", "reason", "cause"),
+    ("cause", "reason"),
     [
-        ({"terminating_or_finished": True}, (), "LeaderHandedOver", "whose pod is being deleted."),
-        ({"running_since": None}, (), "LeaderElected", "whose container has ended."),
-        ({}, [ONE.uid], "LeaderElected", "whose container has ended."),  # it restarted before its end was known
-        ({}, (), "LeaderHandedOver", "which had lost the majority of its group."),
+        (ChangeReason.POD_DELETED, "LeaderHandedOver"),
+        (ChangeReason.QUORUM_LOST, "LeaderHandedOver"),
+        (ChangeReason.CONTAINER_ENDED, "LeaderElected"),
     ],
 )
-def test_event_says_why_the_leader_has_changed(
-    harness: Harness, state: Any, ended: Any, reason: str, cause: str
-) -> None:
-    report(harness, as_leader(ONE, **state), TWO, not_leading={ONE.uid})
-    report(harness, replace(ONE, **state), TWO, leader=TWO, crashed=ended)
+def test_event_says_why_the_leader_has_changed(harness: Harness, cause: ChangeReason, reason: str) -> None:
+    report(harness, as_leader(ONE), TWO, not_leading={ONE.uid})
+    report(harness, ONE, TWO, leader=TWO, change=replaced(ONE, cause))
     [event] = harness.service_events()
-    assert (event.reason, f"after web-1, {cause}" in event.note) == (reason, True)
+    assert (event.reason, f"after web-1, {cause.clause}." in event.note) == (reason, True)
+
+
+def test_event_about_a_lost_node_has_the_time_since_the_leader_last_answered(harness: Harness) -> None:
+    change = replaced(ONE, ChangeReason.UNREACHABLE, unreachable_since=time.time() - 3600)
+    report(harness, as_leader(ONE), TWO, leader=TWO, not_leading={ONE.uid}, change=change)
+    [event] = harness.service_events()
+    assert re.search(r"That pod, on node n1, last answered 36\d\d seconds ago", event.note)
 
 
 def test_leader_of_a_new_ring_waits_until_the_last_old_pod_is_deleted(harness: Harness) -> None:

@@ -31,7 +31,7 @@ from hypothesis import strategies as st
 
 from testbed.rings.model import labels
 from testbed.rings.model.world import World
-from webhook.rings.leader_label import LEADS, LabelChange
+from webhook.rings.leadership.leader_label import LEADS, LabelChange
 from webhook.rings.pods import RingPod
 
 WRITES_PER_CHANGE = 9

@@ -216,6 +216,10 @@ rules:
   - apiGroups: [""]
     resources: [services]
     verbs: [list, watch, create, update, delete]
+  # A leader group waits for the claim that has its data, unless that claim was deleted.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
   # To deliver changed configuration. Watches metadata only, and gets the content of ConfigMaps that injected pods mount.
   - apiGroups: [""]
     resources: [configmaps]

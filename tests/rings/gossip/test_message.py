@@ -30,12 +30,12 @@ def test_supervisor_decodes_a_member_rumor(
 
 
 @pytest.mark.parametrize("key", KEYS, ids=["plain", "sealed"])
-@given(leader=TEXT, term=NUMBER, votes=st.lists(TEXT, max_size=9).map(tuple))
-def test_supervisor_decodes_an_election_rumor(
-    leader: str, term: int, votes: tuple[str, ...], key: bytes | None
-) -> None:
-    encoded = frame(ElectionRumor(leader, "web.default@acme", term, votes), key)
-    assert read(encoded, key) == Election(leader, "web.default@acme", term, 0, Status.FINISHED, votes)
+@given(candidate=TEXT, term=NUMBER)
+def test_supervisor_decodes_an_election_rumor(candidate: str, term: int, key: bytes | None) -> None:
+    group = "web.default@acme"
+    result, opened = (frame(ElectionRumor(candidate, group, term, finished), key) for finished in (True, False))
+    assert read(result, key) == Election(candidate, group, term, 0, Status.FINISHED, (candidate,))
+    assert read(opened, key) == Election(candidate, group, term, 2**64 - 1, Status.RUNNING, ())
 
 
 def test_no_two_sealed_messages_are_alike() -> None:

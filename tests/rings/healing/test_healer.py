@@ -12,11 +12,12 @@ from testbed.rings.model.client import GROUP, ModelClient, ScriptedClient, pod, 
 from testbed.rings.model.pods import NOW
 from testbed.samples.ring_pods import with_fields
 from testbed.supervisor.lab import STEP, A, B, C, D, Lab, elected, leader
-from webhook.rings.gossip.message import Health
+from webhook.rings.gossip.message import ElectionRumor, Health
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
 from webhook.rings.healing.healer import Healer, HealResult
-from webhook.rings.leadership.current import MAX_VOTERS_PROBED
-from webhook.rings.leadership.handovers import HANDOVER_DELAY
+from webhook.rings.leadership.handover import HANDOVER_DELAY
+from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.votes import MAX_VOTERS_PROBED
 from webhook.rings.observation.registry import MAX_ENTRIES_PER_ROUND, ProbeError
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import Repair, RepairKind
@@ -68,7 +69,7 @@ def ring() -> Ring:
 
 def test_healer_probes_only_the_leader_and_one_other_member_while_nothing_is_wrong(ring: Ring) -> None:
     assert all(not result.sent and result.requeue_after is None for result in (ring.round() for _ in range(6)))
-    assert ring.client.identify.call_count <= 2, "the routine check for crash loops"
+    assert ring.client.identify.call_count <= 5, "the routine checks for crashes"
     assert 6 <= ring.client.fetch_state.call_count <= 12
 
 
@@ -112,7 +113,7 @@ def test_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_i
     result = ring.heal(disconnected={ring.pods[address].uid})
     assert [message.kind for message in result.sent][:2] == [RepairKind.FAILOVER, RepairKind.FAILOVER]
     (leadership,) = result.leadership.values()
-    assert leadership.crashed == {ring.pods[address].uid} <= leadership.not_leading
+    assert ring.pods[address].uid in leadership.not_leading
 
 
 @pytest.mark.parametrize("since", ["refuses connections", "has another id", "is reported as restarted"])
@@ -127,24 +128,26 @@ def test_healer_still_reports_the_crash_of_a_leader_when_the_next_one_is_certain
         ring.change(address, running_since=NOW + ring.lab.clock.now)
     reports = (ring.round().leadership[GROUP] for _ in range(20))
     crashed = ring.pods[address].uid
-    assert next(report for report in reports if report.leader not in ("", crashed)).crashed == {crashed}
+    assert (
+        next(report for report in reports if report.leader not in ("", crashed)).change.reason
+        is ChangeReason.CONTAINER_ENDED
+    )
 
 
 def leader_after_rounds(ring: Ring, *unhealthy: str) -> str:
     """Run some rounds in which the pods at these addresses have long been unready, and return the leader's address."""
     for address, target in ring.pods.items():
-        since = NOW - 100 if address in unhealthy else None
-        ring.pods[address] = replace(target, ready=address not in unhealthy, unready_since=since, unhealthy_after=60)
-    results = [ring.round() for _ in range(7)]
-    assert {repair.kind for result in results for repair in result.sent} <= {RepairKind.REPLACE_UNHEALTHY}
-    assert not any(result.leadership[GROUP].crashed for result in results)
+        now, ready = NOW + ring.lab.clock.now, address not in unhealthy
+        times = {"ready_since": now} if ready else {"unready_since": now}
+        ring.pods[address] = replace(target, ready=ready, unhealthy_after=60, **times)
+    ring.lab.run(60)
+    assert {repair.kind for repair in ring.sent(7)} <= {RepairKind.REPLACE_UNHEALTHY}
     assert leader(*ring.processes.values())
     return ring.leader_address()
 
 
 def test_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> None:
     first = leader_after_rounds(ring)
-    assert leader_after_rounds(ring, A, B, C) == first, "no other would be better"
     second = leader_after_rounds(ring, first)
     third = leader_after_rounds(ring, second)
     assert {first, second, third} == {A, B, C}
@@ -153,26 +156,13 @@ def test_leader_that_stays_unhealthy_is_replaced_once_an_hour(ring: Ring) -> Non
     assert leader_after_rounds(ring, third) != third
 
 
-def test_next_leader_is_not_certain_until_the_terminating_one_has_noticed() -> None:
-    """Otherwise both would accept writes."""
-    before, after = reported(1, 2, 3, leader=3), reported(1, 2, 3, leader=1)
-    client = ScriptedClient(before)
-    healer, pods = Healer(client, handover_delay=0), [pod(1), pod(2), pod(3, terminating_or_finished=True)]
-    assert not healer.heal(pods, NOW - 3).sent, "the leader has not stepped down, and gets three seconds for that"
-    assert {repair.kind for repair in healer.heal(pods, NOW).sent} == {RepairKind.FAILOVER}
-    for seconds, former, expected in ((0.1, before, ""), (0.2, after, pod(1).uid)):
-        client.fetch_state = lambda target, former=former: former if target.terminating_or_finished else after
-        result = healer.heal(pods, NOW + seconds, connected={pod(3).uid})
-        assert (result.leadership[GROUP].leader, result.sent) == (expected, [])
-
-
 def test_deleted_leader_leaves_its_service_and_is_then_replaced_without_an_election(ring: Ring) -> None:
     address = ring.leader_address()
     ring.change(address, terminating_or_finished=True)
     assert not ring.sent(1), "it still has the label"
     assert not ring.heal().sent, "it has only just lost the label"
     ring.lab.run(HANDOVER_DELAY + STEP)
-    assert not ring.heal().sent, "it has only just been asked to step down"
+    assert [message.recipient.pod.address for message in ring.heal().sent] == [address]
     ring.lab.run(3)
     former = ring.processes[address]
     assert leader(former) != former.identity == leader(*(p for p in ring.processes.values() if p is not former))
@@ -255,14 +245,14 @@ def test_dead_member_that_another_one_knows_at_an_unknown_address_is_reported(ri
     assert {repair.recipient.pod.address for repair in ring.sent(3, RepairKind.DEPARTURE)} == {B}
 
 
-def test_healer_neither_reports_nor_replaces_a_restarted_leader_that_it_cannot_reach() -> None:
+def test_restarted_leader_that_the_healer_cannot_reach_is_replaced_but_does_not_depart() -> None:
     client = ScriptedClient(reported(1, 2, 3, leader=3))
     healer = Healer(client)
     healer.heal([pod(1), pod(2), pod(3)], NOW)
-    client.blocked = {pod(3).uid}
+    client.blocked, client.sent = {pod(3).uid}, []
     for seconds in range(1, 30):
         healer.heal([pod(1), pod(2), pod(3, running_since=NOW)], NOW + seconds)
-    assert client.sent == []
+    assert {type(rumor) for rumor in client.sent} == {ElectionRumor}
 
 
 def test_healer_finds_a_whole_ring_blocked_within_two_rounds() -> None:
@@ -280,18 +270,18 @@ def test_departures_wait_while_a_new_leader_is_not_confirmed() -> None:
     """Confirming that a pod has ended can take a second, during which clients would wait for the label."""
     client = ScriptedClient(reported(1, 2, 3, 4, 5, leader=5))
     healer, departed = Healer(client), []
-    for seconds, running in ((0, 5), (1, 4), (1.1, 3), (3.1, 3), (3.2, 3)):
+    for seconds, running in ((0, 5), (1, 4), (1.1, 3), (4.1, 3), (4.2, 3)):
         client.blocked = {pod(n).uid for n in range(running + 1, 6)}
         sent = healer.heal([pod(n) for n in range(1, running + 1)], NOW + seconds).sent
         departed.append(any(repair.topic[1:] == (RepairKind.DEPARTURE, "id4") for repair in sent))
-    assert departed == [False, False, False, False, True]
+    assert departed == [False, False, False, True, False]
 
 
 def test_leader_that_keeps_its_label_does_not_hand_over(ring: Ring) -> None:
     """This happens when a cluster policy denies the patch."""
     ring.change(ring.leader_address(), switchover="any")
     for _ in range(10):
-        assert not ring.heal().sent
+        assert RepairKind.HANDOVER not in {message.kind for message in ring.heal().sent}
         ring.lab.wait(2)
 
 
@@ -323,10 +313,10 @@ def test_handover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ri
     address = ring.leader_address()
     former = ring.processes[address]
     others = [process for process in ring.processes.values() if process is not former]
-    old_result = elected(former.identity, former, ring.processes.values())
+    old_result = elected(former.identity, former)
     ring.change(address, **cause)
     ring.round()  # The leader loses its label.
-    while not (sent := ring.heal().sent):
+    while len(sent := ring.heal().sent) < len(others):
         ring.lab.run(STEP)
     for process in others:
         ring.lab.tell(process, old_result)
@@ -338,7 +328,7 @@ def test_failover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ri
     address = ring.leader_address()
     former = ring.processes[address]
     others = [process for process in ring.processes.values() if process is not former]
-    old_result = elected(former.identity, former, ring.processes.values())
+    old_result = elected(former.identity, former)
     former.kill()
     sent = ring.heal(disconnected={ring.pods[address].uid}).sent
     for process in others:

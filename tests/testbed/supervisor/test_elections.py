@@ -101,7 +101,7 @@ def test_leader_killed_and_reported_with_its_successor_is_replaced_within_a_seco
         old.kill()
         for survivor in followers:
             lab.tell(survivor, departed(old))
-            lab.tell(survivor, elected(followers[0].identity, survivor, followers))
+            lab.tell(survivor, elected(followers[0].identity, survivor))
 
     agree(measure_failover(appoint), 0.93, slack=1)
 
@@ -111,7 +111,7 @@ def test_appointment_takes_one_or_two_seconds_and_opens_no_election() -> None:
     for lab in labs():
         ring = lab.ring(A, B, C)
         _, (new, recipient) = split_leader(ring)
-        lab.tell(recipient, elected(new.identity, recipient, ring))
+        lab.tell(recipient, elected(new.identity, recipient))
 
         def agreed(ring: list[Supervisor] = ring, new: Supervisor = new) -> bool:
             assert all(map(leader, ring)), "an election is open"
@@ -128,7 +128,7 @@ def test_appointment_of_an_unknown_member_is_followed_by_an_ordinary_election() 
     for lab in labs(40):
         ring = lab.ring(A, B, C)
         started_at = lab.clock.now
-        lab.tell(ring[0], elected("nobody", ring[0], ring))
+        lab.tell(ring[0], elected("nobody", ring[0]))
         lab.when(lambda ring=ring: leader(ring[0]) in (None, "nobody"), 3)
         lab.when(lambda ring=ring: whole(*ring), 10)
         times.append(lab.clock.now - started_at)
@@ -140,7 +140,7 @@ def test_appointment_in_a_higher_term_is_ignored() -> None:
         ring = lab.ring(A, B, C)
         old, followers = split_leader(ring)
         for recipient in followers:
-            lab.tell(recipient, elected(followers[0].identity, recipient, ring, terms_ahead=1))
+            lab.tell(recipient, elected(followers[0].identity, recipient, terms_ahead=1))
         lab.wait(20)
         assert leader(*ring) == old.identity
 
@@ -190,11 +190,11 @@ def test_new_members_accept_an_election_result_only_in_their_own_term() -> None:
         current_leader = leader(*ring)
         assert current_leader is not None
         for recipient in stuck:
-            lab.tell(recipient, elected(current_leader, recipient, ring, terms_ahead=1))
+            lab.tell(recipient, elected(current_leader, recipient, terms_ahead=1))
         lab.wait(30)
         assert not any(s.healthy for s in stuck)
         for recipient in stuck:
-            lab.tell(recipient, elected(current_leader, recipient, ring))
+            lab.tell(recipient, elected(current_leader, recipient))
         times.append(lab.when(lambda stuck=stuck: all(s.healthy for s in stuck), 10))
         lab.when(lambda ring=ring, new=new: whole(*ring, *new), 10)
     assert max(times) <= 4.8  # Observed on a kubelet, where the probes add to the service's own delay.

@@ -42,7 +42,7 @@ def test_held_election_ends_only_with_a_finished_rumor() -> None:
             hold(follower)
         lab.wait(60)
         assert {census(follower) for follower in followers} == {("ElectionInProgress", old.identity)}
-        lab.tell(followers[0], elected(followers[1].identity, followers[0], followers))
+        lab.tell(followers[0], elected(followers[1].identity, followers[0]))
         lab.wait(3)
         assert {census(follower) for follower in followers} == {("ElectionFinished", followers[1].identity)}
 
@@ -64,7 +64,7 @@ def test_hold_of_a_healthy_group_affects_only_a_service_that_fences(fences: bool
         hold(member)
     lab.wait(5)
     assert first.service.accepts_writes is not fences
-    lab.tell(first, elected(first.identity, first, ring))
+    lab.tell(first, elected(first.identity, first))
     lab.wait(6)
     assert first.service.accepts_writes
     assert (first.service.status.pid != pid) is fences
@@ -102,9 +102,9 @@ def test_census_that_has_missed_a_result_lags_until_a_rumor_changes() -> None:
     old, new, late = ring = ring_of_three(lab)
     late.misses_next_result = True
     for member in ring:
-        lab.tell(member, elected(new.identity, member, ring))
+        lab.tell(member, elected(new.identity, member))
     lab.wait(60)
     assert (leader(*ring), census(late)[1], late.service.leader) == (new.identity, old.identity, old.identity)
-    lab.tell(late, elected(new.identity, late, ring[::-1]))
+    lab.tell(late, elected(new.identity, late, terms_ahead=1))
     lab.wait(1)
     assert census(late)[1] == late.service.leader == new.identity

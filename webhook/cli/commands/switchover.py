@@ -21,14 +21,19 @@ from webhook.diagnosis.switchover import (
     SwitchoverError,
     check_request,
     current_leader,
+    describe_loss,
+    forced_target,
     in_same_group,
     successor,
     withdraw_command,
 )
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
+from webhook.kube.paths import path_to
+from webhook.rings import service
+from webhook.rings.leadership.record import Record, from_text
+from webhook.rings.leadership.switchover import ANY, forced
 from webhook.rings.pods import RingPod, ring_pod
-from webhook.rings.switchover import ANY
 from webhook.runtime.terminal import echo
 from webhook.text import escape_controls, quote_value
 
@@ -36,6 +41,7 @@ _EPILOG = f"""\b
 Examples:
   {PROGRAM} switchover deployment/redis
   {PROGRAM} switchover sts/redis --to redis-2 -n shop
+  {PROGRAM} switchover sts/redis --to redis-0 --force
 
 \b
 Exit status:
@@ -60,6 +66,9 @@ _UNHANDLED_ADVICE = (
 @click.option(
     "--to", default=ANY, metavar="POD", help="Next leader.  [default: the follower that has been Ready longest]"
 )
+@click.option(
+    "--force", is_flag=True, help="Let the pod of --to lead even if it lacks data, which is then lost for good."
+)
 @namespace_option("Namespace of the workload.  [default: that of the context]")
 @click.option(
     "--timeout",
@@ -71,15 +80,26 @@ _UNHANDLED_ADVICE = (
 )
 @connection_options
 def switchover(
-    workload: tuple[str, ...], *, to: str, namespace: str, timeout: int, kubeconfig: Path | None, context: str
+    workload: tuple[str, ...],
+    *,
+    to: str,
+    force: bool,
+    namespace: str,
+    timeout: int,
+    kubeconfig: Path | None,
+    context: str,
 ) -> None:
     """Move the leader of a group to another Ready pod, and wait until that pod leads.
 
     The leader leaves its Service before the next one is appointed, so writes fail for a few seconds. The command
     reports how long that took. It needs permission to get, list, watch and patch pods.
+
+    A group waits while no member with its data is reachable. With --force, it goes on without that data.
     """
     kind, name = _parse_workload(workload)
     target = to.removeprefix("pod/")
+    if force and target == ANY:
+        raise click.UsageError("--force needs --to POD, because it gives up all data that this pod does not have.")
     with (
         connect(kubeconfig, context) as client,
         watch_pods(client, namespace or client.namespace, _PERMISSION_ADVICE) as watch,
@@ -92,9 +112,14 @@ def switchover(
                 "select another namespace with -n."
             )
         try:
-            leader = current_leader(workload_pods, pods)
-            check_request(leader, target, pods)
-            _switch_over(client, watch, leader, target, timeout)
+            if force:
+                pod = forced_target(target, workload_pods, pods)
+                echo(escape_controls(describe_loss(pod, _read_record(client, pod))), err=True)
+                _switch_over(client, watch, pod, forced(target), timeout)
+            else:
+                leader = current_leader(workload_pods, pods)
+                check_request(leader, target, pods)
+                _switch_over(client, watch, leader, target, timeout)
         except SwitchoverError as error:
             echo(f"{click.style('error:', fg='red')} {escape_controls(f'{kind}/{name}: {error}')}", err=True)
             click.get_current_context().exit(EXIT_ERRORS_FOUND)
@@ -112,15 +137,29 @@ def _parse_workload(words: tuple[str, ...]) -> tuple[str, str]:
     return resource.kind, name
 
 
+def _read_record(client: Client, pod: RingPod) -> Record | None:
+    """Return the controller's record of a pod's group, or None if there is none or the user may not read it."""
+    if pod.ring is None:
+        return None
+    try:
+        ring_service = client.get(path_to("/api/v1/namespaces", pod.ring.namespace, "services", pod.ring.service))
+    except ApiError:
+        return None
+    return from_text(service.annotation(ring_service, service.LEADER_RECORDS)).get(pod.service_group)
+
+
 def _switch_over(client: Client, watch: PodWatch, leader: RingPod, target: str, timeout: int) -> None:
-    """Request the switchover, wait for it, and report the result. Raises SwitchoverError."""
-    gap, deadline = GapTimer(leader), time.monotonic() + timeout
+    """Request the switchover, wait for it, and report the result. Raises SwitchoverError.
+
+    `target` is the value of the request. For a forced one, `leader` is the pod that is to lead.
+    """
+    gap, deadline, is_forced = GapTimer(leader), time.monotonic() + timeout, target == forced(leader.name)
     gap.observe(watch.pods.values(), time.monotonic())
     try:
         with api_errors(client, f"annotate pod {leader.name}", _PERMISSION_ADVICE):
             requested = _annotate(client, leader, {SWITCHOVER: target, SWITCHOVER_REFUSED: None})
-        recipient = "a follower" if target == ANY else target
-        echo(f"Waiting for {leader.name} to hand over to {recipient}...", err=True)
+        action = "lead" if is_forced else f"hand over to {'a follower' if target == ANY else target}"
+        echo(f"Waiting for {leader.name} to {action}...", err=True)
         while (new_leader := successor(requested, watch.pods.values())) is None:
             arrived = watch.advance(deadline - time.monotonic()) if time.monotonic() < deadline else None
             if arrived is None:
@@ -132,8 +171,9 @@ def _switch_over(client: Client, watch: PodWatch, leader: RingPod, target: str, 
         echo(escape_controls(f"Interrupted. {withdrawal} {_describe_progress(watch, leader)}"), err=True)
         click.get_current_context().exit(EXIT_INTERRUPTED)
     leads = f"{new_leader.name} now leads {new_leader.service_group}."
-    echo(escape_controls(f"{leads} The group had no Ready leader for {gap.seconds:.1f} s."), err=False)
-    if target not in (ANY, new_leader.name):
+    gap_text = "" if is_forced else f" The group had no Ready leader for {gap.seconds:.1f} s."
+    echo(escape_controls(leads + gap_text), err=False)
+    if not is_forced and target not in (ANY, new_leader.name):
         raise SwitchoverError(f"{target} did not become the leader. `{PROGRAM} status` shows the state of its pod.")
 
 
@@ -169,8 +209,9 @@ def _describe_progress(watch: PodWatch, former: RingPod) -> str:
         )
     labeled = next((pod for pod in watch.pods.values() if pod.leader_label and in_same_group(pod, former)), None)
     if labeled is None:
-        return f"The handover has begun, and no pod has the leader label yet. Follow it with `{PROGRAM} status -w`."
-    if labeled.uid == former.uid:
+        begun = "The handover has begun, and no" if former.leader_label else "No"
+        return f"{begun} pod has the leader label yet. Follow it with `{PROGRAM} status -w`."
+    if labeled.uid == former.uid and former.leader_label:
         return f"{former.name} still leads. {_UNHANDLED_ADVICE}"
     if labeled.ready:
         return f"{labeled.name} leads."

@@ -1,7 +1,7 @@
 """Run the ring controller: informers fill the index and a queue of rings, and workers reconcile them.
 
-A standby keeps the same index but writes nothing, so it can take over at once. The controller is level-triggered: an
-event only names the ring to reconcile, so the next event makes up for a lost one.
+A standby keeps the same index but writes nothing to the API server, so it can take over at once. The controller is
+level-triggered: an event only names the ring to reconcile, so the next event makes up for a lost one.
 """
 
 from __future__ import annotations
@@ -23,12 +23,14 @@ from webhook.controller.rings.reconcile import Reconciler
 from webhook.controller.rings.reconcile.configs import ObjectVersion
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.writes import WORKERS
-from webhook.controller.rings.staleness import lifecycle_state, match_api_server
+from webhook.controller.rings.staleness import claim_created, healing_fields, match_api_server
 from webhook.kube.election import NotLeadingError
+from webhook.kube.errors import ApiError
 from webhook.kube.informer import Informer
 from webhook.kube.queue import WorkQueue
 from webhook.rings import service
 from webhook.rings.healing.healer import HealResult
+from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.peers import has_live_peer
 from webhook.rings.pods import SELECTOR, RingPod, ring_pod
 from webhook.runtime.log import format_stack
@@ -79,7 +81,11 @@ class RingController:
             HttpGossipClient(self._reconciler.keys.material, metrics.probed),
             self._index.pods,
             allowed=allowed,
-            is_current=partial(match_api_server, client, log, settings.shared()),
+            cluster=Cluster(
+                partial(match_api_server, client, log, settings.shared()), partial(claim_created, client, log)
+            ),
+            read_records=self._reconciler.records.stored,
+            lease_is_vacant=context.lease_is_vacant,
             on_healed=self._on_healed,
             log=log,
             handover_delay=settings.handover_delay,
@@ -120,7 +126,7 @@ class RingController:
 
     def on_started_leading(self) -> None:
         self._reconciler.clear()
-        self._healing.clear()
+        self._healing.forget_leaders()
         self._leading.set()
         self._keyless.reset([ring for ring in self._index.rings() if self._runs_without_key(ring)])
         for ring in {*self._index.rings(), *self._reconciler.services.rings()}:
@@ -133,7 +139,7 @@ class RingController:
             if not self._busy.wait_for(lambda: self._in_progress == 0, timeout=_DRAIN_SECONDS):
                 self._log("warning", "a write is still in progress after leadership has ended")
         self._reconciler.clear()
-        self._healing.clear()
+        self._healing.forget_leaders()
 
     def _allowed(self) -> bool:
         return self._leading.is_set() and self._context.leading()
@@ -172,7 +178,7 @@ class RingController:
         self._enqueue(
             rings, min_delay=_TERMINATION_DEBOUNCE if new.terminating_or_finished and not new.leader_label else 0.0
         )
-        if old is None or _healing_fields(old) != _healing_fields(new):
+        if old is None or healing_fields(old) != healing_fields(new):
             self._enqueue_healing(*rings)
 
     def _on_service(self, old: dict[str, Any] | None, new: dict[str, Any] | None) -> None:
@@ -187,13 +193,14 @@ class RingController:
 
     def _enqueue_healing(self, *rings: Ring) -> None:
         """Queue rings for a round of healing."""
-        if self._context.settings.gossip == "managed" and self._leading.is_set():
+        if self._context.settings.gossip == "managed":
             for ring in rings:
                 self._healing.enqueue(ring)
 
     def _on_healed(self, ring: Ring, result: HealResult) -> None:
         pods = self._index.pods(ring)
         changed = self._reconciler.states.record(ring, pods, result)
+        changed |= self._reconciler.records.record(ring, result.leadership)
         if self._reconciler.leaders.record(ring, result.leadership, pods) or changed:
             self._queue.add(ring)
 
@@ -204,11 +211,23 @@ class RingController:
                     self._in_progress += 1
                 if self._leading.is_set():
                     self._reconcile(ring)
+                else:
+                    self._stand_by(ring)
             finally:
                 with self._busy:
                     self._in_progress -= 1
                     self._busy.notify_all()
                 self._queue.done(ring)
+
+    def _stand_by(self, ring: Ring) -> None:
+        """Have the key of a ring with leaders at hand, in order to hold its elections without the API server."""
+        pods = [pod for pod in self._index.pods(ring) if pod.has_leader_topology]
+        try:
+            if self._reconciler.keys.load(ring, pods):
+                self._enqueue_healing(ring)
+        except ApiError as error:
+            self._log("debug", "ring key not loaded", ring=str(ring), error=str(error))
+            self._queue.retry(ring)
 
     def _reconcile(self, ring: Ring) -> None:
         try:
@@ -251,20 +270,13 @@ class RingController:
             if not self._leading.is_set():
                 self._reconciler.states.clear()  # A round of healing may have finished after leadership ended.
                 self._reconciler.leaders.clear()
+                self._reconciler.records.clear()
 
 
 def _project_pod(raw: dict[str, Any]) -> RingPod | None:
     """Return the fields to keep of a pod, or None if the webhook has not injected it, whatever its labels say."""
     pod = ring_pod(raw)
     return pod if pod.injected else None
-
-
-def _healing_fields(pod: RingPod) -> tuple[Any, ...]:
-    """Return the fields whose changes concern the other members of the ring.
-
-    A pod may lead when it is Ready, and its service may have crashed when it is no longer Ready.
-    """
-    return lifecycle_state(pod), pod.ready, pod.has_leader_topology and (pod.leader_label, pod.switchover)
 
 
 def _project_version(raw: dict[str, Any]) -> ObjectVersion:

@@ -33,6 +33,7 @@ MESSAGES: dict[RepairKind, str] = {
     RepairKind.REPLACE_UNHEALTHY: "A new leader replaces one that is not healthy.",
     RepairKind.DEPARTURE: "A member's container has ended.",
     RepairKind.RESULT: "The result of an election, for a member that missed it.",
+    RepairKind.HOLD: "An election stays open until the controller appoints a leader.",
 }
 
 PROBE_ERRORS: dict[ProbeError, str] = {

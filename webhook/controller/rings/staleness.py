@@ -1,4 +1,4 @@
-"""Confirm with the API server that the cached pods of a group are current.
+"""Confirm with the API server that the cached pods of a group are current, and that its claims still exist.
 
 A watch can be stale for a minute without an error, while the Lease is still renewed. A leader must never be appointed
 from a stale list of pods.
@@ -7,9 +7,11 @@ from a stale list of pods.
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from datetime import datetime
 
 from webhook.annotations.keys import PREFIX
 from webhook.kube.client import ApiError, Client
+from webhook.kube.paths import path_to
 from webhook.rings.pods import SELECTOR, RingPod, ring_pod
 from webhook.runtime.log import Log
 
@@ -17,6 +19,18 @@ from webhook.runtime.log import Log
 def lifecycle_state(pod: RingPod) -> tuple[str, float | None, bool]:
     """Return where a pod runs, since when, and whether it is terminating."""
     return pod.address, pod.running_since, pod.terminating_or_finished
+
+
+def healing_fields(pod: RingPod) -> tuple[object, ...]:
+    """Return the fields whose changes concern the other members of the ring.
+
+    A pod may lead when it is Ready, and its service may have crashed when it is no longer Ready.
+    """
+    return (
+        lifecycle_state(pod),
+        pod.ready,
+        pod.has_leader_topology and (pod.leader_label, pod.switchover, pod.node_lost),
+    )
 
 
 def match_api_server(client: Client, log: Log, shared: Collection[str], pods: Sequence[RingPod]) -> bool:
@@ -32,3 +46,15 @@ def match_api_server(client: Client, log: Log, shared: Collection[str], pods: Se
         return False
     current = {pod.uid: lifecycle_state(pod) for pod in listed if pod.injected and pod.ring == ring}
     return current == {pod.uid: lifecycle_state(pod) for pod in pods}
+
+
+def claim_created(client: Client, log: Log, namespace: str, name: str) -> float | None:
+    """Return when a PersistentVolumeClaim was created, None if there is none, or 0 if the API server does not say."""
+    try:
+        claim = client.get(path_to("/api/v1/namespaces", namespace, "persistentvolumeclaims", name))
+    except ApiError as error:
+        if error.not_found:
+            return None
+        log("warning", "claim not read, so it counts as present", claim=f"{namespace}/{name}", error=str(error))
+        return 0.0
+    return datetime.fromisoformat(claim["metadata"]["creationTimestamp"]).timestamp()

@@ -11,9 +11,9 @@ from enum import Enum
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.rings.graph import PeerGraph
-from webhook.rings.follower_label import FOLLOWS
 from webhook.rings.healing.health import RingHealth
-from webhook.rings.leader_label import LEADS
+from webhook.rings.leadership.follower_label import FOLLOWS
+from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.pods import RingPod
 from webhook.runtime.findings import Finding
 

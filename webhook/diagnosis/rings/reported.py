@@ -11,7 +11,7 @@ from webhook.diagnosis.rings.report import Scope
 from webhook.rings import service
 from webhook.rings.healing import service_state
 from webhook.rings.healing.health import RingHealth, from_text
-from webhook.rings.leader_label import LEADS
+from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.pods import RingPod, short_name
 
 RingService = Mapping[str, Any]

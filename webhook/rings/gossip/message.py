@@ -11,8 +11,14 @@ from enum import IntEnum
 
 GOSSIP_PORT = 9638
 
+NO_CANDIDATE = "z" * 32
+"""This id belongs to no member, and sorts after all real ones. An election with this candidate is *held*: it wins every
+tie, and only a candidate can finish its election (docs/notes/supervisor.md#elections)."""
+
+MAX_SUITABILITY = 2**64 - 1
+
 _MEMBER, _ELECTION = 1, 3
-_FINISHED = 3
+_RUNNING, _FINISHED = 1, 3
 _VARINT, _BYTES = 0, 2
 
 
@@ -50,18 +56,21 @@ class MemberRumor:
 
 @dataclass(frozen=True, slots=True)
 class ElectionRumor:
-    """A message that an election has finished. A Supervisor usually ignores a term above its own."""
+    """A message about an election. A Supervisor ignores a higher term unless it has the same candidate."""
 
-    leader: str
+    candidate: str
     group: str
     term: int
-    votes: tuple[str, ...]
+    finished: bool = True
 
     def payload(self) -> bytes:
-        """Return the protobuf message."""
-        result = _text(1, self.leader) + _text(2, self.group) + _number(3, self.term) + _number(4, 0)
-        votes = b"".join(_text(6, vote) for vote in self.votes)
-        return _rumor(_ELECTION, self.leader, 8, result + _number(5, _FINISHED) + votes)
+        """Return the protobuf message. An open election has the highest suitability, so that its candidate stays."""
+        election = _text(1, self.candidate) + _text(2, self.group) + _number(3, self.term)
+        if self.finished:
+            election += _number(4, 0) + _number(5, _FINISHED) + _text(6, self.candidate)
+        else:
+            election += _number(4, MAX_SUITABILITY) + _number(5, _RUNNING)
+        return _rumor(_ELECTION, self.candidate, 8, election)
 
 
 Rumor = MemberRumor | ElectionRumor

@@ -7,18 +7,19 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.objects.raw import mapping
-from webhook.rings.gossip.message import GOSSIP_PORT, Health
+from webhook.rings.gossip.message import GOSSIP_PORT, NO_CANDIDATE, Health
 
 _MAX_ID_LENGTH = 64
 _MAX_NAME_LENGTH = 255
 _MAX_ENTRIES = 5000
 """This limits members and elections. A real response reaches the limit of the client on JSON values first."""
 
-_INCUMBENT_SUITABILITY = 2**64 - 1
+_MAX_TERM = 2**63
+"""No group reaches this term, and the controller can still add to it."""
 
 _HEALTH = {"Alive": Health.ALIVE, "Suspect": Health.SUSPECT, "Confirmed": Health.CONFIRMED, "Departed": Health.DEPARTED}
 
@@ -75,8 +76,11 @@ class Election:
     candidate: str
     """The id of the member that has won, or is about to."""
     finished: bool
-    incumbent: bool = False
-    """Whether the candidate was the last leader, and has given itself the highest suitability to win again."""
+
+    @property
+    def held(self) -> bool:
+        """Whether a controller keeps the members from finishing it."""
+        return self.candidate == NO_CANDIDATE
 
     @property
     def leader(self) -> str | None:
@@ -92,12 +96,19 @@ class ReportedState:
     """The keys are member ids."""
     elections: Mapping[str, Election]
     """The keys are service groups without their organization, as in `RingPod.service_group`."""
+    groups: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    """The ids of the members that run each service group with an election. The keys are those of `elections`."""
     truncated: bool = False
     """Whether the report was too long, so that only the election of the Supervisor's own group was kept."""
 
     def is_alive(self, member_id: str) -> bool:
         known = self.members.get(member_id)
         return known is not None and known.is_alive
+
+    def voters(self, group: str) -> dict[str, Health]:
+        """Return the members that count for the quorum of a group, as `check_quorum_mlr` in butterfly's server.rs."""
+        entries = ((member_id, self.members[member_id]) for member_id in self.groups.get(group, ()))
+        return {member_id: entry.health for member_id, entry in entries if entry.health is not Health.DEPARTED}
 
 
 def parse_reported_state(response: Any) -> ReportedState:
@@ -115,16 +126,22 @@ def parse_reported_state(response: Any) -> ReportedState:
         address = _address(entry) if isinstance(entry, dict) else ""
         if state and address and len(member_id) <= _MAX_ID_LENGTH:
             members[member_id] = MembershipEntry(address, _number(entry.get("incarnation")), state)
-    elections = {}
+    elections, groups, services = {}, {}, mapping(mapping(response, "service"), "list")
     for group, entry in listed_elections.items():
         election = mapping(entry, "election") if isinstance(entry, dict) else {}
         candidate = election.get("member_id")
         if isinstance(candidate, str) and len(candidate) <= _MAX_ID_LENGTH and len(group) <= _MAX_NAME_LENGTH:
             finished = election.get("status") == "Finished"
             name = sys.intern(group.partition("@")[0])
-            incumbent = election.get("suitability") == _INCUMBENT_SUITABILITY
-            elections[name] = Election(group, _number(election.get("term")), candidate, finished, incumbent)
-    return ReportedState(members, elections)
+            elections[name] = Election(group, min(_number(election.get("term")), _MAX_TERM), candidate, finished)
+            groups[name] = frozenset(member_id for member_id in mapping(services, group) if member_id in members)
+    return ReportedState(members, elections, groups)
+
+
+def parse_census_leader(census: Any, group: str) -> str:
+    """Return the leader that the services of a Supervisor follow according to GET /census, or "" if there is none."""
+    entry = mapping(mapping(census, "census_groups"), group) if isinstance(census, dict) else {}
+    return _text(entry.get("leader_id")) if entry.get("election_status") == "ElectionFinished" else ""
 
 
 def parse_identity(services: Any) -> SupervisorIdentity | None:

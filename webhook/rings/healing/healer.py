@@ -1,6 +1,6 @@
 """Keep one ring whole, in rounds of observe, plan, and act.
 
-All state here is a cache. A new controller learns it again within a few rounds.
+All state here is a cache. A new controller learns it again within a few rounds, and from the records of the groups.
 """
 
 from __future__ import annotations
@@ -12,15 +12,16 @@ from webhook.rings.healing.observer import Observer
 from webhook.rings.healing.planner import plan_repairs
 from webhook.rings.healing.schedule import ProbeSchedule
 from webhook.rings.healing.sender import RepairSender
-from webhook.rings.leadership.current import Leadership
-from webhook.rings.leadership.elections import LeaderHistory
-from webhook.rings.leadership.handovers import HANDOVER_DELAY, PendingHandovers
-from webhook.rings.leadership.tracker import LeaderTracker
+from webhook.rings.leadership.handover import HANDOVER_DELAY
+from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.tracker import Cluster, LeaderTracker
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import MapPods, ProbeError, SupervisorClient, SupervisorRegistry
-from webhook.rings.observation.supervisors import LiveSupervisor, Observation
+from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group
 from webhook.rings.pods import RingPod
-from webhook.rings.repairs import Repair, RepairHistory, RepairPlan
+from webhook.rings.repairs import Repair, RepairHistory, RepairKind
+
+_MAX_WATCHED_PER_GROUP = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,21 +36,19 @@ class HealResult:
     """What is known about the leader of each service group that elects one."""
     requeue_after: float | None = None
     """The seconds until the next round, or None if the ring is quiet and can wait for the next sweep."""
+    watched: Sequence[RingPod] = ()
+    """The pods of leader groups whose failure must be noticed at once, the leaders first."""
 
 
 class Healer:
-    """Heals one ring.
-
-    The healer sends a message only while `allowed` returns True. Before it appoints a leader, `is_current` must confirm
-    that the API server still has the pods of the group as the healer sees them.
-    """
+    """Heals one ring. Apart from holds, it sends a message only while `allowed` returns True."""
 
     def __init__(
         self,
         client: SupervisorClient,
         map_pods: MapPods = map,
         allowed: Callable[[], bool] = lambda: True,
-        is_current: Callable[[Sequence[RingPod]], bool] = lambda _: True,
+        cluster: Cluster | None = None,
         handover_delay: float = HANDOVER_DELAY,
     ) -> None:
         self.last_round_at = 0.0
@@ -57,50 +56,59 @@ class Healer:
         containers = ContainerHistory()
         self._registry = SupervisorRegistry(client, map_pods)
         self._history = RepairHistory()
-        self._handovers = PendingHandovers(client, allowed, handover_delay)
-        self._leaders = LeaderTracker(self._registry, self._handovers)
+        self._leaders = LeaderTracker(self._registry, cluster or Cluster(), handover_delay)
         # These parts take the steps of a round.
-        self._schedule = ProbeSchedule(self._leaders)
-        self._observer = Observer(self._registry, containers, self._schedule, self._leaders)
-        self._sender = RepairSender(self._registry, containers, self._history, self._handovers, allowed, is_current)
+        self._schedule = ProbeSchedule(self._leaders.votes)
+        self._observer = Observer(self._registry, containers, self._schedule)
+        self._sender = RepairSender(self._registry, containers, self._history, allowed)
 
     def heal(
         self,
         pods: Iterable[RingPod],
         now: float,
         *,
-        connected: Collection[str] = (),
+        records: str = "",
         disconnected: Collection[str] = (),
+        standby: bool = False,
     ) -> HealResult:
         """Run one round for the pods that Kubernetes lists in the ring. `now` is in seconds since the epoch.
 
-        The controller keeps a connection to each leader. `connected` has the uids of the pods where it is still open,
-        and `disconnected` those where it has just closed, so that the Supervisor has probably ended.
+        `records` is the annotation habitat.sh/leader-records. The controller keeps a connection to the members of
+        leader groups, and `disconnected` has the uids of the pods where it has just closed. A `standby` only holds
+        elections open.
         """
         self.last_round_at = now
-        # Observe, plan, and act.
         observed = self._observer.observe(list(pods), disconnected, now)
-        plan = self._plan(observed, now)
-        sent, errors = self._sender.send(plan, observed, self._leaders.appointments.keys(), now)
-        # Conclude who leads now, and when to run again.
-        leadership = self._leaders.update_leadership(observed, plan, sent, connected, now)
-        self._schedule.update(observed, plan, sent, leadership)
+        leadership = (self._leaders.stand_by if standby else self._leaders.decide)(observed, records, now)
+        # Elections come first, so that they are held before new members meet each other.
+        planned = [message for group in leadership.values() for message in group.messages]
+        planned += [] if standby else self._plan_repairs(observed, leadership, now)
+        sent, errors = self._sender.send(planned, now)
+        self._leaders.record_sent(sent, now)
+        self._schedule.update(observed, planned, sent, leadership)
+        delays = [delay for delay in (self._schedule.next_due(), self._registry.next_due(now)) if delay is not None]
         unreachable = self._registry.unreachable | errors
-        return HealResult(observed.supervisors, sent, unreachable, leadership, self._next_round(now))
+        requeue_after = min(delays, default=None)
+        return HealResult(observed.supervisors, sent, unreachable, leadership, requeue_after, _watched(observed))
 
-    def _plan(self, observed: Observation, now: float) -> RepairPlan:
-        """Call the pure planner with what earlier rounds have learned, and remember which members are cut off."""
-        history = LeaderHistory(
-            last_leaders=self._leaders.last_leaders,
-            appointees={group: appointment.member_id for group, appointment in self._leaders.appointments.items()},
-            recently_replaced=self._history.recently_replaced(now),
-            rejoining=self._history.rejoining(now),
-            committed=self._handovers.committed(now),
-        )
-        plan = plan_repairs(observed.supervisors, observed.snapshot, self._history.recently_departed(now), history, now)
-        self._history.record_cut_off(plan.cut_off, now)
-        return plan
+    def forget_leaders(self) -> None:
+        """Forget all decisions about leaders, because the Lease has moved. What was observed stays."""
+        self._leaders.forget()
 
-    def _next_round(self, now: float) -> float | None:
-        delays = self._schedule.next_due(), self._handovers.next_due(now), self._registry.next_due(now)
-        return min((delay for delay in delays if delay is not None), default=None)
+    def _plan_repairs(self, observed: Observation, leadership: Mapping[str, Leadership], now: float) -> list[Repair]:
+        # The departure of a leader opens an election among its followers, so they learn of the next one first.
+        followed = {member_id for group in leadership.values() for member_id in group.followed}
+        ended, departed = set(observed.ended) - followed, self._history.recently_departed(now)
+        repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
+        if doubted := {group.doubted for group in leadership.values() if group.doubted}:
+            repairs = [r for r in repairs if not (r.subject and {r.recipient.member_id, r.subject.member_id} & doubted)]
+        if any(group.is_changing for group in leadership.values()):
+            # Checking that a pod is gone can take a second, and clients are waiting for the leader.
+            return [repair for repair in repairs if repair.kind is not RepairKind.DEPARTURE]
+        return repairs
+
+
+def _watched(observed: Observation) -> list[RingPod]:
+    groups = by_group((*observed.terminating, *observed.supervisors)).values()
+    members = (sorted((s.pod for s in group), key=lambda pod: not pod.leader_label) for group in groups)
+    return sorted((pod for pods in members for pod in pods[:_MAX_WATCHED_PER_GROUP]), key=lambda p: not p.leader_label)

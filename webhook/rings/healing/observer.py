@@ -7,12 +7,14 @@ from dataclasses import dataclass, replace
 
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.healing.schedule import ProbeSchedule
-from webhook.rings.leadership.tracker import LeaderTracker
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.registry import ProbeError, SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 from webhook.rings.pods import RingPod
+
+SILENCE_SECONDS = 2
+"""The idle connection to a member is closed when the member has not answered for at least this long."""
 
 _Responses = Mapping[str, ReportedState | ProbeError]
 
@@ -24,32 +26,34 @@ class Observer:
     registry: SupervisorRegistry
     containers: ContainerHistory
     schedule: ProbeSchedule
-    leaders: LeaderTracker
 
     def observe(self, pods: Sequence[RingPod], disconnected: Collection[str], now: float) -> Observation:
         """Return what Kubernetes and the Supervisors report. The `disconnected` pods are probed first."""
         container_ended = self.containers.update(pods, now)
-        running = [pod for pod in pods if pod.live and pod.running_since is not None]
-        new_supervisor = self.registry.identify_new(running, now)
+        # Terminating members of leader groups still take part in elections.
+        running = [p for p in pods if p.address and p.running_since is not None and (p.live or p.has_leader_topology)]
+        new_supervisor = self.registry.identify_new(running, now, hurried=self.schedule.is_hurried)
         # A check can take a second, which is too long while clients may be waiting for a new leader.
-        if not (container_ended or disconnected or self.schedule.expects_leader_soon):
+        if not (container_ended or disconnected or self.schedule.is_hurried):
             self.registry.check_services(now)
 
         membership_changed = container_ended or new_supervisor
-        supervisors = self.registry.supervisors
-        responses = self._probe(supervisors, disconnected, now, thorough=membership_changed or bool(disconnected))
-        supervisors = _with_reports(supervisors, responses)
-        dead_leaders = self._find_dead_leaders(supervisors, responses, now)
-        voters = [supervisor for supervisor in supervisors if supervisor.pod.uid not in dead_leaders]
+        known = self.registry.supervisors
+        responses = self._probe(known, disconnected, now, thorough=membership_changed or bool(disconnected))
+        self._notice_ends(_with_reports(known, responses), responses, now)
+        answering = _with_reports(self.registry.supervisors, responses)
+        census = self.registry.check_census(answering, now)
+        answering = [replace(s, census=census[s.pod.uid]) if s.pod.uid in census else s for s in answering]
+        voters = [supervisor for supervisor in answering if supervisor.pod.live]
         return Observation(
             pods=pods,
-            snapshot=self.containers.snapshot(self.registry.unidentified_addresses(now)),
             supervisors=[replace(s, reported=None) if s.reported and s.reported.truncated else s for s in voters],
             voters=voters,
+            terminating=[supervisor for supervisor in answering if not supervisor.pod.live],
+            ended=self._ended_members(answering, now),
             probe_count=len(responses),
             membership_changed=membership_changed,
             probes_failed=any(isinstance(response, ProbeError) for response in responses.values()),
-            dead_leaders=dead_leaders,
         )
 
     def _probe(
@@ -61,28 +65,38 @@ class Observer:
         because one report cannot show which side of a split it comes from.
         """
         thorough = thorough or self.schedule.is_verifying
-        responses = self._fetch(self.schedule.select_targets(supervisors, disconnected, now, thorough=thorough), now)
+        targets = self.schedule.select_targets(supervisors, disconnected, now, thorough=thorough)
+        responses = self._fetch(targets, disconnected, now)
         if thorough or not BrokenLinks(_with_reports(supervisors, responses)):
             return responses
         targets = self.schedule.select_targets(supervisors, (), now, thorough=True)
-        return {**responses, **self._fetch([pod for pod in targets if pod.uid not in responses], now)}
+        return {**responses, **self._fetch([pod for pod in targets if pod.uid not in responses], (), now)}
 
-    def _fetch(self, pods: Sequence[RingPod], now: float) -> _Responses:
+    def _fetch(self, pods: Sequence[RingPod], disconnected: Collection[str], now: float) -> _Responses:
         responses = self.registry.fetch_states(pods)
         for uid, response in responses.items():
             if isinstance(response, ProbeError):
-                self.registry.mark_unreachable(uid, response, now)
+                self.registry.mark_unreachable(uid, response, now - (SILENCE_SECONDS if uid in disconnected else 0))
         return responses
 
-    def _find_dead_leaders(self, supervisors: Sequence[LiveSupervisor], responses: _Responses, now: float) -> set[str]:
-        """Return the uids of the leaders' pods that refuse connections, which means that their Supervisor has ended."""
-        leaders = self.leaders.record_reports(supervisors)
-        # A leader that seems to have stepped down may be another Supervisor, after a restart that is not reported yet.
-        self.registry.verify([s.pod for s in leaders if s.reported and s.reported_leader != s.member_id], now)
-        dead = [leader.pod for leader in leaders if responses.get(leader.pod.uid) is ProbeError.CLOSED]
-        for pod in dead:
-            self.containers.mark_ended(pod, now)
-        return {pod.uid for pod in dead}
+    def _notice_ends(self, supervisors: Sequence[LiveSupervisor], responses: _Responses, now: float) -> None:
+        """Notice the members of leader groups whose container has ended before Kubernetes reports that."""
+        # A leader that seems to have stepped down may be another Supervisor, after a restart.
+        stepped_down = [
+            s for s in supervisors if s.pod.leader_label and s.reported and s.reported_leader != s.member_id
+        ]
+        self.registry.verify([supervisor.pod for supervisor in stepped_down], now)
+        for supervisor in supervisors:
+            if supervisor.pod.has_leader_topology and responses.get(supervisor.pod.uid) is ProbeError.CLOSED:
+                self.containers.mark_ended(supervisor.pod, now)
+
+    def _ended_members(self, supervisors: Sequence[LiveSupervisor], now: float) -> set[str]:
+        """Return the listed members at whose address a container has ended, or another Supervisor answers."""
+        ended = self.containers.ended_addresses(self.registry.unidentified_addresses(now))
+        taken = {supervisor.pod.address for supervisor in supervisors}
+        entries = (item for s in supervisors if s.reported for item in s.reported.members.items())
+        listed = {member_id for member_id, entry in entries if entry.address in taken or entry.address in ended}
+        return listed - {supervisor.member_id for supervisor in supervisors}
 
 
 def _with_reports(supervisors: Sequence[LiveSupervisor], responses: _Responses) -> list[LiveSupervisor]:

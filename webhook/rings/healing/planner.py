@@ -1,24 +1,20 @@
 """Decide which messages repair a ring, from its live pods and from what their Supervisors report.
 
 Kubernetes knows which pods are alive. Supervisors that have lost each other do not find out by themselves
-(docs/notes/supervisor.md#gossip). There are three kinds of messages:
+(docs/notes/supervisor.md#gossip). There are two kinds of messages, apart from those about elections (`leadership`):
 
 1. **Joins** say that a member is alive. They add new pods to the ring, and repair a split.
-2. **Election results** make all members of a group follow one leader. `leadership/elections.py` plans them.
-3. **Departures** say that a member's container has ended, because its pod is gone or has another Supervisor now.
+2. **Departures** say that a member's container has ended, because its pod is gone or has another Supervisor now.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from webhook.rings.gossip.message import Health, MemberRumor
 from webhook.rings.gossip.reported import MembershipEntry, ReportedState
-from webhook.rings.leadership.elections import LeaderHistory, plan_leader_repairs
-from webhook.rings.observation.containers import PodSnapshot
 from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
-from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairKind, RepairPlan
+from webhook.rings.repairs import Repair, RepairKind
 
 _MAX_DEPARTURES_PER_RECIPIENT = 16
 """Any program can invent members, and each message is checked and sent on its own."""
@@ -26,35 +22,24 @@ _MAX_DEPARTURES_PER_RECIPIENT = 16
 _MAX_CORRECTIONS_PER_RECIPIENT = 4
 """Half of a large ring may consider the other half dead, and the members pass corrections on anyway."""
 
-_NO_HISTORY = LeaderHistory()
-
 
 def plan_repairs(
     supervisors: Sequence[LiveSupervisor],
-    snapshot: PodSnapshot,
-    recently_departed: Iterable[str],
-    history: LeaderHistory = _NO_HISTORY,
-    now: float = 0.0,
-) -> RepairPlan:
-    """Return the messages that repair the ring. `recently_departed` has the departures sent within the last minute."""
-    listed = {member_id: entry for s in supervisors if s.reported for member_id, entry in s.reported.members.items()}
-    live_ids, live_addresses = {s.member_id for s in supervisors}, {s.pod.address for s in supervisors}
-    superseded = {member_id for member_id, entry in listed.items() if entry.address in live_addresses} - live_ids
-    stopped = {member_id for member_id, entry in listed.items() if entry.address in snapshot.ended} - live_ids
-    ended = superseded | stopped
-    terminating = {
-        member_id: pod for member_id, entry in listed.items() if (pod := snapshot.terminating.get(entry.address))
-    }
-    plan = plan_leader_repairs(supervisors, ended, terminating, snapshot, history, now)
+    ended: Collection[str],
+    recently_departed: Iterable[str] = (),
+    *,
+    single_pod: bool = False,
+) -> list[Repair]:
+    """Return the messages that repair the ring.
 
-    # The departure of a leader opens an election among its followers, so all of them learn of the next leader first.
-    urgent = [repair for repair in plan.repairs if not repair.grace_period]
-    all_notified = {repair.recipient.member_id for repair in urgent} == live_ids
-    departing = ended if all_notified else ended - {repair.replaces for repair in urgent}
-    exempt = ended if snapshot.single_pod else superseded
+    `ended` has the members that are to depart, and `recently_departed` the departures sent within the last minute.
+    """
+    listed = {member_id: entry for s in supervisors if s.reported for member_id, entry in s.reported.members.items()}
+    addresses, departing = {s.pod.address for s in supervisors}, listed.keys() & set(ended)
+    superseded = {member_id for member_id in departing if listed[member_id].address in addresses}
+    exempt = departing if single_pod else superseded
     departures = _plan_departures(supervisors, listed, departing, exempt, set(recently_departed) - superseded)
-    joins = [*_plan_joins(supervisors), *_bootstrap_single_pod(supervisors, snapshot)]
-    return replace(plan, repairs=[*joins, *plan.repairs, *departures])
+    return [*_plan_joins(supervisors), *departures]
 
 
 def _plan_joins(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
@@ -99,15 +84,6 @@ def _find_hub(supervisors: Sequence[LiveSupervisor]) -> tuple[LiveSupervisor, Re
         return -sum(state.is_alive(other.member_id) for other in supervisors), oldest_first(supervisor)
 
     return min(((s, s.reported) for s in supervisors if s.reported), key=rank, default=None)
-
-
-def _bootstrap_single_pod(supervisors: Sequence[LiveSupervisor], snapshot: PodSnapshot) -> Iterator[Repair]:
-    """Introduce the only pod of a ring to itself, because a Supervisor without members waits forever for a quorum."""
-    for supervisor in supervisors if snapshot.single_pod else ():
-        state = supervisor.reported
-        if supervisor.pod.has_leader_topology and state and not state.is_alive(supervisor.member_id):
-            join = _join(supervisor, supervisor, state.members.get(supervisor.member_id))
-            yield replace(join, grace_period=SETTLE_SECONDS)
 
 
 def _join(recipient: LiveSupervisor, subject: LiveSupervisor, entry: MembershipEntry | None) -> Repair:

@@ -2,7 +2,7 @@
 
 A quiet ring costs little: each round probes its leaders and one other member, in turn. After something was wrong, the
 schedule *verifies* the ring. It probes the same members until they are right, and then all others once. While a group
-has no certain leader, rounds follow each other quickly and probe a majority of that group.
+has no certain leader, rounds follow each other quickly and probe that group, or a majority of a large one.
 """
 
 from __future__ import annotations
@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from operator import itemgetter
 
-from webhook.rings.leadership.current import MAX_VOTERS_PROBED, Leadership, electorate
-from webhook.rings.leadership.tracker import LeaderTracker
+from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.votes import MAX_VOTERS_PROBED, VoteCache, electorate
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group
 from webhook.rings.pods import RingPod
-from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairPlan
+from webhook.rings.repairs import SETTLE_SECONDS, Repair
 from webhook.runtime.backoff import backoff
 
 _MAX_PROBES_PER_ROUND = 8
@@ -25,9 +25,6 @@ _MAX_LISTED_MEMBERS = 2000
 """This limits the entries in all member lists of one round, so that fewer members of a large ring are probed."""
 
 _MAX_MEMBERS_TO_VERIFY = 64
-
-_APPOINTMENT_POLL_SECONDS = 0.1
-"""Rounds follow this quickly after an appointment. The members confirm it within a second, and clients are waiting."""
 
 _ELECTION_POLL_SECONDS = 0.25
 _ROUNDS_BEFORE_BACKOFF = 8
@@ -39,8 +36,10 @@ _MAX_INTERVAL_SECONDS = 5.0
 class ProbeSchedule:
     """The schedule of one ring."""
 
-    def __init__(self, leaders: LeaderTracker) -> None:
-        self._leaders = leaders
+    def __init__(self, votes: VoteCache) -> None:
+        self._votes = votes
+        self.is_hurried = False  # This is True while the leader of a group is changing.
+        self._recheck_after: float | None = None
         self._next_in_turn = 0
         self._members_to_verify = 0
         self._rounds_with_problems = 0
@@ -52,11 +51,6 @@ class ProbeSchedule:
     def is_verifying(self) -> bool:
         """Whether something was wrong, and not all members have been found right since."""
         return self._members_to_verify > 0
-
-    @property
-    def expects_leader_soon(self) -> bool:
-        """Whether a group has only just lost its leader."""
-        return bool(self._unsettled_groups) and self._rounds_without_leader <= _ROUNDS_BEFORE_BACKOFF
 
     def select_targets(
         self, supervisors: Sequence[LiveSupervisor], disconnected: Collection[str], now: float, *, thorough: bool
@@ -81,7 +75,7 @@ class ProbeSchedule:
         return [supervisor.pod for supervisor in targets]
 
     def _select_voters(self, supervisors: Sequence[LiveSupervisor], now: float) -> list[LiveSupervisor]:
-        """Return a majority of each group whose leader is not certain, starting with the members that may lead it."""
+        """Return the members of each group that is not settled, starting with those that may lead it."""
         voters: list[LiveSupervisor] = []
         groups = by_group(supervisors)
         for group in self._unsettled_groups:
@@ -90,21 +84,24 @@ class ProbeSchedule:
             leader_id = self._reported_leaders.get(group)
             likely_leaders = {m.member_id for m in members if m.pod.leader_label or m.member_id == leader_id}
             ranks = [
-                (m.member_id not in likely_leaders, m.pod.uid not in electors, self._leaders.votes.has_vote(m))
-                for m in members
+                (m.member_id not in likely_leaders, m.pod.uid not in electors, self._votes.has_vote(m)) for m in members
             ]
             ranked = [member for _, member in sorted(zip(ranks, members, strict=True), key=itemgetter(0))]
-            voters += ranked[: max(_MAX_PROBES_PER_ROUND, min(len(electors) // 2 + 1, MAX_VOTERS_PROBED))]
+            voters += ranked[:MAX_VOTERS_PROBED]
             if len(voters) >= MAX_VOTERS_PROBED:
                 break
         return voters
 
     def update(
-        self, observed: Observation, plan: RepairPlan, sent: Sequence[Repair], leadership: Mapping[str, Leadership]
+        self,
+        observed: Observation,
+        planned: Sequence[Repair],
+        sent: Sequence[Repair],
+        leadership: Mapping[str, Leadership],
     ) -> None:
         """Adjust the schedule to the outcome of a round."""
         leader_changed = self._record_reported_leaders(observed.voters)
-        if leader_changed or plan.repairs or observed.probes_failed or BrokenLinks(observed.voters):
+        if leader_changed or planned or observed.probes_failed or BrokenLinks(observed.voters):
             self._rounds_with_problems += 1
             self._members_to_verify = min(len(observed.voters), _MAX_MEMBERS_TO_VERIFY)
         else:
@@ -112,8 +109,10 @@ class ProbeSchedule:
             self._members_to_verify = max(0, self._members_to_verify - observed.probe_count)
             self._next_in_turn += observed.probe_count
 
-        appointed = self._leaders.appointments
-        unsettled = [group for group, state in leadership.items() if not state.settled or group in appointed]
+        delays = (state.recheck_after for state in leadership.values() if state.recheck_after is not None)
+        self.is_hurried = any(state.is_changing for state in leadership.values())
+        self._recheck_after = min(delays, default=None)
+        unsettled = [group for group, state in leadership.items() if not state.settled]
         waiting = [group for group in self._unsettled_groups if group in unsettled]
         # The first group has had its turn, so it goes to the end.
         self._unsettled_groups = waiting[1:] + [group for group in unsettled if group not in waiting] + waiting[:1]
@@ -133,14 +132,13 @@ class ProbeSchedule:
 
     def next_due(self) -> float | None:
         """Return the seconds until the next round, or None if the ring is quiet."""
-        delays = []
+        delays = [] if self._recheck_after is None else [self._recheck_after]
         if self.is_verifying:
             # The interval starts at half of the time that a message needs, and grows slowly while problems remain.
             delays.append(min(_MAX_INTERVAL_SECONDS, SETTLE_SECONDS * (0.5 + self._rounds_with_problems / 32)))
         if self._unsettled_groups:
-            initial = _APPOINTMENT_POLL_SECONDS if self._leaders.appointments else _ELECTION_POLL_SECONDS
             slow_rounds = max(0, self._rounds_without_leader - _ROUNDS_BEFORE_BACKOFF)
-            delays.append(backoff(slow_rounds, initial, _MAX_INTERVAL_SECONDS, factor=1.25, jitter=0))
+            delays.append(backoff(slow_rounds, _ELECTION_POLL_SECONDS, _MAX_INTERVAL_SECONDS, factor=1.25, jitter=0))
         return min(delays, default=None)
 
 

@@ -1,7 +1,6 @@
 """Decide when a running leader hands over, and which member succeeds a leader.
 
-Data comes before speed. Many services copy everything from their leader, so a leader without the data erases it
-everywhere. The leader therefore moves as seldom as possible, and to the member that is most likely to have the data.
+Data comes before speed. The leader moves as seldom as possible, and to the member that is most likely to have the data.
 CloudNativePG and Patroni also move the primary last, and only to a replica that has caught up.
 
 `RULES` lists the only reasons for a handover, and `best_successor` chooses the next leader. A rollout alone is no
@@ -12,169 +11,254 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
-from enum import StrEnum
+from enum import Enum
 
-from webhook.rings.observation.supervisors import LiveSupervisor
+from webhook.rings.leadership import rules
+from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.in_sync import copy_of, keeps_data
+from webhook.rings.leadership.record import MAX_COPIES, Record
+from webhook.rings.leadership.switchover import ANY, Refusal, forced
 from webhook.rings.pods import RingPod
-from webhook.rings.repairs import Handover, RepairKind
-from webhook.rings.switchover import ANY, Refusal
+from webhook.rings.repairs import RepairKind
 
 
-class ChangeReason(StrEnum):
-    """Why a pod no longer leads. In the Event, the value follows the name of that pod."""
+class ChangeReason(Enum):
+    """Why a pod no longer leads: a metric label, a clause that follows its name, and how its messages are counted."""
 
-    POD_DELETED = "whose pod is being deleted"
-    SWITCHOVER_REQUESTED = "which was asked to hand over"
-    CRASH_LOOP = "whose service keeps restarting"
-    NOT_READY = "which was not Ready"
-    # These two cause a failover, which `elections` plans, because the leader can no longer hand over.
-    CONTAINER_ENDED = "whose container has ended"
-    QUORUM_LOST = "which had lost the majority of its group"
+    # The metrics count a handover from a deleted pod as a failover, although it is planned.
+    POD_DELETED = "PodDeleted", "whose pod is being deleted", RepairKind.FAILOVER
+    SWITCHOVER = "Switchover", "which was asked to hand over", RepairKind.HANDOVER
+    FORCED = "ForcedSwitchover", "which was replaced by force", RepairKind.HANDOVER
+    CRASH_LOOP = "CrashLoop", "whose service keeps restarting", RepairKind.REPLACE_UNHEALTHY
+    NOT_READY = "NotReady", "which was not Ready", RepairKind.REPLACE_UNHEALTHY
+    KUBELET_LOST = "KubeletLost", "whose node had stopped reporting to Kubernetes", RepairKind.REPLACE_UNHEALTHY
+    SERVICE_CRASHED = "ServiceCrashed", "whose service has crashed", RepairKind.REPLACE_UNHEALTHY
+    CONTAINER_ENDED = "ContainerEnded", "whose container has ended", RepairKind.FAILOVER
+    UNREACHABLE = "Unreachable", "which had stopped answering", RepairKind.FAILOVER
+    QUORUM_LOST = "QuorumLost", "which had lost the majority of its group", RepairKind.FAILOVER
+
+    def __init__(self, code: str, clause: str, kind: RepairKind) -> None:
+        self.code = code
+        self.clause = clause
+        self.kind = kind
 
 
 @dataclass(frozen=True, slots=True)
 class RunningLeader:
-    """A leader that still runs, and the members that could replace it."""
+    """A leader that answers the controller, and its group."""
 
-    leader: RingPod
-    leader_id: str
-    crash_looping: bool
-    """Whether the leader's service keeps restarting."""
-    others: Sequence[LiveSupervisor]
-    """The other members of the group that answer."""
-    recently_replaced: Collection[str]
+    group: Group
+    record: Record
+    member: Member
+    recently_replaced: Collection[str] = ()
     """The ids of the members that were replaced as unhealthy leaders within the last hour."""
-    now: float
 
     @property
-    def controller_chooses(self) -> bool:
-        """Whether the controller may move the leader without a request."""
-        return self.leader.controller_picks_leader and not members_elect(self.others)
+    def pod(self) -> RingPod:
+        return self.member.pod
 
-
-def members_elect(members: Iterable[LiveSupervisor]) -> bool:
-    """Return whether a group chooses its own leader. Only the members can compare their `suitability` hooks."""
-    return any(member.has_suitability_hook or not member.pod.controller_picks_leader for member in members)
+    @property
+    def followers(self) -> list[Member]:
+        """The members that could replace it. In a large group, more are Ready than the record can name."""
+        is_full = len(self.record.in_sync) >= MAX_COPIES
+        return [
+            member
+            for member in self.group.candidates
+            if member is not self.member and not member.crash_looping
+            if rules.only_a_member_with_the_data_leads(self.group, self.record, member)
+            or (is_full and member.pod.ready)
+        ]
 
 
 def pod_is_deleted(running: RunningLeader) -> bool:
     """Hand over before the leader stops, while its preStop hook still runs."""
-    return running.controller_chooses and running.leader.terminating_or_finished
+    return running.pod.terminating_or_finished
 
 
 def switchover_is_requested(running: RunningLeader) -> bool:
     """Hand over if the leader's pod has the annotation habitat.sh/switchover."""
-    return running.leader.switchover is not None and not running.leader.terminating_or_finished
+    return running.pod.switchover not in (None, forced(running.pod.name)) and not running.pod.terminating_or_finished
 
 
-def service_keeps_restarting(running: RunningLeader) -> bool:
-    """Hand over from a service that cannot serve, although its container still runs."""
-    return running.controller_chooses and running.crash_looping
+def switchover_is_forced(running: RunningLeader) -> bool:
+    """Hand over if another pod has a request to lead, whatever data it has."""
+    return forced_target(running.group) not in (None, running.member)
+
+
+def kubelet_is_lost(running: RunningLeader) -> bool:
+    """Hand over from a pod that Kubernetes has taken out of its Service, because its node no longer reports."""
+    return running.pod.node_lost
 
 
 def leader_stays_unready(running: RunningLeader) -> bool:
     """Hand over if the leader has not been Ready for the time in habitat.sh/leader-unhealthy-after."""
-    leader = running.leader
-    if leader.ready or leader.unhealthy_after is None or leader.unready_since is None:
+    pod = running.pod
+    if pod.ready or pod.unhealthy_after is None or pod.unready_since is None:
         return False
-    return running.controller_chooses and running.now - leader.unready_since >= leader.unhealthy_after
+    appointed_at = running.record.leader.since if running.record.leader else 0.0
+    return running.group.now - max(pod.unready_since, appointed_at) >= pod.unhealthy_after
 
 
-def best_ready_member(running: RunningLeader, excluded_ids: Collection[str] = ()) -> LiveSupervisor | None:
-    """Return the best successor, or None if it is not Ready yet. It may still catch up while the leader runs."""
-    candidates = [member for member in running.others if member.member_id not in excluded_ids]
-    best = best_successor(candidates, running.leader, running.others)
-    return best if best is not None and best.pod.ready else None
+def best_ready_member(running: RunningLeader) -> Member | None:
+    """Return the best Ready follower. The others may still catch up while the leader runs."""
+    return best_successor(running.group, running.record, (m for m in running.followers if m.pod.ready))
 
 
-def best_untried_member(running: RunningLeader) -> LiveSupervisor | None:
-    """Skip members that were unhealthy leaders. Leadership would go in circles if leading makes a service unhealthy."""
-    return best_ready_member(running, running.recently_replaced)
+def best_untried_member(running: RunningLeader) -> Member | None:
+    """Return the best follower that has been Ready. Followers can stop being Ready because their leader is unhealthy.
+
+    Skip members that were unhealthy leaders. Leadership would go in circles if leading makes a service unhealthy.
+    """
+    untried = (m for m in running.followers if m.member_id not in running.recently_replaced)
+    return best_successor(running.group, running.record, (m for m in untried if m.pod.has_been_ready))
 
 
-def requested_member(running: RunningLeader) -> LiveSupervisor | Refusal:
+def requested_member(running: RunningLeader) -> Member | Refusal | None:
     """Return the target of a switchover. A named target overrides a `suitability` hook, and may be a canary."""
-    leader, name = running.leader, running.leader.switchover
-    if not leader.controller_picks_leader:
-        return Refusal.APPOINTMENT_OFF
+    group, pod, name = running.group, running.pod, running.pod.switchover
+    if refusal := _refuse_any_request(group, pod):
+        return refusal
     if name in ("", ANY):
-        if not running.controller_chooses:
+        if group.members_elect:
             return Refusal.TARGET_REQUIRED
-        return best_ready_member(running) or Refusal.NO_READY_MEMBER
-    if name == leader.name:
+        any_ready = any(
+            m.pod.ready and m.pod.live and m.supervisor and not m.crash_looping
+            for m in group.members
+            if m is not running.member
+        )
+        return best_ready_member(running) if any_ready else Refusal.NO_READY_MEMBER
+    if name == pod.name:
         return Refusal.ALREADY_LEADS
-    target = next((m for m in running.others if (m.pod.namespace, m.pod.name) == (leader.namespace, name)), None)
-    if target is None:
+    target = next((m for m in group.members if (m.pod.namespace, m.pod.name) == (pod.namespace, name)), None)
+    if target is None or not target.supervisor or target.pod.terminating_or_finished:
         return Refusal.NO_SUCH_MEMBER
-    if target.crash_loop:
+    if target.crash_looping:
         return Refusal.TARGET_CRASHES
-    return target if target.pod.ready else Refusal.TARGET_NOT_READY
+    if not target.pod.ready:
+        return Refusal.TARGET_NOT_READY
+    return target if target in running.followers else None
+
+
+def refuse_forced_request(group: Group) -> dict[str, Refusal]:
+    """Return the refusal of a forced request by pod uid, if there is one."""
+    if (target := group.forced) is None:
+        return {}
+    refusal = _refuse_any_request(group, target.pod) or (None if target.supervisor else Refusal.NO_SUCH_MEMBER)
+    return {target.pod.uid: refusal} if refusal else {}
+
+
+def forced_target(group: Group) -> Member | None:
+    """Return the member that leads in spite of rule 1, and of a majority that may run elsewhere."""
+    return None if refuse_forced_request(group) else group.forced
+
+
+def _refuse_any_request(group: Group, pod: RingPod) -> Refusal | None:
+    """Return why the controller cannot carry out a request on this pod, whatever its target."""
+    if not pod.controller_picks_leader:
+        return Refusal.APPOINTMENT_OFF
+    return None if group.has_key else Refusal.KEY_UNKNOWN
 
 
 @dataclass(frozen=True, slots=True)
 class HandoverRule:
-    """One reason for a running leader to hand over. `kind` is how metrics count its messages."""
+    """One reason for a running leader to hand over."""
 
     applies: Callable[[RunningLeader], bool]
-    choose_successor: Callable[[RunningLeader], LiveSupervisor | Refusal | None]
+    choose_successor: Callable[[RunningLeader], Member | Refusal | None]
     reason: ChangeReason
-    kind: RepairKind
 
 
 RULES = (
-    # The metrics count a handover from a deleted pod as a failover, although it is planned.
-    HandoverRule(pod_is_deleted, best_ready_member, ChangeReason.POD_DELETED, RepairKind.FAILOVER),
-    HandoverRule(switchover_is_requested, requested_member, ChangeReason.SWITCHOVER_REQUESTED, RepairKind.HANDOVER),
-    HandoverRule(service_keeps_restarting, best_untried_member, ChangeReason.CRASH_LOOP, RepairKind.REPLACE_UNHEALTHY),
-    HandoverRule(leader_stays_unready, best_untried_member, ChangeReason.NOT_READY, RepairKind.REPLACE_UNHEALTHY),
+    HandoverRule(switchover_is_forced, lambda running: running.group.forced, ChangeReason.FORCED),
+    HandoverRule(pod_is_deleted, best_ready_member, ChangeReason.POD_DELETED),
+    HandoverRule(switchover_is_requested, requested_member, ChangeReason.SWITCHOVER),
+    HandoverRule(kubelet_is_lost, best_ready_member, ChangeReason.KUBELET_LOST),
+    HandoverRule(leader_stays_unready, best_untried_member, ChangeReason.NOT_READY),
 )
 
 
-def plan_handover(running: RunningLeader) -> Handover | Refusal | None:
-    """Return the decision of the first rule that applies and has one, or None if the leader stays."""
-    for rule in RULES:
-        choice = rule.choose_successor(running) if rule.applies(running) else None
-        if isinstance(choice, Refusal):
-            return choice
-        if choice is not None:
-            return Handover(running.leader, running.leader_id, choice, rule.kind, rule.reason)
-    return None
+@dataclass(frozen=True, slots=True)
+class HandoverPlan:
+    """A rule that applies. Its choice is None while it has no successor."""
+
+    choice: Member | Refusal | None
+    reason: ChangeReason
+    requested_on: str = ""
+    """The uid of the pod with the request, if the reason is one."""
 
 
-def explain_change(former_leader: RingPod, handover_reason: str, *, crashed: bool) -> str:
-    """Return why a pod no longer leads, for the Event. `handover_reason` is "" if no handover was in progress."""
-    if former_leader.terminating_or_finished:
-        return ChangeReason.POD_DELETED
-    if crashed:
-        return ChangeReason.CONTAINER_ENDED
-    return handover_reason or ChangeReason.QUORUM_LOST
+def plan_handover(running: RunningLeader) -> HandoverPlan | None:
+    """Return the plan of the first rule that has a choice, or else of the first one that applies.
 
-
-def best_successor(
-    candidates: Iterable[LiveSupervisor], former_leader: RingPod | None, group: Iterable[LiveSupervisor]
-) -> LiveSupervisor | None:
-    """Return the candidate that is most likely to have the data, or None if all of their services keep restarting.
-
-    To recognize canaries, this needs all members of the group, and the former leader's pod if it is known.
+    If the members elect their leader, only a request moves it.
     """
-    stable_templates = _stable_templates([member.pod for member in group], former_leader)
+    group = running.group
+    requests = {ChangeReason.SWITCHOVER: running.member, ChangeReason.FORCED: group.forced}
+    plans = [
+        HandoverPlan(rule.choose_successor(running), rule.reason, requester.pod.uid if requester else "")
+        for rule in RULES
+        if rule.applies(running) and ((requester := requests.get(rule.reason)) or not group.members_elect)
+    ]
+    return min(plans, key=lambda plan: plan.choice is None, default=None)
 
-    def rank(candidate: LiveSupervisor) -> tuple[float | str, ...]:
-        pod = candidate.pod
+
+def can_still_succeed(running: RunningLeader, successor: Member) -> bool:
+    """Return whether a handover to a member may go on. A probe that fails does not end it."""
+    if not successor.may_run or successor.pod.terminating_or_finished:
+        return False
+    return successor.report is None or successor is running.group.forced or successor in running.followers
+
+
+def last_leader_is_starting(group: Group, record: Record, with_data: Iterable[Member]) -> bool:
+    """Return whether all of these members have restarted, and the volume with the last writes is about to be back."""
+    last = group.holder(record.leader) if record.leader and record.leader.on_volume else None
+    if last is None or last.report or not last.is_starting(group.now) or not keeps_data(group, record):
+        return False
+    return not any(group.running(copy_of(group, record.in_sync, member)) for member in with_data)
+
+
+def after_failure(
+    group: Group, record: Record, allowed: Sequence[Member], reason: ChangeReason, recently_replaced: Collection[str]
+) -> Member | None:
+    """Return the member that leads after a failure. After a crash, that is the same one if no other is better."""
+    former = group.running(record.leader)
+    others = [member for member in allowed if member is not former]
+    if reason.kind is not RepairKind.REPLACE_UNHEALTHY:
+        return best_successor(group, record, others)
+    if keeps_data(group, record):
+        return best_successor(group, record, allowed)
+    untried = (m for m in others if m.member_id not in recently_replaced and not m.crash_looping)
+    return best_successor(group, record, untried) or (former if former in allowed else None)
+
+
+def best_successor(group: Group, record: Record, candidates: Iterable[Member]) -> Member | None:
+    """Return the candidate that is most likely to have the data, and to keep running."""
+    stable_templates = _stable_templates(group, record)
+
+    def rank(member: Member) -> tuple[float | str, ...]:
+        pod, copy = member.pod, copy_of(group, record.in_sync, member)
+        # After a restart, a service has only what it had saved.
+        has_restarted = copy is not None and (not member.runs_container_of(copy) or member.has_crashed_since(copy))
+        is_last_leader = record.leader is not None and group.holder(record.leader) is member
         is_canary = stable_templates.get(pod.workload, pod.template_hash) != pod.template_hash
         return (
-            not pod.ready,  # A Ready member has caught up with the leader.
-            not pod.has_been_ready,  # Followers may stop being Ready when their leader dies, but they keep their data.
+            member.crash_looping,
+            has_restarted,
+            pod.node_lost,
+            not (is_last_leader and has_restarted),  # Its volume has the last writes.
+            not pod.ready,
+            not pod.has_been_ready,
+            -sum(other.follows(member) for other in group.reporting),  # A handover to it may have begun.
             is_canary,  # A canary runs a release that is not proven yet.
             max(pod.ready_since or 0.0, pod.running_since or 0.0),  # The member that has been Ready longest wins.
             pod.created,
-            candidate.member_id,
+            member.member_id,
         )
 
-    return min((candidate for candidate in candidates if not candidate.crash_loop), key=rank, default=None)
+    return min(candidates, key=rank, default=None)
 
 
-def _stable_templates(pods: Iterable[RingPod], former_leader: RingPod | None) -> dict[tuple[str, str, str], str]:
+def _stable_templates(group: Group, record: Record) -> dict[tuple[str, str, str], str]:
     """Return the hash of each workload's stable pod template, from its pods. The controller cannot read workloads.
 
     A StatefulSet updates its highest ordinals first, so its lowest has the stable template. In other workloads it is
@@ -185,7 +269,7 @@ def _stable_templates(pods: Iterable[RingPod], former_leader: RingPod | None) ->
         ordinal = pod.name.rpartition("-")[2]
         if pod.owner.kind == "StatefulSet" and ordinal.isascii() and ordinal.isdigit():
             return int(ordinal), pod.created
-        return pod is not former_leader, pod.created
+        return record.leader is None or pod.uid != record.leader.uid, pod.created
 
-    ordered = sorted([*pods, *filter(None, [former_leader])], key=precedence, reverse=True)
+    ordered = sorted((member.pod for member in group.members), key=precedence, reverse=True)
     return {pod.workload: pod.template_hash for pod in ordered}  # The last pod of each workload wins.

@@ -5,25 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, field
 
-from webhook.rings.pods import RingPod, leader_groups
+from webhook.rings.pods import RingPod
 
 _RETENTION_SECONDS = 300.0
 """This is longer than a ring needs to learn of all departures, at a rate of half of its members a minute."""
-
-
-@dataclass(frozen=True, slots=True)
-class PodSnapshot:
-    """What Kubernetes reports about the pods of a ring, by address."""
-
-    ended: Container[str] = ()
-    """The addresses where a container has ended. Another container may run there by now."""
-    terminating: Mapping[str, RingPod] = field(default_factory=dict)
-    """The terminating pods whose container still runs."""
-    single_pod: bool = False
-    """Whether the ring has only one pod. Pods without an address count, and so do terminating pods, because they may
-    still run on an unreachable node."""
-    groups: Mapping[str, frozenset[str]] = field(default_factory=dict)
-    """The addresses of the running containers of each leader group."""
 
 
 @dataclass(slots=True)
@@ -58,28 +43,18 @@ class ContainerHistory:
         running = (pod for pod in self._pods.values() if pod.running_since is not None)
         return {pod.address: pod for pod in running if pod.terminating_or_finished}
 
-    def snapshot(self, unidentified: Collection[str]) -> PodSnapshot:
-        """Return what is known now. The `unidentified` addresses do not count as ended: any member may run there."""
-        running = {
-            group: frozenset(pod.address for pod in pods if pod.running_since is not None)
-            for group, pods in leader_groups(self._pods.values()).items()
-        }
-        return PodSnapshot(
-            self._ended.keys() - unidentified, self._terminating, single_pod=len(self._pods) == 1, groups=running
-        )
+    def ended_addresses(self, unidentified: Collection[str]) -> Container[str]:
+        """Return where a container has ended, except for the `unidentified` addresses, where any member may run."""
+        return self._ended.keys() - unidentified
 
-    def pod_at(self, address: str) -> RingPod:
+    def pod_at(self, address: str) -> RingPod | None:
         """Return the live pod with this address, or else the pod whose container has ended there."""
         live = (pod for pod in self._pods.values() if pod.live and pod.address == address)
-        return next(live, None) or self._ended[address][0]
+        return next(live, None) or (self._ended[address][0] if address in self._ended else None)
 
     def is_in_use(self, address: str) -> bool:
         """Return whether a pod of the ring has the address now, according to Kubernetes."""
         return address in self._terminating or any(pod.live and pod.address == address for pod in self._pods.values())
-
-    def ended_at(self, address: str) -> RingPod | None:
-        """Return the pod whose container has ended at an address, or None if a terminating one still runs there."""
-        return None if address in self._terminating or address not in self._ended else self._ended[address][0]
 
 
 def _still_runs(before: RingPod, after: RingPod | None) -> bool:

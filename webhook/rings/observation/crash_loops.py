@@ -34,11 +34,14 @@ class CrashCounter:
     checked_at: float
     """When the count was last read. At first, this is the start of the container."""
     in_a_row: int = 0
+    crashed_at: float = 0.0
+    """The last crash by the node's clock, or 0. A Supervisor forgets it when a configuration restarts the service."""
     _total: int = 0
     _hook: str = ""
 
     def record(self, crashes: Crashes | None, now: float) -> None:
         """Add what the Supervisor reports. None means that the service has not crashed since it was last configured."""
+        self.crashed_at = crashes.last_at if crashes else self.crashed_at
         if crashes is None or now - crashes.last_at >= STABLE_SECONDS:
             self.in_a_row = 0
         else:

@@ -10,6 +10,7 @@ from typing import Any, Protocol
 
 from webhook.rings.gossip.message import Rumor
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
+from webhook.rings.observation.census import Census, CensusCheck
 from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
 from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
 from webhook.rings.pods import RingPod
@@ -25,6 +26,12 @@ _STARTUP_SECONDS = 5.0
 _FREQUENT_CHECK_SECONDS = 2.0
 """A service that has crashed, or is not Ready, is checked this often at first, and less often later."""
 
+_LEADER_CHECK_SECONDS = 1.0
+"""A leader that has just stopped being Ready may have crashed, and must be replaced before its service restarts."""
+
+_LEADER_ROUTINE_SECONDS = 4.0
+"""A leader is checked in each sweep, in case its readiness probe is slow. A sweep of many rings is too slow, too."""
+
 _ROUTINE_CHECK_SECONDS = 15.0
 """One other service of a ring is checked in this interval, because a user's readiness probe may hide a crash loop."""
 
@@ -32,6 +39,8 @@ _MAX_CHECKS_PER_ROUND = 8
 
 MAX_ENTRIES_PER_ROUND = 30_000
 """This limits the members and elections in all responses of a round. Each takes 400 bytes, and rounds overlap."""
+
+_MAX_MEMBERS_KEPT = 128
 
 MapPods = Callable[..., Iterable[Any]]
 """A function like the built-in `map`. Pass one that uses threads to probe several pods in parallel."""
@@ -56,11 +65,27 @@ class SupervisorClient(Protocol):
     def fetch_state(self, pod: RingPod) -> ReportedState | ProbeError:
         """Return the members and elections that the pod's Supervisor knows."""
 
-    def send(self, pod: RingPod, rumor: Rumor) -> ProbeError | None:
-        """Send a rumor, and return the error if it was not delivered."""
+    def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
+        """Return the leader that the pod's service follows, or "" if it has none."""
+
+    def can_send(self, pod: RingPod) -> bool:
+        """Return whether the pod's ring has no key, or one that the controller knows."""
+
+    def send(self, pod: RingPod, *rumors: Rumor) -> ProbeError | None:
+        """Send rumors in this order, and return the error if they were not delivered."""
 
 
-@dataclass(slots=True)
+@dataclass(frozen=True, slots=True)
+class LastKnown:
+    """What is known about the Supervisor in a pod, whether it answers now or not."""
+
+    member_id: str = ""
+    unreachable_since: float | None = None
+    """This is None if it answers, and also if it has certainly ended."""
+    crashed_at: float = 0.0
+
+
+@dataclass(slots=True, eq=False)
 class _Container:
     """What is known about the Supervisor in one container."""
 
@@ -72,16 +97,25 @@ class _Container:
     """This is None while the Supervisor does not answer. `error` then says why, and `retry_at` when to probe it."""
     error: ProbeError = ProbeError.CLOSED
     retry_at: float = 0.0
+    member_id: str = ""
+    """The id with which the Supervisor answered last."""
+    changed_at: float | None = None
+    """When it began to answer, or stopped answering. This is None before the first probe."""
+    census: CensusCheck = field(default_factory=CensusCheck)
 
     def record(self, identity: SupervisorIdentity, now: float) -> None:
         """Store a response. Ignore one that has no service, because a restart unloads the service for a moment."""
         if identity.hooks is None and self.identity is not None:
             self.crashes.checked_at = now
         else:
-            self.identity = identity
+            if self.identity is None:
+                self.changed_at = now
+            self.identity, self.member_id = identity, identity.member_id
             self.crashes.record(identity.crashes, now)
 
     def record_failure(self, error: ProbeError, now: float) -> None:
+        if self.identity is not None or self.changed_at is None:
+            self.changed_at = now
         self.identity, self.error = None, error
         delay = (now - self.last_contact) * _RETRY_FRACTION
         self.retry_at = now + min(_MAX_RETRY_SECONDS, max(_MIN_RETRY_SECONDS, delay))
@@ -91,6 +125,12 @@ class _Container:
         identity, crashes = self.identity, self.crashes
         if identity is None or (self.pod.ready and identity.hooks is not None and not crashes.in_a_row):
             return None
+        if (
+            self.pod.leader_label
+            and not self.pod.ready
+            and crashes.checked_at - (self.pod.unready_since or 0) < _ROUTINE_CHECK_SECONDS
+        ):
+            return crashes.checked_at + _LEADER_CHECK_SECONDS
         last_crash_at = identity.crashes.last_at if identity.crashes else 0.0
         if 0 < crashes.in_a_row < MIN_CRASHES and crashes.checked_at - last_crash_at < _ROUTINE_CHECK_SECONDS:
             return crashes.checked_at + _FREQUENT_CHECK_SECONDS
@@ -106,11 +146,20 @@ class SupervisorRegistry:
     map_pods: MapPods
     _containers: dict[str, _Container] = field(default_factory=dict)
     _routine_check_at: float | None = None
+    _checked_at: float = 0.0
 
-    def identify_new(self, running: Sequence[RingPod], now: float) -> bool:
-        """Identify the Supervisors that are not known yet, and return whether one of them has answered."""
+    def identify_new(self, running: Sequence[RingPod], now: float, *, hurried: bool = False) -> bool:
+        """Identify the Supervisors that are not known yet, and return whether one of them has answered.
+
+        A `hurried` round leaves out those that have timed out repeatedly, because that takes a second.
+        """
         self._containers = {pod.uid: self._container_of(pod, now) for pod in running}
         due = [c for c in self._containers.values() if c.identity is None and c.retry_at <= now]
+        due = [
+            c
+            for c in due
+            if not (hurried and c.error is ProbeError.UNREACHABLE and now - c.last_contact > _STARTUP_SECONDS)
+        ]
         responses = self.map_pods(self.client.identify, [container.pod for container in due])
         for container, response in zip(due, responses, strict=True):
             if isinstance(response, ProbeError):
@@ -129,10 +178,23 @@ class SupervisorRegistry:
         container.pod = pod
         return container
 
-    def mark_unreachable(self, uid: str, error: ProbeError, now: float) -> None:
+    def mark_unreachable(self, uid: str, error: ProbeError, since: float) -> None:
         """Forget a Supervisor that has stopped answering or was replaced, so that it is identified again."""
-        self._containers[uid].last_contact = now
-        self._containers[uid].record_failure(error, now)
+        if container := self._containers.get(uid):
+            container.last_contact = since
+            container.record_failure(error, since)
+
+    def check_census(self, supervisors: Iterable[LiveSupervisor], now: float) -> dict[str, Census]:
+        """Return whether the services follow the elections that these Supervisors report. A result is checked once."""
+        elections = {
+            s.pod.uid: e for s in supervisors if s.pod.has_leader_topology and (e := s.election) and e.finished
+        }
+        due = [self._containers[uid].pod for uid, e in elections.items() if self._containers[uid].census.is_due(e, now)]
+        leaders = self.map_pods(lambda pod: self.client.fetch_census_leader(pod, elections[pod.uid].group), due)
+        for pod, leader in zip(due, leaders, strict=True):
+            if not isinstance(leader, ProbeError):
+                self._containers[pod.uid].census.record(elections[pod.uid], leader, now)
+        return {uid: self._containers[uid].census.state(election) for uid, election in elections.items()}
 
     def fetch_states(self, pods: Collection[RingPod]) -> dict[str, ReportedState | ProbeError]:
         """Return what the Supervisors report. Any program can invent members, so the longest reports are truncated."""
@@ -175,49 +237,50 @@ class SupervisorRegistry:
         """Read the restart counts that are due."""
         identified = sorted((c for c in self._containers.values() if c.identity), key=lambda c: c.crashes.checked_at)
         due = [c for c in identified if (due_at := c.next_service_check()) is not None and due_at <= now]
+        if now - self._checked_at < _ROUTINE_CHECK_SECONDS:
+            leaders = (c for c in identified if c.pod.leader_label and c not in due)
+            due += [c for c in leaders if now - c.crashes.checked_at >= _LEADER_ROUTINE_SECONDS]
+        self._checked_at = now
         if self._routine_check_at is None or self._routine_check_at <= now:
             if self._routine_check_at is not None and identified and identified[0] not in due:
                 due.append(identified[0])
             self._routine_check_at = now + _ROUTINE_CHECK_SECONDS
         self.verify([container.pod for container in due[:_MAX_CHECKS_PER_ROUND]], now)
 
-    def has_member(self, member_id: str) -> bool:
-        """Return whether the Supervisor with this id answers in a running pod of the ring."""
-        return any(c.identity is not None and c.identity.member_id == member_id for c in self._containers.values())
-
-    def is_crash_looping(self, pod: RingPod) -> bool:
-        return pod.uid in self._containers and self._containers[pod.uid].crashes.loop is not None
-
-    def has_ended(self, supervisor: LiveSupervisor) -> bool:
-        """Return whether its container has stopped or restarted, refuses connections, or has another Supervisor."""
-        container = self._containers.get(supervisor.pod.uid)
-        if container is None or container.pod.running_since != supervisor.pod.running_since:
-            return True
-        if container.identity is None:
-            return container.error is ProbeError.CLOSED
-        return container.identity.member_id != supervisor.member_id
+    def last_known(self, uid: str) -> LastKnown:
+        """Return what is known about a pod. A Supervisor that has answered and now refuses connections has ended."""
+        container = self._containers.get(uid)
+        if container is None:
+            return LastKnown()
+        has_ended = container.error is ProbeError.CLOSED and container.member_id
+        unreachable_since = None if container.identity or has_ended else container.changed_at
+        return LastKnown(container.member_id, unreachable_since, container.crashes.crashed_at)
 
     @property
     def supervisors(self) -> list[LiveSupervisor]:
         """The Supervisors that have identified themselves, the oldest first."""
         identified = (
-            LiveSupervisor(container.pod, identity.member_id, identity.hooks, crash_loop=container.crashes.loop)
-            for container in self._containers.values()
-            if (identity := container.identity) is not None
+            LiveSupervisor(
+                c.pod, c.member_id, c.identity.hooks, crash_loop=c.crashes.loop, answers_since=c.changed_at or 0.0
+            )
+            for c in self._containers.values()
+            if c.identity is not None
         )
         return sorted(identified, key=oldest_first)
 
     @property
     def unreachable(self) -> dict[str, ProbeError]:
-        """The last error of each running pod whose Supervisor has not identified itself."""
-        return {uid: container.error for uid, container in self._containers.items() if container.identity is None}
+        """The last error of each live pod whose Supervisor has not identified itself."""
+        return {uid: c.error for uid, c in self._containers.items() if c.identity is None and c.pod.live}
 
     def unidentified_addresses(self, now: float) -> Collection[str]:
         """Return the addresses where a known member may be alive without answering.
 
         A Supervisor that is still starting does not count, because it has a new id that no member knows.
         """
-        unreachable = (container for container in self._containers.values() if container.identity is None)
+        unreachable = (
+            container for container in self._containers.values() if container.identity is None and container.pod.live
+        )
         return {
             container.pod.address
             for container in unreachable
@@ -240,11 +303,21 @@ def hostname_matches(pod: RingPod, hostname: str) -> bool:
     return not pod.gateway.hostname or f"{hostname}.".startswith(f"{pod.gateway.hostname}.")
 
 
+def still_runs(member_id: str, pod: RingPod, identity: SupervisorIdentity | ProbeError) -> bool:
+    """Return whether a member answers in its own pod, and not in another pod that has its address now."""
+    if isinstance(identity, ProbeError):
+        return False
+    return identity.member_id == member_id and hostname_matches(pod, identity.hostname)
+
+
 def _count_entries(state: ReportedState) -> int:
     return len(state.members) + len(state.elections)
 
 
 def _truncate(state: ReportedState, group: str) -> ReportedState:
-    """Return only the election of one group."""
+    """Return only the election of one group, and its members unless they are too many."""
     elections = {group: state.elections[group]} if group in state.elections else {}
-    return ReportedState({}, elections, truncated=True)
+    member_ids = state.groups.get(group, frozenset())
+    if len(member_ids) > _MAX_MEMBERS_KEPT:
+        return ReportedState({}, elections, truncated=True)
+    return ReportedState({m: state.members[m] for m in member_ids}, elections, {group: member_ids}, truncated=True)

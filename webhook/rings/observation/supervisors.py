@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from webhook.rings.gossip.reported import SUITABILITY_HOOK, Election, ReportedState
-from webhook.rings.observation.containers import PodSnapshot
+from webhook.rings.observation.census import Census
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.pods import RingPod
 
@@ -22,6 +22,9 @@ class LiveSupervisor:
     reported: ReportedState | None = None
     """What it knows of its ring, or None if this round has not probed it."""
     crash_loop: CrashLoop | None = None
+    census: Census = Census.UNKNOWN
+    answers_since: float = 0.0
+    """When it began to answer, after its start or after it was unreachable."""
 
     @property
     def has_suitability_hook(self) -> bool:
@@ -44,18 +47,19 @@ class Observation:
     """Everything that one round has learned about a ring."""
 
     pods: Sequence[RingPod]
-    snapshot: PodSnapshot
     supervisors: Sequence[LiveSupervisor]
     """The live Supervisors, the oldest first. Truncated reports are omitted, because they lack the member list."""
     voters: Sequence[LiveSupervisor]
     """The same Supervisors with all of their reports. A truncated report still says who leads."""
+    terminating: Sequence[LiveSupervisor]
+    """The Supervisors that still answer in terminating pods of leader groups."""
+    ended: Collection[str]
+    """The ids of the members whose container has ended, because their pod is gone or has another Supervisor now."""
     probe_count: int
     membership_changed: bool
     """Whether a container has ended or a new Supervisor has answered since the last round."""
     probes_failed: bool
     """Whether a Supervisor that answered before has stopped answering."""
-    dead_leaders: Collection[str]
-    """The uids of the pods whose leader refuses connections, although Kubernetes has not reported its end yet."""
 
 
 def by_group(supervisors: Iterable[LiveSupervisor]) -> dict[str, list[LiveSupervisor]]:

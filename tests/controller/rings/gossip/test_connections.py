@@ -1,4 +1,4 @@
-"""Test the connections through which the controller notices at once that a leader has ended."""
+"""Test the connections through which the controller notices at once that a member has ended."""
 
 from __future__ import annotations
 
@@ -15,8 +15,9 @@ import pytest
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import RING
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.connections import LeaderConnections
-from webhook.rings.leader_label import LEADS
+from webhook.controller.rings.gossip.connections import IdleConnections
+from webhook.rings.healing.observer import SILENCE_SECONDS
+from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.pods import RingPod
 
 TIMEOUT_SECONDS = 60.0
@@ -34,7 +35,7 @@ class LeaderServer:
             pod(n, leader_label=LEADS, address=f"127.0.0.1:{self.listener.getsockname()[1]}") for n in range(4)
         ]
         with patch("resource.getrlimit", return_value=(4, 4096)):
-            self.connections = LeaderConnections(self.ended.put)
+            self.connections = IdleConnections(self.ended.put)
         self.connections.start()
         stack.callback(self.connections.stop)
 
@@ -57,23 +58,32 @@ def server() -> Iterator[LeaderServer]:
         yield LeaderServer(stack)
 
 
-def test_end_of_a_leader_is_noticed_at_once_also_while_its_pod_is_deleted(server: LeaderServer) -> None:
-    leader, other = server.leaders[0], replace(server.leaders[1], leader_label="")
-    [supervisor] = server.update(leader, other, accept=1)
-    server.update(replace(leader, leader_label="", terminating_or_finished=True), other)
-    assert (server.connections.pop_changes(RING), server.ended.empty()) == (({leader.uid}, set()), True)
+def test_end_of_a_member_is_noticed_at_once(server: LeaderServer) -> None:
+    leader = server.leaders[0]
+    [supervisor] = server.update(leader, accept=1)
+    server.update(replace(leader, leader_label="", terminating_or_finished=True))
+    assert (server.connections.pop_closed(RING), server.ended.empty()) == (set(), True)
     supervisor.close()
     assert server.ended.get(timeout=TIMEOUT_SECONDS) == RING
-    assert [server.connections.pop_changes(RING) for _ in range(2)] == [(set(), {leader.uid}), (set(), set())]
+    assert [server.connections.pop_closed(RING) for _ in range(2)] == [{leader.uid}, set()]
 
 
-def test_former_leader_and_unreachable_leader_have_no_connection(server: LeaderServer) -> None:
+def test_kernel_closes_a_connection_whose_peer_is_silent(server: LeaderServer) -> None:
+    server.update(server.leaders[0], accept=1)
+    [connection] = server.connections._open[RING].values()
+    options = (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL, socket.TCP_KEEPCNT)
+    idle, interval, count = (connection.getsockopt(socket.IPPROTO_TCP, option) for option in options)
+    assert connection.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
+    assert (idle, interval * count) == (1, SILENCE_SECONDS)
+
+
+def test_former_member_and_unreachable_member_have_no_connection(server: LeaderServer) -> None:
     [supervisor] = server.update(server.leaders[0], accept=1)
     server.listener.close()
-    server.connections.update(RING, [replace(server.leaders[0], leader_label=""), server.leaders[1]])
+    server.connections.update(RING, [server.leaders[1]])
     while supervisor.recv(4096):  # Read the greeting, after which the connection is closed.
         pass
-    assert (server.connections.pop_changes(RING), server.ended.empty()) == ((set(), set()), True)
+    assert (server.connections._open, server.connections.pop_closed(RING), server.ended.empty()) == ({}, set(), True)
 
 
 def test_connections_use_at_most_half_of_the_file_descriptors(server: LeaderServer) -> None:
@@ -82,4 +92,3 @@ def test_connections_use_at_most_half_of_the_file_descriptors(server: LeaderServ
     server.listener.setblocking(False)
     with pytest.raises(BlockingIOError):
         server.listener.accept()
-    assert len(server.connections.pop_changes(RING)[0]) == 2

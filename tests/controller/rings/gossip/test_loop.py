@@ -12,11 +12,13 @@ from unittest.mock import Mock
 
 import pytest
 
+from testbed.rings.model.client import ScriptedClient, pod, reported
 from testbed.rings.model.pods import RING, numbered_pod
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip import loop
 from webhook.controller.rings.gossip.client import NamespaceLimiter
 from webhook.controller.rings.gossip.loop import HealingLoop
+from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.observation.registry import ProbeError
 from webhook.rings.pods import RingPod
 from webhook.runtime.log import Log
@@ -26,15 +28,14 @@ TIMEOUT_SECONDS = 30.0
 
 @contextlib.contextmanager
 def running(
-    identify: Any, *, pods: int = 1, allowed: Any = lambda: True
+    identify: Any, *, pods: int = 1, allowed: Any = lambda: True, **fields: Any
 ) -> Iterator[tuple[HealingLoop, threading.Event]]:
     """Run a loop whose rings have `pods` pods each. The event is set when RING has been healed."""
     healed = threading.Event()
     healing = HealingLoop(
         Mock(identify=identify),
-        lambda ring: [numbered_pod(n, namespace=ring.namespace, ring=ring) for n in range(pods)],
+        lambda ring: [numbered_pod(n, namespace=ring.namespace, ring=ring, **fields) for n in range(pods)],
         allowed=allowed,
-        is_current=lambda _: True,
         on_healed=lambda ring, _: healed.set() if ring == RING else None,
         log=Log("error"),
     )
@@ -69,11 +70,35 @@ def test_ring_is_healed_while_the_probes_of_other_namespaces_hang(
         assert not probes.acquire(blocking=False), "a namespace has more than its share"
 
 
-def test_ring_is_healed_after_a_late_renewal_of_the_lease() -> None:
+def test_ring_is_healed_after_a_late_renewal_of_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     """The controller has remained the leader, so nothing else queues the ring again."""
+    monkeypatch.setattr(loop, "_SWEEP_SECONDS", 0.01)
     with running(lambda _: ProbeError.CLOSED, allowed=partial(next, iter([False]), True)) as (healing, healed):
         healing.enqueue(RING)
         assert healed.wait(TIMEOUT_SECONDS)
+
+
+def test_standby_probes_a_quiet_group_only_after_a_change_or_while_the_lease_is_vacant() -> None:
+    client, vacant = Mock(wraps=ScriptedClient(reported(1, 2, 3, leader=1))), []
+    client.identify.side_effect = lambda target: SupervisorIdentity(f"id{int(target.uid[1:])}", hooks=frozenset())
+    pods = [pod(1, leader_label="true"), pod(2), pod(3)]
+    healing = HealingLoop(
+        client, lambda _: pods, lambda: False, Mock(), Log("error"), lease_is_vacant=lambda: bool(vacant)
+    )
+    healing._connections = Mock(pop_closed=lambda _: ())
+
+    def probes() -> bool:
+        client.reset_mock()
+        healing._heal(RING)
+        return client.fetch_state.called
+
+    assert any(not probes() for _ in range(5))
+    healing.enqueue(RING)
+    assert [probes(), probes()] == [True, False]
+    vacant.append(True)
+    assert probes()
+    assert not healing.on_healed.called
+    healing._probe_pool.shutdown()
 
 
 def test_supervisor_that_starts_is_probed_again_though_the_clock_was_set_back(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -27,7 +27,7 @@ from testbed.simulation.nodes import BLOCKED
 from testbed.simulation.pod import BEHAVIOR
 from webhook.annotations.keys import SWITCHOVER
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
-from webhook.rings.leader_label import LEADER_COST, LEADS
+from webhook.rings.leadership.leader_label import LEADER_COST, LEADS
 from webhook.rings.pods import DELETION_COST
 
 _STDOUT = threading.Lock()

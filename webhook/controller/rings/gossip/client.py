@@ -21,6 +21,7 @@ from webhook.rings.gossip.message import Rumor, endpoint, frame
 from webhook.rings.gossip.reported import (
     ReportedState,
     SupervisorIdentity,
+    parse_census_leader,
     parse_identity,
     parse_identity_from_census,
     parse_reported_state,
@@ -96,12 +97,20 @@ class HttpGossipClient:
         self._on_probe(response)
         return response
 
-    def send(self, pod: RingPod, rumor: Rumor) -> ProbeError | None:
+    def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
+        response = self._query(pod, "/census", lambda census: parse_census_leader(census, group))
+        self._on_probe(response)
+        return response
+
+    def can_send(self, pod: RingPod) -> bool:
+        return not pod.key.present or self._key_of(pod) is not None
+
+    def send(self, pod: RingPod, *rumors: Rumor) -> ProbeError | None:
         key = self._key_of(pod)
         if pod.key.present and key is None:
             return ProbeError.KEY
         try:
-            push(endpoint(pod.address), frame(rumor, key), timeout=CONNECT_SECONDS)
+            push(endpoint(pod.address), *(frame(rumor, key) for rumor in rumors), timeout=CONNECT_SECONDS)
         except OSError:
             return ProbeError.UNREACHABLE
         return None
@@ -158,14 +167,14 @@ class HttpGossipClient:
         return received
 
 
-def push(address: tuple[str, int], frame: bytes, *, timeout: float) -> None:
-    """Deliver a frame, or raise OSError. A Supervisor never confirms that it has understood a frame.
+def push(address: tuple[str, int], *frames: bytes, timeout: float) -> None:
+    """Deliver frames in order, or raise OSError. A Supervisor never confirms that it has understood a frame.
 
     The timeout applies to the connection, and again to everything after it, because a pod could respond forever.
     """
     with connect(address, timeout=timeout) as connection:
         deadline = time.monotonic() + timeout
-        connection.sendall(_zmtp_frame(0, frame))
+        connection.sendall(b"".join(_zmtp_frame(0, frame) for frame in frames))
         connection.shutdown(socket.SHUT_WR)
         while _receive(connection, 4096, deadline):  # The peer closes once it has read everything.
             pass

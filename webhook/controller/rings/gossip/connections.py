@@ -1,13 +1,13 @@
-"""Notice at once when the Supervisor of a leader ends.
+"""Notice at once when a member of a leader group ends, or its node falls silent.
 
-Kubernetes reports the end of a container one or two seconds late. But when a process ends, its kernel closes all its
-connections. So the controller keeps an idle connection to the gossip port of each leader, and heals the ring when
-that is closed. Where it cannot have one, it heals the ring when Kubernetes reports the end.
+Kubernetes reports the end of a container one or two seconds late, and a lost node after 50 seconds. But when a process
+ends, its kernel closes all its connections, and TCP keepalive finds a silent peer without any work for the controller.
+So the controller keeps an idle connection to the gossip port of each member, and heals the ring when that is closed.
+Where it cannot have one, it relies on Kubernetes and on its sweep.
 """
 
 from __future__ import annotations
 
-import contextlib
 import resource
 import selectors
 import socket
@@ -19,10 +19,11 @@ from dataclasses import dataclass
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.client import connect
 from webhook.rings.gossip.message import endpoint
+from webhook.rings.healing.observer import SILENCE_SECONDS
 from webhook.rings.pods import RingPod
 
 _CONNECT_SECONDS = 1.0
-_RECONNECT_SECONDS = 30.0
+_RECONNECT_SECONDS = 10.0
 """The same container gets a new connection only after this time, because it may close every connection."""
 
 _STOP_SECONDS = 0.5
@@ -31,27 +32,33 @@ _STOP_SECONDS = 0.5
 _MAX_CONNECTIONS = 4096
 """The limit is lower if this is more than half of the files that the process may open."""
 
+_FOLLOWER_SHARE = 0.75
+"""Followers get a connection only while less than this part of the limit is in use, so that leaders come first."""
+
+_KEEPALIVE = {"TCP_KEEPIDLE": 1, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": SILENCE_SECONDS}
+"""The kernel sends a probe each second, and closes the connection when this many in a row are lost (tcp(7))."""
+
 
 @dataclass(frozen=True, slots=True)
-class _Leader:
+class _Member:
     ring: Ring
     uid: str
     running_since: float | None
 
 
-class LeaderConnections:
-    """The connections to the leaders of all rings. `on_closed` is called with the ring when one is closed."""
+class IdleConnections:
+    """The connections to the members of all leader groups. `on_closed` is called with the ring when one is closed."""
 
     def __init__(self, on_closed: Callable[[Ring], None]) -> None:
         self._on_closed = on_closed
         self._limit = min(_MAX_CONNECTIONS, resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2)
         self._selector = selectors.DefaultSelector()
         self._lock = threading.Lock()
-        self._open: dict[Ring, dict[_Leader, socket.socket]] = {}
-        self._attempted_at: dict[Ring, dict[_Leader, float]] = {}
+        self._open: dict[Ring, dict[_Member, socket.socket]] = {}
+        self._attempted_at: dict[Ring, dict[_Member, float]] = {}
         self._closed: dict[Ring, set[str]] = {}
         self._stopping = threading.Event()
-        self._thread = threading.Thread(target=self._watch, name="leader-connections", daemon=True)
+        self._thread = threading.Thread(target=self._watch, name="idle-connections", daemon=True)
 
     def start(self) -> None:
         self._thread.start()
@@ -60,46 +67,46 @@ class LeaderConnections:
         """Stop, and close all connections. Call this only once."""
         self._stopping.set()
         self._thread.join(5.0)
-        self.clear()
+        with self._lock:
+            for member in [member for members in self._open.values() for member in members]:
+                self._drop(member)
         self._selector.close()
 
-    def clear(self) -> None:
-        """Close all connections, because leadership begins or ends."""
-        with self._lock:
-            for leader in [leader for leaders in self._open.values() for leader in leaders]:
-                self._drop(leader)
-            self._attempted_at, self._closed = {}, {}
-
     def update(self, ring: Ring, pods: Iterable[RingPod]) -> None:
-        """Keep a connection to each pod of a ring that has the leader label. This may block for a second.
-
-        The connection to a terminating leader stays open until its container ends.
-        """
-        running = {_Leader(ring, pod.uid, pod.running_since): pod for pod in pods if pod.running_since is not None}
+        """Keep a connection to each of these pods of a ring, and close the others. This may block for a second."""
+        members = {_Member(ring, pod.uid, pod.running_since): pod for pod in pods}
         now = time.monotonic()
         with self._lock:
             connected = set(self._open.get(ring, ()))
-            leaders = {key: pod for key, pod in running.items() if (pod.leader_label if pod.live else key in connected)}
-            for leader in connected - leaders.keys():
-                self._drop(leader)
+            for member in connected - members.keys():
+                self._drop(member)
             attempts = self._attempted_at.pop(ring, {}).items()
-            recent = {key: when for key, when in attempts if key in running and now - when < _RECONNECT_SECONDS}
-            new = [key for key in leaders if key not in connected and key not in recent]
-            new = new[: max(0, self._limit - len(self._selector.get_map()))]
-            if recent or new:
-                self._attempted_at[ring] = recent | dict.fromkeys(new, now)
-        for leader in new:
-            with contextlib.suppress(OSError):  # Kubernetes then reports the end.
-                connection = connect(endpoint(leaders[leader].address), timeout=_CONNECT_SECONDS)
-                connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-                with self._lock:
-                    self._open.setdefault(ring, {})[leader] = connection
-                    self._selector.register(connection, selectors.EVENT_READ, leader)
+            recent = {key: when for key, when in attempts if key in members and now - when < _RECONNECT_SECONDS}
+            new: list[_Member] = []
+            for key, pod in members.items():
+                limit = self._limit * (1 if pod.leader_label else _FOLLOWER_SHARE)
+                if key not in connected and key not in recent and len(self._selector.get_map()) + len(new) < limit:
+                    new.append(key)
+        for member in new:
+            recent[member] = now
+            try:
+                connection = connect(endpoint(members[member].address), timeout=_CONNECT_SECONDS)
+            except OSError:
+                break  # The others follow after the next round, so that this one is delayed only once.
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            for name in _KEEPALIVE.keys() & vars(socket).keys():  # macOS lacks one of them.
+                connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), _KEEPALIVE[name])
+            with self._lock:
+                self._open.setdefault(ring, {})[member] = connection
+                self._selector.register(connection, selectors.EVENT_READ, member)
+        if recent:
+            with self._lock:
+                self._attempted_at[ring] = recent
 
-    def pop_changes(self, ring: Ring) -> tuple[set[str], set[str]]:
-        """Return the pods of a ring that have a connection, and those that have lost it since the last call."""
+    def pop_closed(self, ring: Ring) -> set[str]:
+        """Return the uids of the pods of a ring that have lost their connection since the last call."""
         with self._lock:
-            return {leader.uid for leader in self._open.get(ring, ())}, self._closed.pop(ring, set())
+            return self._closed.pop(ring, set())
 
     def _watch(self) -> None:
         while not self._stopping.is_set():
@@ -112,9 +119,9 @@ class LeaderConnections:
                     self._closed.setdefault(key.data.ring, set()).add(key.data.uid)
                 self._on_closed(key.data.ring)
 
-    def _drop(self, leader: _Leader) -> None:
-        connection = self._open[leader.ring].pop(leader)
-        if not self._open[leader.ring]:
-            del self._open[leader.ring]
+    def _drop(self, member: _Member) -> None:
+        connection = self._open[member.ring].pop(member)
+        if not self._open[member.ring]:
+            del self._open[member.ring]
         self._selector.unregister(connection)
         connection.close()

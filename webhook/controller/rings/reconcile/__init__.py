@@ -1,7 +1,7 @@
 """Reconcile one ring with the API server.
 
-`Reconciler` calls one part for each thing that it writes: `leaders`, `peers`, `keys`, `services`, `states`, and
-`configs`. `steps` retries each of them on its own, and `writes` patches pods in parallel.
+`Reconciler` calls one part for each thing that it writes: `records`, `leaders`, `peers`, `keys`, `services`,
+`states`, and `configs`. `steps` retries each of them on its own, and `writes` patches pods in parallel.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
 from webhook.controller.rings.reconcile.leaders import LeaderReconciler
 from webhook.controller.rings.reconcile.peers import PeerReconciler
+from webhook.controller.rings.reconcile.records import RecordReconciler
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.states import StateReconciler
 from webhook.controller.rings.reconcile.steps import Failure, Steps, namespace_unavailable
@@ -39,9 +40,9 @@ class ReconcileResult:
 class Reconciler:
     """Reconciles everything that belongs to a ring, the most urgent part first.
 
-    That is the leader label, because clients may still reach a terminating pod. Then come the peers, for which new
-    Supervisors wait, the follower labels, the key, the Service, and the configuration. The generation of the
-    configuration is read before the peers, because a new pod gets both in one write.
+    That is who has the data, and the leader label, because clients may still reach a terminating pod. Then come the
+    peers, for which new Supervisors wait, the follower labels, the key, the Service, and the configuration. The
+    generation of the configuration is read before the peers, because a new pod gets both in one write.
 
     The parts raise ApiError only inside of steps, and NotLeadingError anywhere. `services` and `versions` are the
     caches of watches, and `probe` queues a ring for a round of healing.
@@ -57,6 +58,7 @@ class Reconciler:
         self.context = context
         self.writer = PodWriter(context)
         self.services = ServiceReconciler(context, services)
+        self.records = RecordReconciler(context, self.services)
         self.leaders = LeaderReconciler(context, self.services, self.writer, probe)
         self.peers = PeerReconciler(context, self.writer)
         self.keys = KeyReconciler(context, self.services)
@@ -66,7 +68,7 @@ class Reconciler:
 
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
-        for part in (self.configs, self.keys, self.leaders, self.services, self.states, self._failed):
+        for part in (self.configs, self.keys, self.leaders, self.records, self.services, self.states, self._failed):
             part.clear()
 
     def reconcile(self, ring: Ring) -> ReconcileResult:
@@ -75,6 +77,7 @@ class Reconciler:
         active = [pod for pod in pods if not pod.terminating_or_finished]
         steps = Steps(self._failed.get(ring))
         if ring.name:
+            steps.run("records", lambda: self.records.reconcile(ring))
             self.leaders.reconcile(ring, pods, steps)
         generations: dict[str, str] = {}
         generations_known = steps.run(
@@ -100,7 +103,8 @@ class Reconciler:
                 if pod.uid in addressed or pod.config.generation or not pod.has_peers_file
             ]
         else:
-            self.keys.forget(ring)
+            if not pods:  # Terminating members still get messages.
+                self.keys.forget(ring)
             self.states.forget(ring)
             steps.run("empty", lambda: self.services.delete_if_unused(ring))
         if generations_known:  # Otherwise a wave that waits for its pods would be forgotten.

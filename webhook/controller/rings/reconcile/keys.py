@@ -23,6 +23,7 @@ from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.kube.client import ApiError
+from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import NO_RESPONSE, none_on_status
 from webhook.kube.paths import path_to
 from webhook.rings import keys
@@ -66,11 +67,13 @@ class KeyReconciler:
         self.context, self.services = context, services
         self._lock = threading.Lock()  # Only one worker reads or creates the master key.
         self._master: MasterKey | None = None
+        self._rings: dict[Ring, _KeyState] = {}
         self.clear()
         context.metrics.keys_missing.set_function(lambda: sum(len(s.missing) for s in list(self._rings.values())))
 
     def clear(self) -> None:
-        self._rings: dict[Ring, _KeyState] = {}
+        """Forget the checks. The keys stay, because a standby needs them, too."""
+        self._rings = {ring: _KeyState(state.revision, state.key) for ring, state in self._rings.copy().items()}
         self._master_due = -math.inf
 
     def forget(self, ring: Ring) -> None:
@@ -86,6 +89,21 @@ class KeyReconciler:
             return None
         state = self._rings.get(pod.ring)
         return state.key.material if state and state.key else None
+
+    def load(self, ring: Ring, pods: Sequence[RingPod]) -> bool:
+        """Get the key that these pods use, without writing anything. Return whether it is new. Raise ApiError."""
+        revision, known = self.services.key_revision(ring), self._rings.get(ring)
+        if not pods:
+            self.forget(ring)
+        if not pods or revision is None or (known and known.key and known.revision == revision):
+            return False
+        state = _KeyState(revision)
+        try:
+            state.key = self._key(ring, state)
+        except NotLeadingError:  # The master key is missing.
+            return False
+        self._rings[ring] = state
+        return state.key is not None
 
     def reconcile(self, ring: Ring, pods: Sequence[RingPod], steps: Steps) -> None:
         """Reconcile the Service, and create each missing Secret in a step of its own. Omit terminating pods."""

@@ -16,8 +16,13 @@ from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import BatchResult, PodPatch, PodWriter
 from webhook.kube.errors import ApiError
 from webhook.rings import service
-from webhook.rings.follower_label import FollowerChange, SwitchoverResponse, follower_changes, switchover_responses
-from webhook.rings.leader_label import (
+from webhook.rings.leadership.follower_label import (
+    FollowerChange,
+    SwitchoverResponse,
+    follower_changes,
+    switchover_responses,
+)
+from webhook.rings.leadership.leader_label import (
     LEADS,
     Claim,
     LabelChange,
@@ -31,8 +36,8 @@ from webhook.rings.leader_label import (
     unlabeled_leader,
     waits_for_older_pods,
 )
-from webhook.rings.leadership.current import Leadership
-from webhook.rings.leadership.succession import explain_change
+from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.succession import ChangeReason
 from webhook.rings.pods import LEADER_MANAGER, RingPod, leader_groups, ring_pod, short_name
 
 MAX_REPORT_AGE_SECONDS = 3.0
@@ -41,6 +46,7 @@ MAX_REPORT_AGE_SECONDS = 3.0
 _CONFLICT_RETRY_SECONDS = 0.2
 _NO_SERVICE_SECONDS = 10.0
 _UNKNOWN = Leadership()
+_FAILURES = (ChangeReason.CONTAINER_ENDED, ChangeReason.SERVICE_CRASHED, ChangeReason.UNREACHABLE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,9 +57,6 @@ class _Vacancy:
     """This is a monotonic time."""
     former: RingPod | None = None
     """The pod that lost the label."""
-    crashed: bool = False
-    reason: str = ""
-    """The reason of the handover, or "" if there was none."""
 
 
 class LeaderReconciler:
@@ -73,7 +76,6 @@ class LeaderReconciler:
     def clear(self) -> None:
         self._reported: dict[Ring, tuple[float, Mapping[str, Leadership]]] = {}
         self._vacancies: dict[Ring, dict[str, _Vacancy]] = {}
-        self._former_leaders: dict[Ring, dict[str, str]] = {}  # The uid that lost the label last, by group.
 
     def record(self, ring: Ring, leadership: Mapping[str, Leadership], pods: Sequence[RingPod]) -> bool:
         """Store what the Supervisors of a ring report. Return whether a label has to change."""
@@ -96,8 +98,6 @@ class LeaderReconciler:
         if not groups:
             self._reported.pop(ring, None)
             self._vacancies.pop(ring, None)
-        if former := {group: uid for group, uid in self._former_leaders.pop(ring, {}).items() if group in groups}:
-            self._former_leaders[ring] = former
         for group, pods in groups.items():
             # A step that has failed waits for its backoff only while the same pods have the label or need it.
             concerned = self._leadership_of(ring, group).leader, *sorted(pod.uid for pod in pods if pod.leader_label)
@@ -113,8 +113,7 @@ class LeaderReconciler:
                 patches += follower_changes(pods, leadership)
             else:
                 patches += [FollowerChange(pod, follows=False) for pod in pods if pod.follower_label]
-            former = self._former_leaders.get(ring, {}).get(group, "")
-            responses |= {response.pod.uid: response for response in switchover_responses(pods, leadership, former)}
+            responses |= {response.pod.uid: response for response in switchover_responses(pods, leadership)}
         # One batch has one write for each pod, so a response waits until the label is right.
         due = {uid: response for uid, response in responses.items() if all(patch.pod.uid != uid for patch in patches)}
         batch = self.writer.write([*due.values(), *patches])
@@ -162,9 +161,7 @@ class LeaderReconciler:
         for change in labels_to_remove(pods, leadership):
             self._change_label(ring, change)
             if pod := labeled.pop(change.uid, None):
-                crashed = pod.running_since is None or pod.uid in leadership.crashed
-                vacancies.setdefault(pod.service_group, _Vacancy(time.monotonic(), pod, crashed, leadership.reason))
-                self._former_leaders.setdefault(ring, {})[pod.service_group] = pod.uid
+                vacancies.setdefault(pod.service_group, _Vacancy(time.monotonic(), pod))
                 self.probe(ring)  # A handover waits for the removal.
                 for other in {
                     separate_pod.ring for separate_pod in self.index.electing_separately(pod) if separate_pod.ring
@@ -173,21 +170,31 @@ class LeaderReconciler:
         return list(labeled.values())
 
     def _report_new_leader(self, ring: Ring, leader: RingPod, leadership: Leadership, vacancy: _Vacancy | None) -> None:
-        name = short_name(leader, ring.namespace)
-        if vacancy is None or vacancy.former is None:
-            self.services.event(ring, [leader], "Normal", "LeaderElected", f"{name} leads {leader.service_group}.")
+        note, change = f"{short_name(leader, ring.namespace)} leads {leader.service_group}", leadership.change
+        if vacancy and vacancy.former:
+            self.context.metrics.leaderless_seconds.observe(time.monotonic() - vacancy.since)
+        if (
+            vacancy is None
+            or change is None
+            or change.former is None
+            or (vacancy.former and vacancy.former.uid != change.former.uid)
+        ):
+            self.services.event(ring, [leader], "Normal", "LeaderElected", f"{note}.")
             return
-        seconds = time.monotonic() - vacancy.since
-        self.context.metrics.leaderless_seconds.observe(seconds)
-        # After a quick restart, a pod can lose the label before its crash is known.
-        crashed = vacancy.crashed or vacancy.former.uid in leadership.crashed
-        reason = explain_change(vacancy.former, vacancy.reason, crashed=crashed)
-        former = f"{short_name(vacancy.former, ring.namespace)}, {reason}"
-        note = (
-            f"{name} leads {leader.service_group} after {former}. No pod had the leader label for {seconds:.1f} "
-            "seconds."
+        former = (
+            change.former.pod
+            if change.former.namespace == ring.namespace
+            else f"{change.former.namespace}/{change.former.pod}"
         )
-        self.services.event(ring, [leader], "Normal", "LeaderElected" if crashed else "LeaderHandedOver", note)
+        note += f" after {former}, {change.reason.clause}. "
+        if change.unreachable_since is None:
+            note += f"No pod had the leader label for {time.monotonic() - vacancy.since:.1f} seconds."
+        else:
+            seconds = time.time() - change.unreachable_since
+            note += f"That pod, on node {change.former.node}, last answered {seconds:.0f} seconds ago."
+        self.services.event(
+            ring, [leader], "Normal", "LeaderElected" if change.reason in _FAILURES else "LeaderHandedOver", note
+        )
 
     def _with_current_version(self, pod: RingPod) -> RingPod:
         """Return the pod with its current version. The cached one is stale after updates that rings ignore."""
@@ -247,4 +254,4 @@ def _needs_write(pods: Sequence[RingPod], leadership: Leadership) -> bool:
         or unlabeled_leader(pods, leadership)
         or any(follower_changes(pods, leadership))
     )
-    return bool(roles) or any(switchover_responses(pods, leadership, ""))
+    return bool(roles) or any(switchover_responses(pods, leadership))

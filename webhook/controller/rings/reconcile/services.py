@@ -13,6 +13,7 @@ from webhook.controller.rings.reconcile.steps import namespace_unavailable
 from webhook.kube.client import ApiError
 from webhook.kube.events import EventType
 from webhook.rings import service
+from webhook.rings.leadership import record
 from webhook.rings.pods import RingPod
 from webhook.runtime.findings import join_clauses
 
@@ -96,11 +97,12 @@ class ServiceReconciler:
     def delete_if_unused(self, ring: Ring) -> float | None:
         """Delete the Service of a ring that has been empty for long enough.
 
-        Keep one that names the ring's key, because the Secret stays, and cannot be read.
+        Keep one that names the ring's key, because the Secret stays, and cannot be read. Also keep one that says which
+        claims have the data of a leader group.
         """
         self._foreign.pop(ring, None)
         current = self.cached(ring)
-        if current is None or current["metadata"].get("deletionTimestamp") or service.key_revision(current):
+        if current is None or current["metadata"].get("deletionTimestamp") or _must_stay(current):
             self._empty_since.pop(ring, None)
             return None
         since = self._empty_since.setdefault(ring, time.monotonic())
@@ -173,6 +175,11 @@ class ServiceReconciler:
             if stale and not namespace_unavailable(error):
                 return None
             raise
+
+
+def _must_stay(current: Mapping[str, Any]) -> bool:
+    records = record.from_text(service.annotation(current, service.LEADER_RECORDS))
+    return bool(service.key_revision(current)) or any(group.has_claims for group in records.values())
 
 
 def _write_result(error: ApiError) -> Result:

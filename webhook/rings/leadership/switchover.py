@@ -3,6 +3,9 @@
 A request is the annotation habitat.sh/switchover on the leader's pod. Its value is the name of the pod that is to lead,
 or `any`. The controller removes it when another pod leads. If it refuses the request, it replaces it by the annotation
 habitat.sh/switchover-refused, whose value is the code of a `Refusal`.
+
+A group that waits for its data has no leader to annotate. So a forced request is on the pod that is to lead, and its
+value is `force:` and the name of that pod.
 """
 
 from __future__ import annotations
@@ -11,6 +14,11 @@ from enum import Enum
 
 ANY = "any"
 """The value of a request that leaves the choice to the controller."""
+
+
+def forced(pod_name: str) -> str:
+    """Return the value of a request that a pod leads, even if it lacks data."""
+    return f"force:{pod_name}"
 
 
 class Refusal(Enum):
@@ -44,6 +52,17 @@ class Refusal(Enum):
     TARGET_REQUIRED = (
         "TargetRequired",
         "The package has a suitability hook, whose results only the members can compare. Name the target.",
+    )
+    KEY_UNKNOWN = (
+        "RingKeyUnknown",
+        "The controller does not have the ring's key, so it cannot appoint a leader. See `habitat-webhook status`.",
+    )
+    NOT_DELIVERED = (
+        "NotDelivered",
+        (
+            "The handover could not be completed, so the leader stays. `habitat-webhook status` says whether the "
+            "controller reaches all members. Then try again."
+        ),
     )
 
     def __init__(self, code: str, explanation: str) -> None:

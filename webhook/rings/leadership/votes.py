@@ -1,24 +1,19 @@
-"""Determine which pod leads a group now, by counting what its members report.
+"""Count whom the members of a group follow, to find a leader that they have elected by themselves.
 
 A pod leads if it says so itself and most of its group agree. The group is what Kubernetes lists, so a part that the
 network has cut off is never a majority. Pods that have just started have no vote, because they do not know their group
 yet. A leader would otherwise lose its label whenever its group doubles.
-
-A Supervisor takes up to a second to notice that another member was appointed. Until the former leader has noticed, the
-new one does not count as the leader, even if most of the group follow it, because both would accept writes.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
-from webhook.rings.repairs import Handover
-from webhook.rings.switchover import Refusal
 
 MAX_VOTERS_PROBED = 64
 """One round probes at most this many members of a group. That is a majority of 127; larger groups need `VoteCache`."""
@@ -30,28 +25,15 @@ _JOIN_SECONDS = 20.0
 
 
 @dataclass(frozen=True, slots=True)
-class Leadership:
-    """What is known about the leader of one group. Pods are named by their uid."""
+class Votes:
+    """Whom the members of one group follow. Pods are named by their uid."""
 
     leader: str = ""
     """The pod that leads, or "" while that is not certain."""
     not_leading: frozenset[str] = frozenset()
     """The pods that certainly do not lead."""
-    crashed: frozenset[str] = frozenset()
-    """The pods in which a Supervisor that led has ended, whatever Kubernetes reports."""
     settled: bool = False
     """Whether the probed members follow the pod that has the label habitat.sh/leader."""
-    reason: str = ""
-    """The reason of a handover that is in progress, or "" if there is none."""
-    refusals: Mapping[tuple[str, str | None], Refusal] = field(default_factory=dict)
-    """The requests for a switchover that are refused, by pod and requested target."""
-
-    def during(self, handover: Handover) -> Leadership:
-        """Return a copy in which the outgoing leader of a handover must not have the label."""
-        outgoing = handover.leader.uid
-        leader = "" if self.leader == outgoing else self.leader
-        not_leading = self.not_leading | {outgoing}
-        return replace(self, leader=leader, not_leading=not_leading, settled=False, reason=handover.reason)
 
 
 def electorate(pods: Iterable[RingPod], now: float) -> set[str]:
@@ -67,19 +49,10 @@ def _is_joining(pod: RingPod, now: float) -> bool:
     return not pod.has_been_ready and now - (pod.running_since or 0.0) < _JOIN_SECONDS
 
 
-def determine_leadership(
-    supervisors: Sequence[LiveSupervisor],
-    pods: Sequence[RingPod],
-    now: float,
-    ended: Collection[str],
-    *,
-    appointed: bool,
-) -> Leadership:
-    """Count the votes of one group.
-
-    `ended` has the uids of the pods whose Supervisor has ended. `appointed` says that the controller has just named a
-    new leader, so that the former one may not have noticed yet.
-    """
+def count_votes(
+    supervisors: Sequence[LiveSupervisor], pods: Sequence[RingPod], now: float, ended: Collection[str] = ()
+) -> Votes:
+    """Count the votes of one group. `ended` has the uids of the pods whose Supervisor has ended."""
     electors = electorate(pods, now)
     majority = len(electors) // 2 + 1
     probed = [supervisor for supervisor in supervisors if supervisor.reported]
@@ -87,20 +60,19 @@ def determine_leadership(
     votes_by_pod = {supervisor.pod.uid: votes[supervisor.member_id] for supervisor in supervisors}
 
     claiming = [supervisor.pod.uid for supervisor in probed if supervisor.reported_leader == supervisor.member_id]
-    elected = next((uid for uid in claiming if votes_by_pod[uid] >= majority), "")
-    leader = "" if appointed and len(claiming) > 1 else elected
+    leader = next((uid for uid in claiming if votes_by_pod[uid] >= majority), "")
 
     # The member id of an unreachable pod is not known, so each vote for an unknown member may be for this pod.
     total = votes.total()
     unknown_votes = total - votes[None] - sum(votes_by_pod.values())
     outvoted = {pod.uid for pod in pods if total - votes_by_pod.get(pod.uid, unknown_votes) >= majority}
     following = {supervisor.pod.uid for supervisor in probed}.difference(claiming)
-    not_leading = following | set(ended) | (outvoted.difference(claiming) if appointed else outvoted)
+    not_leading = following | set(ended) | outvoted
 
     labeled = {pod.uid for pod in pods if pod.leader_label} | ({leader} - {""})
     followed = {supervisor.pod.uid for supervisor in supervisors if supervisor.member_id in votes}
     settled = bool(labeled) and (labeled == {leader} or (labeled == followed and None not in votes))
-    return Leadership(leader, frozenset(not_leading), settled=settled)
+    return Votes(leader, frozenset(not_leading), settled=settled)
 
 
 @dataclass(slots=True)

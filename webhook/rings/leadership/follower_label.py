@@ -9,10 +9,10 @@ from typing import Any, ClassVar, Literal
 from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL
 from webhook.inject.patch import escape
-from webhook.rings.leader_label import can_lead, set_operations
-from webhook.rings.leadership.current import Leadership
+from webhook.rings.leadership.leader_label import can_lead, set_operations
+from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.switchover import Refusal, forced
 from webhook.rings.pods import LEADER_MANAGER, UNKNOWN, RingPod
-from webhook.rings.switchover import Refusal
 
 FOLLOWS = "true"
 
@@ -61,23 +61,26 @@ def follower_changes(pods: Iterable[RingPod], leadership: Leadership) -> Iterato
     While the leader is not certain, no pod gains the label, and Ready pods keep it: reads continue during a failover.
     """
     for pod in pods:
-        may_follow = pod.ready and can_lead(pod) and not pod.leader_label and pod.uid != leadership.leader
+        serves = pod.ready and can_lead(pod) and pod.uid not in leadership.dead
+        may_follow = serves and not pod.leader_label and pod.uid != leadership.leader
         if pod.follower_label and not may_follow:
             yield FollowerChange(pod, follows=False)
         elif may_follow and leadership.leader and pod.follower_label != FOLLOWS:
             yield FollowerChange(pod, follows=True)
 
 
-def switchover_responses(
-    pods: Iterable[RingPod], leadership: Leadership, former_leader: str
-) -> Iterator[SwitchoverResponse]:
-    """Yield the responses to refused and completed requests. `former_leader` is the uid that lost the label last."""
-    pods = list(pods)
+def switchover_responses(pods: Iterable[RingPod], leadership: Leadership) -> Iterator[SwitchoverResponse]:
+    """Yield the responses to refused and completed requests."""
+    pods, change = list(pods), leadership.change
     has_leader = any(pod.uid == leadership.leader and pod.leader_label for pod in pods)
     for pod in pods:
         if pod.switchover is None or pod.terminating_or_finished:
             continue
         if refusal := leadership.refusals.get((pod.uid, pod.switchover)):
             yield SwitchoverResponse(pod, refusal)
+        elif pod.switchover == forced(pod.name):
+            if has_leader and pod.uid == leadership.leader:
+                yield SwitchoverResponse(pod, None)
         elif has_leader and pod.uid != leadership.leader:
-            yield SwitchoverResponse(pod, None if pod.uid == former_leader else Refusal.NOT_THE_LEADER)
+            is_answered = change is not None and change.request == (pod.uid, pod.switchover)
+            yield SwitchoverResponse(pod, None if is_answered else Refusal.NOT_THE_LEADER)

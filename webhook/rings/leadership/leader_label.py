@@ -22,7 +22,7 @@ import orjson
 
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.objects.raw import mapping
-from webhook.rings.leadership.current import Leadership
+from webhook.rings.leadership.state import Leadership
 from webhook.rings.pods import DELETION_COST, RingPod
 
 LEADS = "true"

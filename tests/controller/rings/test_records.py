@@ -1,0 +1,61 @@
+"""Test how the records of leader groups get onto the ring's Service, and stay there."""
+
+from __future__ import annotations
+
+from testbed.rings.model.client import GROUP, pod
+from testbed.rings.model.pods import RING
+from testbed.supervisor.running.clock import Clock
+from tests.controller.rings.harness import Harness
+from tests.rings.leadership.groups import state
+from webhook.controller.rings.staleness import claim_created
+from webhook.kube.errors import ApiError
+from webhook.rings import service
+from webhook.rings.leadership import record
+from webhook.rings.leadership.rules import Notice
+from webhook.rings.leadership.state import Leadership
+
+
+def decided(harness: Harness, **fields) -> list[str]:
+    """Reconcile a ring after a round with this result, and return the writes to its Service."""
+    harness.api.calls.clear()
+    harness.watch(pod(1))
+    harness.reconciler.records.record(RING, {GROUP: Leadership(**fields)})
+    harness.reconcile(pod(1))
+    return [call for call in harness.api.calls if call.startswith("replace services")]
+
+
+def test_record_is_written_only_when_it_has_changed_or_the_service_has_lost_it(harness: Harness) -> None:
+    harness.api.add_service(RING)
+    assert [len(decided(harness, record=r)) for r in (state().record, state().record, None, state(1).record)] == [
+        1,
+        0,
+        0,
+        1,
+    ]
+    harness.api.add_service(RING)
+    assert decided(harness, record=state(1).record)
+    assert record.from_text(harness.api.annotation(RING, service.LEADER_RECORDS)) == {GROUP: state(1).record}
+
+
+def test_service_of_an_empty_ring_stays_while_claims_have_its_data(harness: Harness, clock: Clock) -> None:
+    for claims in (True, False):
+        harness.api.add_service(RING, {service.LEADER_RECORDS: record.to_text({GROUP: state(claims=claims).record})})
+        for _ in range(2):
+            harness.reconcile()
+            clock.now += 86400
+        assert bool(harness.api.objects["services"]) is claims
+
+
+def test_notice_is_a_warning_on_the_service_and_the_workload(harness: Harness) -> None:
+    harness.api.add_service(RING)
+    decided(harness, notices=[Notice("DataLost", "It starts empty.")])
+    assert [event[:3] for event in harness.events] == [
+        (kind, "Warning", "DataLost") for kind in ("Service", "ReplicaSet")
+    ]
+
+
+def test_claim_counts_as_deleted_only_if_the_api_server_says_so(harness: Harness) -> None:
+    api = harness.api
+    api.objects["persistentvolumeclaims"]["shop/data-0"] = {"metadata": {"creationTimestamp": "1970-01-01T00:01:00Z"}}
+    api.refusals["data-2"] = ApiError(403, "Forbidden", "no")
+    assert [claim_created(api, harness.log, "shop", f"data-{n}") for n in range(3)] == [60, None, 0]

@@ -1,0 +1,112 @@
+"""Test the steps of a handover, and that a leader gets its label back if one fails (rule 4)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.client import pod
+from testbed.rings.model.pods import NOW
+from tests.rings.leadership.groups import ALL, group, leader_of, leading, member, new, sent, silent, state, view
+from webhook.rings.leadership.handover import HANDOVER_DELAY
+from webhook.rings.leadership.machine import decide
+from webhook.rings.leadership.record import Phase
+from webhook.rings.leadership.switchover import Refusal
+from webhook.rings.observation.census import Census
+
+FOLLOWERS = member(2), member(3)
+UNLABELED, STEPPED_DOWN = member(1, switchover="any"), member(1, view(1, 2, 3, leader=2, term=20), switchover="any")
+
+
+class Handover:
+    """A switchover from member 1, which has lost its label at the time 0."""
+
+    def __init__(self) -> None:
+        self.decision = decide(group(leading(switchover="any"), *FOLLOWERS), state())
+        self.at(0, UNLABELED)
+
+    def at(self, seconds: float, leader, *, delivered: bool = True, followers=FOLLOWERS, **fields) -> list[str]:
+        self.decision = decision = decide(group(leader, *followers, after=seconds, **fields), self.decision.state)
+        for message in decision.messages if delivered else ():
+            self.decision = replace(decision, state=decision.state.after_sending(message, NOW + seconds))
+        return sent(decision)
+
+
+def test_leader_loses_its_label_then_steps_down_and_only_after_the_delay_is_another_appointed() -> None:
+    handover = Handover()
+    assert (handover.decision.leader, handover.decision.may_keep_label) == ("", "")
+    assert handover.at(HANDOVER_DELAY / 2 - 0.05, UNLABELED) == []
+    assert handover.at(HANDOVER_DELAY / 2, UNLABELED) == ["1 follows 2"]
+    assert handover.at(HANDOVER_DELAY - 0.05, STEPPED_DOWN) == []
+    assert handover.at(HANDOVER_DELAY, STEPPED_DOWN) == ["2 follows 2", "3 follows 2"]
+    assert {message.rumor.term for message in handover.decision.messages} == {20}
+
+
+def test_leader_that_keeps_its_label_is_never_told() -> None:
+    handover = Handover()
+    assert handover.at(5, leading(switchover="any")) == []
+    handover.at(10, leading(switchover="any"))
+    assert (handover.decision.refusals, handover.decision.leader) == ({pod(1).uid: Refusal.NOT_DELIVERED}, pod(1).uid)
+
+
+def test_lost_probe_is_no_step_down_and_a_lost_message_is_repeated() -> None:
+    handover = Handover()
+    assert handover.at(1, UNLABELED, delivered=False) == ["1 follows 2"]
+    assert handover.at(5, silent(1, 0, switchover="any")) == []
+    assert handover.at(6, UNLABELED) == ["1 follows 2"]
+    assert handover.at(8, silent(1, 0, switchover="any")) == []
+    assert handover.at(9, silent(1, 0, switchover="any")) == ["2 follows 2", "3 follows 2"]
+
+
+def test_leader_has_stepped_down_only_when_its_census_says_so() -> None:
+    handover = Handover()
+    handover.at(1, UNLABELED)
+    assert handover.at(3, member(1, STEPPED_DOWN.report, switchover="any", census=Census.STALE)) == ["1 follows 2"]
+    assert handover.decision.messages[0].rumor.term == 30
+
+
+def test_leader_that_ignores_the_message_gets_its_label_back() -> None:
+    handover = Handover()
+    handover.at(1, UNLABELED)
+    handover.at(10, UNLABELED)
+    assert (handover.decision.leader, handover.decision.refusals) == (pod(1).uid, {pod(1).uid: Refusal.NOT_DELIVERED})
+
+
+def test_leader_leads_again_if_its_successor_ends() -> None:
+    handover = Handover()
+    handover.at(1, UNLABELED)
+    gone = member(2, terminating_or_finished=True), member(3, ready=False)
+    assert "1 follows 1" in handover.at(2, STEPPED_DOWN, followers=gone)
+
+
+@pytest.mark.parametrize(
+    ("fields", "report", "refusal"),
+    [
+        ({"has_key": False}, ALL, Refusal.KEY_UNKNOWN),
+        ({"pods_confirmed": False}, ALL, None),
+        ({}, view(1, 3, suspect=[2]), None),
+    ],
+    ids=["unknown key", "unconfirmed pods", "suspected successor"],
+)
+def test_label_stays_if_the_handover_could_not_be_completed(fields, report, refusal) -> None:
+    decision = decide(group(leading(1, report, switchover="web-2"), *FOLLOWERS, **fields), state())
+    assert (decision.leader, decision.state.handover, decision.refusals.get(pod(1).uid)) == (pod(1).uid, None, refusal)
+
+
+def test_election_is_held_while_a_deleted_leader_has_no_ready_successor() -> None:
+    deleted = member(1, terminating_or_finished=True)
+    decision = decide(group(deleted, new(2), new(3)), state(1))
+    assert (decision.state.record.phase, sent(decision)) == (Phase.HELD, ["1 is held", "2 is held", "3 is held"])
+    assert (
+        decide(group(deleted, new(2, ready=True), new(3), after=1), decision.state).state.handover.successor_uid
+        == "new2"
+    )
+
+
+def test_forced_handover_from_a_running_leader_takes_the_same_steps_and_reports_the_loss() -> None:
+    handover, followers = Handover(), (new(2, switchover="force:web-2"), member(3))
+    handover.decision = decide(group(member(1), *followers), state(1, 3))
+    assert handover.at(1, member(1), followers=followers) == ["1 follows 2"]
+    handover.at(2, member(1, STEPPED_DOWN.report), followers=followers)
+    assert (leader_of(handover.decision), [notice.reason for notice in handover.decision.notices]) == (2, ["DataLost"])

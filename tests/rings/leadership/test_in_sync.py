@@ -1,0 +1,151 @@
+"""Test which members count as having the data, and how that is stored."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.pods import NOW
+from testbed.samples.ring_pods import injected_pod, stored
+from tests.rings.leadership.groups import copy, ended, group, leading, member, names, new, on_claim, silent, state, view
+from webhook.rings.data_volume import DataVolume
+from webhook.rings.leadership import record
+from webhook.rings.leadership.record import MAX_COPIES, Followers, Obstacle, Phase, Record
+from webhook.rings.leadership.updates import updated
+from webhook.rings.pods import ring_pod
+from webhook.rings.service import LEADER_RECORDS_LENGTH
+
+
+def in_sync_after(seconds: float, *members, before=None) -> list[int]:
+    first = updated(group(*members), before or state())
+    return names(updated(group(*members, after=seconds), first).record.in_sync)
+
+
+@pytest.mark.parametrize("away", [member(3, ready=False), silent(3, 0)], ids=["not Ready", "unreachable"])
+def test_follower_falls_behind_only_while_the_leader_serves(away) -> None:
+    assert in_sync_after(4, leading(), member(2), away) == [1, 2, 3]
+    assert in_sync_after(5, leading(), member(2), away) == [1, 2]
+    for not_serving in (leading(ready=False), member(1), silent(1, 0, leader_label="true")):
+        assert in_sync_after(600, not_serving, member(2), away) == [1, 2, 3]
+
+
+def test_follower_that_has_ended_falls_behind_at_once_and_is_remembered_if_it_has_a_volume() -> None:
+    for claims, behind in ((False, []), (True, [3])):
+        volumes = [on_claim(n) if claims else {} for n in range(4)]
+        members = leading(**volumes[1]), member(2, **volumes[2]), ended(3, **volumes[3])
+        result = updated(group(*members), state(claims=claims)).record
+        assert (names(result.in_sync), names(result.behind)) == ([1, 2], behind)
+
+
+def test_followers_that_have_all_lost_their_leader_stay_in_sync() -> None:
+    unready = member(2, ready=False), member(3, ready=False)
+    assert (in_sync_after(11, leading(), *unready), in_sync_after(12, leading(), *unready)) == ([1, 2, 3], [1])
+    suspecting = (member(n, view(2, 3, suspect=[1]), ready=False) for n in (2, 3))
+    assert in_sync_after(600, leading(), *suspecting) == [1, 2, 3]
+
+
+def test_follower_is_in_sync_once_it_is_ready_and_follows_the_leader() -> None:
+    assert in_sync_after(0, leading(), member(2), new(3), before=state(1)) == [1, 2]
+    assert in_sync_after(0, leading(), member(2, view(1, 2, 3, leader=None)), member(3, None), before=state(1)) == [1]
+
+
+def test_follower_that_was_cut_off_is_not_in_sync_by_its_old_status() -> None:
+    back = member(2)
+    back.supervisor = replace(back.supervisor, answers_since=NOW)
+    before = state(1, behind=[2])
+    assert (in_sync_after(14, leading(), back, before=before), in_sync_after(15, leading(), back, before=before)) == (
+        [1],
+        [1, 2],
+    )
+
+
+@pytest.mark.parametrize(
+    ("leader", "age", "followers"),
+    [
+        ({"created": NOW - 30}, 30, Followers.STANDBYS),
+        ({}, 30, Followers.UNKNOWN),
+        ({"created": NOW - 30, **on_claim(1)}, 30, Followers.UNKNOWN),
+        ({}, 600, Followers.STANDBYS),
+    ],
+    ids=["nothing to copy", "first copy", "older volume", "ten minutes"],
+)
+def test_followers_that_never_become_ready_are_standbys_unless_they_may_still_copy(leader, age, followers) -> None:
+    before = state(1, followers=Followers.UNKNOWN)
+    assert updated(group(leading(**leader), new(2, age=age)), before).record.followers is followers
+
+
+def test_group_that_has_had_a_ready_follower_never_has_standbys() -> None:
+    assert updated(group(leading(), new(2, age=9000)), state(1)).record.followers is Followers.REPLICAS
+
+
+def test_record_of_a_large_group_is_limited() -> None:
+    everyone = view(*range(1, 41))
+    members = leading(1, everyone), *(member(n, everyone) for n in range(2, 41))
+    assert len(in_sync_after(0, *members, before=state(1))) == MAX_COPIES
+
+
+DATA = {"name": "data", "mountPath": "/hab/svc/web/data"}
+CLAIM, EMPTY_DIR = {"name": "data", "persistentVolumeClaim": {"claimName": "data-0"}}, {"name": "data", "emptyDir": {}}
+
+
+@pytest.mark.parametrize(
+    ("volume", "mount", "expected"),
+    [
+        (CLAIM, DATA, DataVolume("data-0")),
+        (CLAIM, DATA | {"mountPath": "/var/lib/web"}, DataVolume("data-0")),
+        (CLAIM, DATA | {"readOnly": True}, None),
+        (EMPTY_DIR, DATA | {"mountPath": "/hab/svc/"}, DataVolume()),
+        (EMPTY_DIR, DATA | {"mountPath": "/hab/svc/web/data-2"}, None),
+    ],
+)
+def test_data_is_on_a_writable_claim_or_on_the_volume_of_the_data_folder(volume, mount, expected) -> None:
+    raw = stored(injected_pod("web-0", topology="leader"))
+    raw["spec"]["volumes"].append(volume)
+    raw["spec"]["containers"][0]["volumeMounts"].append(mount)
+    assert ring_pod(raw).data_volume == expected
+
+
+# -- the stored format ------------------------------------------------------------------------------------------------
+FORMAT_1 = (
+    '{"format":1,"groups":{"web.default":{"behind":[{"namespace":"shop","pod":"web-2","uid":"u00002"}],'
+    '"dataLostAt":7,"followers":"Replicas","inSync":[{"claim":"data-1","crashedAt":5,"member":"id1","namespace":"shop",'
+    '"node":"n1","onVolume":true,"pod":"web-1","since":6,"startedAt":1799999001,"uid":"u00001"}],'
+    '"obstacle":"NoMemberHasData","phase":"Waiting","term":20}}}'
+)
+
+
+def test_format_1_is_read_and_written() -> None:
+    expected = Record(
+        in_sync=(replace(copy(1, 6, claim=True), crashed_at=5),),
+        behind=(record.Copy(namespace="shop", pod="web-2", uid="u00002"),),
+        followers=Followers.REPLICAS,
+        term=20,
+        phase=Phase.WAITING,
+        obstacle=Obstacle.NO_DATA,
+        data_lost_at=7,
+    )
+    assert (record.from_text(FORMAT_1), record.to_text({"web.default": expected})) == (
+        {"web.default": expected},
+        FORMAT_1,
+    )
+
+
+@pytest.mark.parametrize(
+    "text", ["", "[]", "no JSON", '{"format":1,"groups":7}', FORMAT_1.replace('"format":1', '"format":2')]
+)
+def test_text_that_the_controller_has_not_written_is_ignored(text: str) -> None:
+    assert record.from_text(text) == {}
+
+
+def test_names_that_could_control_a_terminal_or_a_path_are_dropped() -> None:
+    read = record.from_text(FORMAT_1.replace("web-2", "\\u001b[2J").replace("data-1", "../secrets/x"))["web.default"]
+    assert (read.behind, read.in_sync[0].claim) == ((), "")
+
+
+def test_records_of_groups_with_pods_come_first_and_claims_outlive_their_pods() -> None:
+    podless = {f"gone{n}.default": state(claims=n == 99).record for n in range(100)}
+    kept = record.from_text(record.updated_text(record.to_text(podless), {"web.default": state().record}))
+    assert ({"web.default", "gone99.default"} <= kept.keys(), len(kept)) == (True, 18)
+    many = record.updated_text("", {f"web{n}.default": state().record for n in range(1000)})
+    assert (len(many) <= LEADER_RECORDS_LENGTH, len(record.from_text(many)) >= 100) == (True, True)

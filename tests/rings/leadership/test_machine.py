@@ -1,0 +1,284 @@
+"""Test the decisions of the state machine about a group, rule by rule. test_faults.py tests it in random histories."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.client import pod, reported
+from testbed.rings.model.pods import NOW
+from tests.rings.leadership.groups import (
+    ALL,
+    TERM,
+    ended,
+    group,
+    leader_of,
+    leading,
+    member,
+    names,
+    new,
+    on_claim,
+    sent,
+    silent,
+    state,
+    view,
+)
+from webhook.rings.data_volume import DataVolume
+from webhook.rings.leadership.machine import decide
+from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Phase
+from webhook.rings.leadership.state import GroupState
+from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.switchover import Refusal
+from webhook.rings.observation.census import Census
+
+WITHOUT_1 = view(2, 3, suspect=[1])
+HELD = view(1, 2, 3, leader=None, term=20)
+
+
+def phase(decision) -> tuple[Phase, Obstacle]:
+    return decision.state.record.phase, decision.state.record.obstacle
+
+
+def after_waiting(*members, before: GroupState, **fields):
+    """Return the decision when nothing has changed for 15 s."""
+    return decide(group(*members, after=15, **fields), decide(group(*members, **fields), before).state)
+
+
+def test_quiet_group_gets_no_message_and_keeps_its_state() -> None:
+    decision = decide(group(leading(), member(2), member(3, None)), state())
+    assert (decision.state, sent(decision), decision.leader, decision.settled) == (state(), [], pod(1).uid, True)
+
+
+def test_group_of_an_earlier_version_keeps_its_leader_and_gets_a_record_and_a_higher_term() -> None:
+    old = view(1, 2, 3, leader=2, term=0)
+    decision = decide(group(member(1, old), leading(2, old, ready=False), new(3, old)), GroupState())
+    assert (leader_of(decision), names(decision.state.record.in_sync), decision.leader) == (2, [1, 2], pod(2).uid)
+    assert {(m.rumor.candidate, m.rumor.term, m.rumor.finished) for m in decision.messages} == {("id2", TERM, True)}
+
+
+def test_leader_that_an_earlier_version_has_labeled_replaces_the_record() -> None:
+    later = view(4, 5, leader=4, term=1)
+    decision = decide(group(leading(4, later), member(5, later)), state())
+    assert (leader_of(decision), names(decision.state.record.in_sync), decision.notices) == (4, [4, 5], ())
+
+
+def test_first_election_is_finished_for_the_candidate_of_most_if_the_members_do_not() -> None:
+    voting = reported(1, 2, 3, candidate=2)
+    decision = decide(group(new(1, reported(1, 2, 3)), new(2, voting), new(3, voting)), GroupState())
+    assert (sent(decision), decision.state.record) == ([f"{n} follows 2" for n in (1, 2, 3)], NO_RECORD)
+    assert all(message.grace_period for message in decision.messages)
+
+
+def test_single_pod_is_introduced_to_itself() -> None:
+    assert sent(decide(group(new(1, reported(), age=3)), GroupState())) == ["1 JOIN 1"]
+
+
+# -- rule 1 -----------------------------------------------------------------------------------------------------------
+def test_ended_leader_is_replaced_at_once_by_a_member_with_the_data() -> None:
+    decision = decide(group(ended(1), new(2), member(3, ready=False)), state(1, 3))
+    assert (sent(decision), decision.state.change.reason) == (
+        ["2 follows 3", "3 follows 3"],
+        ChangeReason.CONTAINER_ENDED,
+    )
+    assert (decision.leader, decision.may_keep_label) == ("", ""), "it has not confirmed the appointment yet"
+
+
+def test_restarted_container_does_not_have_the_data_even_before_kubernetes_reports_it() -> None:
+    survivor = replace(ALL, members=ALL.members | {"id9": ALL.members["id1"]}, groups={"web.default": {"id3", "id9"}})
+    assert leader_of(decide(group(member(1, survivor, member_id="id9"), ended(2), member(3, survivor)), state())) == 3
+
+
+def test_group_waits_for_the_only_copy_and_says_where_it_is() -> None:
+    members = silent(1, 20), member(2, WITHOUT_1, ready=False), new(3, WITHOUT_1)
+    decision = after_waiting(*members, before=state(1, behind=[2]))
+    assert (phase(decision), sent(decision)) == ((Phase.WAITING, Obstacle.NO_DATA), ["2 is held", "3 is held"])
+    [notice] = decision.notices
+    assert (notice.reason, "pod web-1 on node n1" in notice.note, "--to web-2 --force" in notice.note) == (
+        "WaitingForData",
+        True,
+        True,
+    )
+    assert not decide(group(*members, after=20), decision.state).notices
+
+
+@pytest.mark.parametrize(("created", "waits"), [(NOW - 900, True), (NOW - 60, False), (None, False)])
+def test_group_waits_for_a_claim_without_a_pod_unless_it_was_deleted(created: float | None, waits: bool) -> None:
+    two = view(2, 3, leader=None)
+    members = new(2, two, **on_claim(2)), new(3, two, **on_claim(3))
+    decision = after_waiting(
+        *members, before=state(1, behind=[3], claims=True), claims_created={("shop", "data-1"): created}
+    )
+    assert (phase(decision)[0], leader_of(decision)) == ((Phase.WAITING, 1) if waits else (Phase.LEADING, 3))
+
+
+def test_new_pod_on_a_claim_of_the_same_name_has_the_data_only_if_it_is_the_same_claim() -> None:
+    members = [new(n, HELD, **on_claim(n)) for n in (1, 2, 3)]
+    before = state(1, behind=[2], claims=True)
+    assert leader_of(decide(group(*members), before)) == 1
+    assert leader_of(decide(group(*members, claims_created={("shop", "data-1"): NOW - 45}), before)) == 2
+
+
+def test_claim_that_all_pods_share_is_not_the_data_of_one() -> None:
+    members = [new(n, HELD, data_volume=DataVolume("data-1")) for n in (2, 3)]
+    assert [notice.reason for notice in decide(group(*members), state(1, claims=True)).notices] == ["DataLost"]
+
+
+def test_restarted_group_waits_a_moment_for_the_volume_of_its_last_leader() -> None:
+    two = view(2, 3, leader=None)
+    members = (
+        ended(1, uid="new1", created=NOW - 5, **on_claim(1)),
+        new(2, two, **on_claim(2)),
+        new(3, two, **on_claim(3)),
+    )
+    assert phase(decide(group(*members), state(claims=True))) == (Phase.HELD, Obstacle.NO_DATA)
+    assert leader_of(decide(group(*members, after=30), state(claims=True))) == 2
+
+
+@pytest.mark.parametrize(("fields", "record"), [({"stateless": True}, {}), ({}, {"followers": Followers.STANDBYS})])
+def test_group_without_data_never_waits_for_it(fields, record) -> None:
+    members = silent(1, 20, **fields), new(2, WITHOUT_1, 900, **fields), new(3, WITHOUT_1, 800, **fields)
+    decision = decide(group(*members), state(1, **record))
+    assert (leader_of(decision), decision.notices) == (2, ())
+
+
+def test_crashed_leader_is_told_first_and_replaced_by_a_follower_that_is_no_longer_ready() -> None:
+    members = leading(crashed_at=NOW - 2, ready=False), member(2, ready=False), member(3, ready=False)
+    decision = decide(group(*members), state())
+    assert (sent(decision), decision.state.change.reason) == (["1 follows 2"], ChangeReason.SERVICE_CRASHED)
+    assert (names(decision.state.record.in_sync), decision.notices) == ([2, 3], ())
+
+
+def test_crashed_leader_with_the_only_volume_leads_again() -> None:
+    members = leading(crashed_at=NOW - 2, ready=False, **on_claim(1)), new(2, **on_claim(2)), new(3, **on_claim(3))
+    decision = decide(group(*members), state(1, claims=True))
+    assert (decision.leader, decision.state.record.leader.crashed_at, decision.notices) == (pod(1).uid, NOW - 2, ())
+
+
+def test_leader_that_the_members_have_elected_without_the_data_is_not_accepted() -> None:
+    wrong = view(2, 3, leader=3, dead=[1], term=11)
+    decision = decide(group(silent(1, 20), member(2, wrong), new(3, wrong)), state(1, 2))
+    assert (sent(decision), names(decision.state.record.in_sync)) == (["2 is held", "3 is held"], [1])
+
+
+# -- rule 2 -----------------------------------------------------------------------------------------------------------
+def test_suspicion_of_one_member_holds_only_its_election_and_raises_the_term_of_the_others() -> None:
+    decision = decide(group(leading(), member(2), member(3, WITHOUT_1)), state())
+    assert (sent(decision), decision.leader) == (["1 follows 1", "2 follows 1", "3 is held"], pod(1).uid)
+    assert [message.rumor.term for message in decision.messages] == [20, 20, 11]
+
+
+def test_leader_that_answers_again_leads_again_and_has_kept_its_label() -> None:
+    held = decide(group(silent(1, 6, leader_label="true"), member(2, WITHOUT_1), member(3, WITHOUT_1)), state())
+    assert (phase(held), sent(held)) == ((Phase.HELD, Obstacle.LEADER_UNREACHABLE), ["2 is held", "3 is held"])
+    back = decide(group(leading(1, HELD), member(2, HELD), member(3, HELD), after=2), held.state)
+    assert (sent(back), back.state.change) == ([f"{n} follows 1" for n in (1, 2, 3)], None)
+    assert held.may_keep_label == back.may_keep_label == pod(1).uid
+
+
+def test_leader_that_only_the_controller_does_not_reach_stays() -> None:
+    decision = decide(group(silent(1, 600, leader_label="true"), member(2), member(3)), state())
+    assert (phase(decision)[0], sent(decision), decision.may_keep_label) == (Phase.LEADING, [], pod(1).uid)
+
+
+def test_term_is_raised_once_when_a_member_becomes_unreachable() -> None:
+    before, after = view(1, 2, suspect=[3]), view(1, 2, suspect=[3], term=20)
+    first = decide(group(leading(1, before), member(2, before), silent(3, 1)), state())
+    assert {message.rumor.term for message in first.messages} == {20}
+    assert not decide(group(leading(1, after), member(2, after), silent(3, 1), after=1), first.state).messages
+
+
+def test_stale_census_gets_the_result_again_in_a_new_term() -> None:
+    decision = decide(group(leading(), member(2, census=Census.STALE), member(3)), state())
+    assert [message.rumor.term for message in decision.messages] == [20] * 3
+
+
+@pytest.mark.parametrize("fields", [{"hooks": frozenset({"suitability"})}, {"controller_picks_leader": False}])
+def test_members_that_choose_their_leader_are_not_held_and_get_more_time(fields) -> None:
+    voting = reported(2, 3, candidate=3, term=11)
+    decision = decide(group(ended(1), member(2, voting, **fields), member(3, voting, **fields)), state())
+    assert (sent(decision), {m.grace_period for m in decision.messages}) == (["2 follows 3", "3 follows 3"], {10})
+
+
+def test_group_that_follows_a_member_outside_the_cluster_is_left_alone() -> None:
+    outside = view(2, 3, 9, leader=9)
+    assert not decide(group(member(2, outside), member(3, outside)), state()).messages
+
+
+# -- rule 3 -----------------------------------------------------------------------------------------------------------
+@pytest.mark.parametrize(("ring_size", "seconds", "leader"), [(3, 13, 1), (3, 13.5, 2), (30, 59, 1), (30, 60, 2)])
+def test_unreachable_leader_gets_the_time_to_step_down(ring_size: int, seconds: float, leader: int) -> None:
+    observed = group(silent(1, seconds), member(2, WITHOUT_1), member(3, WITHOUT_1))
+    assert leader_of(decide(replace(observed, ring_size=ring_size), state())) == leader
+
+
+def test_survivor_is_not_promoted_while_a_majority_may_run_elsewhere() -> None:
+    lost = silent(1, 100, node_lost=True), silent(2, 100, node_lost=True)
+    decision = after_waiting(*lost, member(3, view(3, dead=[1, 2])), before=state())
+    assert (phase(decision), sent(decision)) == ((Phase.WAITING, Obstacle.NO_MAJORITY), ["3 is held"])
+    assert "--to web-3 --force" in decision.notices[0].note
+
+
+def test_pods_that_an_unreachable_leader_has_never_seen_make_no_majority() -> None:
+    here = view(3, 4, 5, dead=[1, 2])
+    members = silent(1, 40), silent(2, 40), member(3, here), new(4, here, 35), new(5, here, 35)
+    assert phase(decide(group(*members), state())) == (Phase.HELD, Obstacle.NO_MAJORITY)
+
+
+@pytest.mark.parametrize("lost", [False, True])
+def test_one_of_two_leads_once_kubernetes_has_given_the_other_up(lost: bool) -> None:
+    decision = decide(group(silent(1, 45, node_lost=lost), member(2, view(2, dead=[1]))), state(1, 2))
+    assert (leader_of(decision), sent(decision)[1:]) == ((2, ["2 DEPARTURE 1"]) if lost else (1, []))
+
+
+def test_leader_without_a_quorum_keeps_its_label_and_gets_a_term_that_the_others_cannot_reach() -> None:
+    decision = decide(group(leading(1, view(1, dead=[2, 3])), silent(2, 20), silent(3, 20)), state())
+    assert (sent(decision), decision.messages[0].rumor.term, decision.may_keep_label) == (["1 is held"], 20, pod(1).uid)
+    assert names(decision.state.record.in_sync) == [1]
+
+
+def test_leader_that_is_cut_off_from_its_group_is_replaced_unless_it_refutes_that() -> None:
+    members = leading(1, view(1, suspect=[2, 3], leader=None)), member(2, WITHOUT_1), member(3, WITHOUT_1)
+    first = decide(group(*members), state())
+    assert (leader_of(first), leader_of(decide(group(*members, after=4), first.state))) == (1, 2)
+
+
+def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:
+    ring = view(2, 3, 1, dead=range(4, 12))
+    report = replace(ring, groups={"web.default": frozenset({"id1", "id2", "id3"})})
+    assert sent(decide(group(ended(1), member(2, report), member(3, report)), state())) == [
+        "2 follows 2",
+        "3 follows 2",
+    ]
+
+
+def test_no_leader_is_appointed_from_pods_that_are_not_confirmed() -> None:
+    decision = decide(group(member(2), member(3), pods_confirmed=False), state())
+    assert (leader_of(decision), sent(decision)) == (1, [])
+
+
+# -- rule 5 -----------------------------------------------------------------------------------------------------------
+@pytest.mark.parametrize(
+    ("behind", "leader", "outcome"), [([3, 2], 3, "goes on with the data of pod web-3"), ([], 2, "starts empty")]
+)
+def test_group_whose_last_copy_is_gone_goes_on_with_a_warning(behind, leader: int, outcome: str) -> None:
+    decision = decide(group(ended(1), member(2, ready=False), member(3, ready=False)), state(1, behind=behind))
+    [notice] = decision.notices
+    assert (leader_of(decision), notice.reason, outcome in notice.note) == (leader, "DataLost", True)
+
+
+def test_crash_that_was_noticed_too_late_is_reported() -> None:
+    decision = decide(group(leading(crashed_at=NOW - 90), member(2), member(3)), state())
+    assert (decision.leader, [notice.reason for notice in decision.notices]) == (pod(1).uid, ["DataLost"])
+
+
+def test_forced_member_leads_without_the_data_and_without_a_majority() -> None:
+    target = new(3, view(3, dead=[1, 2], leader=None), 900, switchover="force:web-3")
+    decision = decide(group(silent(1, 20), silent(2, 20), target), state(1, 2))
+    assert (leader_of(decision), sent(decision)[-2:]) == (3, ["3 DEPARTURE 1", "3 DEPARTURE 2"])
+    assert "web-1 on node n1 and pod web-2" in decision.notices[0].note
+
+
+def test_forced_member_must_answer() -> None:
+    decision = decide(group(leading(), member(2), silent(3, 1, switchover="force:web-3")), state())
+    assert (decision.refusals, decision.leader) == ({pod(3).uid: Refusal.NO_SUCH_MEMBER}, pod(1).uid)

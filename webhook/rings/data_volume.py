@@ -1,0 +1,36 @@
+"""Find the volume on which a pod keeps the data of its service."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from webhook.objects.raw import mapping, sequence
+
+_MAX_NAME_LENGTH = 253
+
+
+@dataclass(frozen=True, slots=True)
+class DataVolume:
+    """A volume that outlives the container. It also outlives the pod if it has a claim."""
+
+    claim: str = ""
+    """The name of its PersistentVolumeClaim, or "" for another kind of volume, such as an emptyDir."""
+
+
+def data_volume(pod_spec: Mapping[str, Any], container: Mapping[str, Any], service: str) -> DataVolume | None:
+    """Return the volume with the data, or None if the data is lost with the container.
+
+    Habitat gives each service the folder /hab/svc/NAME/data. A package may be configured to use another one, so a
+    claim counts wherever it is mounted.
+    """
+    volumes = sequence(pod_spec, "volumes")
+    claims = {volume.get("name"): mapping(volume, "persistentVolumeClaim").get("claimName") for volume in volumes}
+    folder = f"/hab/svc/{service}/data/"
+    mounts = [mount for mount in sequence(container, "volumeMounts") if not mount.get("readOnly")]
+    at_folder = [mount for mount in mounts if folder.startswith(f"{str(mount.get('mountPath')).rstrip('/')}/")]
+    for mount in (*at_folder, *mounts):
+        if (claim := claims.get(mount.get("name"))) and len(str(claim)) <= _MAX_NAME_LENGTH:
+            return DataVolume(str(claim))
+    return DataVolume() if at_folder else None

@@ -1,0 +1,89 @@
+"""Build the messages that hold an election open, or finish it (docs/notes/supervisor.md#elections).
+
+A Supervisor accepts a result in its own term. It accepts a higher term only for the candidate that it already has, so
+raising the term takes two rumors.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from webhook.rings.gossip.message import NO_CANDIDATE, ElectionRumor, Health, MemberRumor
+from webhook.rings.leadership import in_sync, rules
+from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.record import Record
+from webhook.rings.leadership.terms import held_term
+from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairKind
+
+_ALONE_SECONDS = 15.0
+_MAX_DEPARTURES = 16
+
+
+def hold(member: Member, term: int = 0) -> Iterator[Repair]:
+    """Yield the message that holds the election of a member open, unless it is held in this term or a higher one."""
+    election, supervisor = member.election, member.supervisor
+    if election is None or supervisor is None or (election.held and election.term >= term):
+        return
+    rumor = ElectionRumor(NO_CANDIDATE, election.group, max(term, held_term(member)), finished=False)
+    if election.finished:
+        first = ElectionRumor(election.candidate, election.group, rumor.term, finished=False)
+    else:
+        first = ElectionRumor(NO_CANDIDATE, election.group, election.term, finished=False)
+    yield Repair(RepairKind.HOLD, supervisor, rumor, preceded_by=(first,) if first != rumor else ())
+
+
+def hold_unled_members(group: Group, record: Record) -> Iterator[Repair]:
+    """Yield the holds for members that have no leader, or may be about to lose it. They decide nothing."""
+    last = group.running(record.leader)
+    for member in group.reporting:
+        leader_id = member.election.leader if member.election else None
+        leader = group.by_id.get(leader_id or "")
+        if leader and leader is last and in_sync.has_crashed(group, record, leader):
+            leader = None  # A Supervisor does not restart its service while the election is open.
+        elif (leader and leader.claims_to_lead and leader.has_quorum) or member.voters.get(
+            leader_id or ""
+        ) is Health.ALIVE:
+            continue
+        if rules.members_never_finish_an_election(member, leader):
+            yield from hold(member)
+
+
+def result(
+    member: Member, leader: Member, kind: RepairKind, term: int = 0, grace_period: float = 0
+) -> Iterator[Repair]:
+    """Yield the message that makes a member follow a leader, unless it does so in this term or a higher one."""
+    election, supervisor = member.election, member.supervisor
+    if election is None or supervisor is None or (member.follows(leader) and election.term >= term):
+        return
+    rumor = ElectionRumor(leader.member_id, election.group, max(term, election.term))
+    # A report is up to a second old. Since then, the member or the standby controller may have opened the next term.
+    earlier_terms = range(election.term + member.follows(leader), min(election.term + 2, rumor.term))
+    preceded_by = tuple(ElectionRumor(leader.member_id, election.group, earlier) for earlier in earlier_terms)
+    yield Repair(kind, supervisor, rumor, leader.supervisor, grace_period, preceded_by)
+
+
+def all_get_messages(group: Group, leader: Member) -> bool:
+    """Return whether no live member depends on gossip, in which it would ignore another leader in a higher term."""
+    direct = {member.member_id for member in group.reporting}
+    alive = (member_id for member_id, health in leader.voters.items() if health is Health.ALIVE)
+    return all(member_id in direct or member_id in group.ended for member_id in alive)
+
+
+def restore_quorum(group: Group, leader: Member) -> Iterator[Repair]:
+    """Yield the messages that give a member a quorum, although most members that it knows are dead.
+
+    Only call this if no majority can run elsewhere. A Supervisor counts dead members until they have departed.
+    """
+    if leader.supervisor is None or leader.report is None:
+        return
+    dead = {m for m, health in leader.voters.items() if health is Health.CONFIRMED or m in group.ended}
+    for member_id in sorted(dead - {m.member_id for m in group.members if m.supervisor})[:_MAX_DEPARTURES]:
+        entry = leader.report.members[member_id]
+        rumor = MemberRumor(member_id, entry.address, entry.incarnation, Health.DEPARTED)
+        yield Repair(RepairKind.DEPARTURE, leader.supervisor, rumor)
+    # A Supervisor learns of itself only from others.
+    alone = group.ring_size == 1 or group.now - (leader.pod.running_since or 0.0) > _ALONE_SECONDS
+    if alone and leader.voters.get(leader.member_id) is not Health.ALIVE:
+        known = leader.report.members.get(leader.member_id)
+        rumor = MemberRumor(leader.member_id, leader.pod.address, known.incarnation + 1 if known else 0, Health.ALIVE)
+        yield Repair(RepairKind.JOIN, leader.supervisor, rumor, leader.supervisor, SETTLE_SECONDS)
