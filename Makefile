@@ -65,7 +65,7 @@ lint: venv docs-check ## ruff, mypy --strict, the layers of the code, workflows,
 test-node: venv ## the installation, injected pods, drains and a dead node on three real kubelets (root, or KUBECONFIG=FILE)
 	@$(BIN)/python -m testbed.node $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') -- $(PYTEST)
 
-test-services: venv ## real services under a real Supervisor on a real kubelet (SUPERVISOR=FOLDER; SERVICES=--help)
+test-services: venv ## real services under a real Supervisor on three workers (SUPERVISOR=FOLDER; SERVICES=--help)
 	@$(BIN)/python -m testbed.services --supervisor '$(SUPERVISOR)' \
 	  $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(SERVICES)
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import dataclasses
 import signal
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -22,23 +22,22 @@ from testbed.controlplane.client import KubectlError
 from testbed.controlplane.programs import ensure_program
 from testbed.image.product import cached_image
 from testbed.installation.chart import HelmError
-from testbed.node.local import NodeError, NodeUnavailableError
+from testbed.node.machine import NodeError
 from testbed.servers.builder import fake_builder
-from testbed.services import cuts, outage, redis, upgrade, volume, web
+from testbed.services import availability, cuts, data, outage, redis, schedule, upgrade, volume, web
 from testbed.services.connection import connected, require_tools
-from testbed.services.packages import HTTP_PORT, RECONFIGURING_REDIS, REDIS, REDIS_PORT, WEB, packages
-from testbed.services.product import Product, previous_tree
-from testbed.services.registry import running_registry
-from testbed.services.results import table
+from testbed.services.packages import HTTP_PORT, RECONFIGURING_REDIS, REDIS, REDIS_DEFAULTS, REDIS_PORT, WEB, packages
+from testbed.services.product import Product, tree_of
+from testbed.services.results import report, table
 from testbed.services.scenario import Options, Run, Scenario, matches
 from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
-SCENARIOS = [scenario for module in (redis, cuts, web, volume, outage, upgrade) for scenario in module.SCENARIOS]
+MODULES = (redis, cuts, web, volume, outage, data, availability, upgrade)
+SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 OPERATIONS = [operation for scenario in SCENARIOS for operation in scenario.operations]
 ERRORS = (
     NodeError,
-    NodeUnavailableError,
     ProgramError,
     ImageBuildError,
     RegistryError,
@@ -59,15 +58,27 @@ def _parser() -> argparse.ArgumentParser:
     )
     add = parser.add_argument
     add("patterns", nargs="*", metavar="OPERATION", help="such as web, web/restart, or 'redis/*/drain' (default: all)")
-    add("--supervisor", type=Path, required=True, metavar="FOLDER", help="contains hab, hab-sup, and hab-launch")
-    add("--kubeconfig", type=Path, help="a cluster whose only node is this machine (default: ../shared/node)")
+    add(
+        "--supervisor",
+        type=Path,
+        action="append",
+        required=True,
+        metavar="FOLDER",
+        help="contains hab, hab-sup, and hab-launch; repeat it to test several versions",
+    )
+    add("--kubeconfig", type=Path, help="a cluster whose only node is this machine (default: start three workers)")
+    add("--commit", help="test the product of this commit instead of this tree")
+    add("--groups", type=_parse_count, default=2, help="groups of each data, availability, and upgrade scenario (2)")
+    add("--tries", type=_parse_count, default=3, help="failures of each data and availability group (3)")
+    add("--with-controller", action="store_true", help="put the active controller on the worker before each failure")
+    add("--probe-period", type=_parse_count, metavar="SECONDS", help="run the readiness command less often")
     add("--scale", type=_parse_positive, default=1.0, help="multiply the repeat counts; 0.1 runs most operations once")
     add("--entries", type=_parse_count, default=2_000_000, help="hash fields in Redis (default: %(default)s)")
     add("--rings", type=_parse_count, default=5, help="rings that are cut side by side (default: %(default)s)")
     add("--jobs", type=_parse_count, default=1, help="scenarios that run side by side (default: %(default)s)")
     add("--kept-connection", action="store_true", help="add a Redis client that keeps its connection; not judged")
     add("--annotation", type=_parse_pair, action="append", default=[], metavar="NAME=VALUE", help="add it to all pods")
-    add("--keep", action="store_true", help="leave the node and the installation running")
+    add("--keep", action="store_true", help="leave the cluster and the installation running")
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--reuse", action="store_true", help="test the installed product, without upgrading it")
     mode.add_argument("--install-only", action="store_true", help="upgrade to this tree and exit; implies --keep")
@@ -92,68 +103,96 @@ def _parse_count(text: str) -> int:
 
 
 @contextlib.contextmanager
-def _installed_product(arguments: argparse.Namespace, scratch: Path, *, previous: bool) -> Iterator[Product]:
-    """Build and install the product. Whatever was not running before is removed at the end, unless --keep."""
+def _installed_product(
+    arguments: argparse.Namespace, scratch: Path, scenarios: Sequence[Scenario]
+) -> Iterator[list[Product]]:
+    """Build and install the product, and yield it once for each Supervisor.
+
+    Whatever was not running before is removed at the end, unless --keep.
+    """
     keep = arguments.keep or arguments.install_only
-    # These steps can download, so they precede the change to the node's network.
+    tree = tree_of(arguments.commit) if arguments.commit else ROOT
+    # These steps can download, so they precede the change to the cluster's network.
     ensure_program("helm")
-    if previous:
-        cached_image(previous_tree())
-    if previous or not arguments.reuse:
-        cached_image(ROOT)
-    built = packages(arguments.supervisor.absolute())
+    upgrades = [scenario.batch.name for scenario in scenarios if scenario.batch and scenario in upgrade.SCENARIOS]
+    for commit in upgrades:
+        cached_image(tree_of(commit))
+    if upgrades or not arguments.reuse:
+        cached_image(tree)
+    built = [packages(supervisor.absolute()) for supervisor in dict.fromkeys(arguments.supervisor)]
     with contextlib.ExitStack() as cleanup:
-        cluster = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
-        product = Product(
-            cluster, cleanup.enter_context(running_registry()), cleanup.enter_context(fake_builder()), built
-        )
-        ports = dict.fromkeys(WEB.values(), HTTP_PORT) | dict.fromkeys((REDIS, RECONFIGURING_REDIS), REDIS_PORT)
-        for ident, port in ports.items():
-            product.builder.publish(ident, PLAN, f"port = {port}\n", (port,))
+        cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
+        product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
+        for ident in WEB.values():
+            product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
+        for ident in (REDIS, RECONFIGURING_REDIS):
+            product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))
         if product.revision() is None:
             if arguments.reuse:
                 raise NodeError("--reuse needs an installation; create one with --install-only")
             if not keep:
                 cleanup.callback(product.uninstall)
         if not arguments.reuse:
-            print(f"{time.strftime('%T')} installing this tree", flush=True)
+            report(f"installing {arguments.commit or 'this tree'}")
             product.install()
-        yield product
+        yield [dataclasses.replace(product, packages=supervisor) for supervisor in built]
 
 
-def _execute(runs: Sequence[tuple[Scenario, Run]], jobs: int) -> None:
-    """Run scenarios side by side, and then the exclusive ones. An interrupt does not wait for running scenarios."""
-    waiting = iter([(scenario, run) for scenario, run in runs if not scenario.exclusive])
-
-    def work() -> None:
-        for scenario, run in waiting:
-            run.execute(scenario)
-
-    threads = [threading.Thread(target=work, daemon=True) for _ in range(jobs)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    for scenario, run in runs:
-        if scenario.exclusive:
-            run.execute(scenario)
+def _heading(arguments: argparse.Namespace) -> str:
+    """Name the settings that change the results."""
+    settings = [f"Product: {arguments.commit or 'this tree'}", f"{arguments.entries:,} entries in redis/*"]
+    settings += [f"{name}={value}" for name, value in arguments.annotation]
+    settings += [f"readiness command every {arguments.probe_period} s"] if arguments.probe_period else []
+    settings += ["the active controller fails with the worker"] if arguments.with_controller else []
+    return ", ".join(settings)
 
 
-def _run_and_report(product: Product, scenarios: Sequence[Scenario], options: Options, jobs: int, scratch: Path) -> int:
+def _run_and_report(
+    products: list[Product], scenarios: Sequence[Scenario], arguments: argparse.Namespace, scratch: Path
+) -> int:
+    options = _options(arguments)
     evidence = ROOT / "build" / "services" / time.strftime("%Y%m%d-%H%M%S")
-    runs = [(scenario, Run(product, options, scratch, evidence)) for scenario in scenarios]
+    runs = [
+        Run(scenario, product, options, scratch, evidence, number)
+        for scenario in scenarios
+        for number, product in enumerate(products * (options.groups if scenario.grouped else 1))
+    ]
     try:
-        _execute(runs, jobs)
+        schedule.execute(runs, arguments.jobs)
     finally:
-        results = [result for _, run in runs for result in run.results]
-        settings = "".join(f", {name}={value}" for name, value in options.annotations.items())
-        print(f"\nSupervisor {product.packages.version}, {options.entries:,} entries in Redis{settings}")
-        print(table(results))
+        results = [result for run in runs for result in run.results]
+        print(f"\n{_heading(arguments)}\n{table(results)}")
         if evidence.exists():
-            print(f"\nLogs and Events of the misses: {evidence}")
-        for _, run in runs:
+            print(f"\nThe output of status, and the logs and Events of misses: {evidence}")
+        for run in runs:
             run.delete_namespace()
-    return int(any(result.misses for result in results) or not all(run.finished for _, run in runs))
+    return int(any(result.misses for result in results) or not all(run.finished for run in runs))
+
+
+def _options(arguments: argparse.Namespace) -> Options:
+    values = vars(arguments) | {"annotations": dict(arguments.annotation)}
+    return Options(**{field.name: values[field.name] for field in dataclasses.fields(Options)})
+
+
+def _needs_workers(operation: str) -> bool:
+    return operation.startswith(("data/", "availability/")) or operation.endswith(upgrade.NODE_OPERATIONS)
+
+
+def _select(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> list[Scenario]:
+    """Return the scenarios that the patterns select. A cluster from --kubeconfig has no workers that can fail."""
+    options = _options(arguments)
+    possible = [operation for operation in OPERATIONS if not (arguments.kubeconfig and _needs_workers(operation))]
+    for pattern in options.patterns:
+        if not any(matches(operation, pattern) for operation in OPERATIONS):
+            parser.error(f"no operation matches {pattern!r}; --help lists them")
+        if not any(matches(operation, pattern) for operation in possible):
+            parser.error(f"{pattern!r} needs workers that can fail; run it without --kubeconfig")
+    if arguments.install_only:
+        return []
+    selected = set(filter(options.selects, OPERATIONS))
+    if omitted := sorted(selected.difference(possible)):
+        print(f"not run, because they need workers that can fail: {', '.join(omitted)}", flush=True)
+    return [scenario for scenario in SCENARIOS if selected.intersection(possible, scenario.operations)]
 
 
 def _interrupt(*_: object) -> None:
@@ -166,31 +205,16 @@ def _interrupt(*_: object) -> None:
 def main() -> int:
     parser = _parser()
     arguments = parser.parse_intermixed_args()
-    options = Options(
-        arguments.patterns,
-        arguments.scale,
-        arguments.entries,
-        arguments.rings,
-        arguments.kept_connection,
-        dict(arguments.annotation),
-    )
-    for pattern in options.patterns:
-        if not any(matches(operation, pattern) for operation in OPERATIONS):
-            parser.error(f"no operation matches {pattern!r}; --help lists them")
-    scenarios = [
-        scenario
-        for scenario in SCENARIOS
-        if any(map(options.selects, scenario.operations)) and not arguments.install_only
-    ]
+    scenarios = _select(parser, arguments)
     for number in SIGNALS:
         signal.signal(number, _interrupt)
     try:
         require_tools(arguments.supervisor, arguments.kubeconfig)
         with (
             tempfile.TemporaryDirectory(prefix="habitat-services-", ignore_cleanup_errors=True) as scratch,
-            _installed_product(arguments, Path(scratch), previous=upgrade.SCENARIOS[0] in scenarios) as product,
+            _installed_product(arguments, Path(scratch), scenarios) as products,
         ):
-            return _run_and_report(product, scenarios, options, arguments.jobs, Path(scratch)) if scenarios else 0
+            return _run_and_report(products, scenarios, arguments, Path(scratch)) if scenarios else 0
     except (*ERRORS, subprocess.CalledProcessError) as error:
         print(f"error: {error}", file=sys.stderr)
         return 2

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import http.client
 import itertools
+import math
 import socket
 import threading
 import time
@@ -42,7 +43,10 @@ class Traffic:
     @property
     def longest_gap(self) -> float:
         """Return the longest time without a successful request."""
-        times = sorted([self.began, *self.succeeded.values(), self.ended])
+        return self.longest_gap_since(self.began)
+
+    def longest_gap_since(self, moment: float) -> float:
+        times = sorted([moment, *(later for later in self.succeeded.values() if later > moment), self.ended])
         return max(later - earlier for earlier, later in itertools.pairwise(times))
 
 
@@ -61,7 +65,7 @@ def client(request: Callable[[int], object], per_second: float, *, serial: bool 
             traffic.succeeded[number] = time.time()
 
     def schedule() -> None:
-        with ThreadPoolExecutor(int(2 * per_second * TIMEOUT_SECONDS)) as pool:
+        with ThreadPoolExecutor(math.ceil(2 * per_second * TIMEOUT_SECONDS)) as pool:
             due = time.monotonic()
             for number in range(int(MAX_DURATION_SECONDS * per_second)):
                 future = pool.submit(send, number)

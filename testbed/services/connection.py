@@ -1,24 +1,26 @@
-"""Connect to a cluster whose only node is this machine."""
+"""Start a cluster of three workers, or connect to a cluster whose only node is this machine."""
 
 from __future__ import annotations
 
 import base64
 import contextlib
-import ctypes
 import dataclasses
 import json
-import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from testbed.controlplane.client import Cluster, existing_cluster
 from testbed.controlplane.pki import Pair
 from testbed.controlplane.programs import ensure_program
 from testbed.image import product
-from testbed.node import local
-from testbed.node.local import NodeError
+from testbed.node.cluster import REGISTRY, running_cluster
+from testbed.node.machine import NodeError
+from testbed.node.requirements import unmet_requirement
 from testbed.services.packages import SUPERVISOR_PROGRAMS
+from testbed.services.registry import Registry, running_registry, storage
+
+CLUSTER, WORKERS = "services", 3
 
 _PACKAGES = {
     "redis-server": "redis-server",
@@ -32,43 +34,27 @@ _PACKAGES = {
 """The Debian package of each program."""
 
 
-def require_tools(supervisor: Path, kubeconfig: Path | None) -> None:
+def require_tools(supervisors: Sequence[Path], kubeconfig: Path | None) -> None:
     """Raise NodeError if something is missing on this machine."""
     names = SUPERVISOR_PROGRAMS.values()
-    if not all((supervisor / name).is_file() for name in names):
+    if not all((supervisor / name).is_file() for supervisor in supervisors for name in names):
         raise NodeError(f"SUPERVISOR=FOLDER must name a folder that contains {', '.join(names)}")
     if missing := [package for program, package in _PACKAGES.items() if not shutil.which(program)]:
         raise NodeError(f"programs are missing: apt-get install {' '.join(missing)}")
-    if reason := product.unmet_requirement() or (None if kubeconfig else local.unmet_requirement()):
+    if reason := product.unmet_requirement() or (None if kubeconfig else unmet_requirement()):
         raise NodeError(reason)
 
 
 @contextlib.contextmanager
-def connected(kubeconfig: Path | None, scratch: Path, *, keep: bool) -> Iterator[Cluster]:
-    """Yield the cluster. Without a kubeconfig, start the node of ../shared/node and enter its network."""
-    kubectl = Path(shutil.which("kubectl") or ensure_program("kubectl"))
-    with contextlib.ExitStack() as cleanup:
-        if kubeconfig is None:
-            kubeconfig = cleanup.enter_context(local.persistent_node(keep=keep)) / "kubeconfig"
-            cleanup.enter_context(_in_network_namespace(local.NETWORK_NAMESPACE))
-        yield _with_certificate(existing_cluster(kubeconfig.absolute(), scratch, kubectl=kubectl))
-
-
-@contextlib.contextmanager
-def _in_network_namespace(namespace: Path) -> Iterator[None]:
-    """Move this thread to a network namespace. The threads and processes that it starts inherit it."""
-    libc = ctypes.CDLL(None, use_errno=True)
-
-    def enter(descriptor: int) -> None:
-        if libc.setns(descriptor, 0):
-            raise NodeError(f"cannot change the network namespace: {os.strerror(ctypes.get_errno())}")
-
-    with Path("/proc/self/ns/net").open() as original, namespace.open() as target:
-        enter(target.fileno())
-        try:
-            yield
-        finally:
-            enter(original.fileno())
+def connected(kubeconfig: Path | None, scratch: Path, *, keep: bool) -> Iterator[tuple[Cluster, Registry]]:
+    """Yield the cluster and its registry. Without a kubeconfig, start the cluster and enter its network."""
+    if kubeconfig is None:
+        with running_cluster(CLUSTER, workers=WORKERS, keep=keep, registry_storage=storage()) as cluster:
+            yield cluster, Registry(REGISTRY)
+    else:
+        kubectl = Path(shutil.which("kubectl") or ensure_program("kubectl"))
+        with running_registry() as registry:
+            yield _with_certificate(existing_cluster(kubeconfig.absolute(), scratch, kubectl=kubectl)), registry
 
 
 def _with_certificate(cluster: Cluster) -> Cluster:

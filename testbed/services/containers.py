@@ -1,8 +1,9 @@
-"""Kill a pod's container, or cut its network. Both need the node to be this machine."""
+"""Reach into a pod's container: its processes, files, and network. The node must run on this machine."""
 
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import os
 import signal
 import subprocess
@@ -12,13 +13,40 @@ from pathlib import Path
 from testbed.services.workload import Pod
 
 _TABLE = "inet test-services"
+_OWN_NETWORK = Path("/proc/thread-self/ns/net")
 
 
-def kill(pod: Pod) -> None:
-    """Send SIGKILL to all processes of the Supervisor's container."""
+def kill(pod: Pod, program: str | None = None) -> None:
+    """Send SIGKILL to the processes of a program in the Supervisor's container, or to all of them."""
+    killed = False
     for pid in _processes(pod):
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+            if program in (None, Path(f"/proc/{pid}/comm").read_text().strip()):
+                os.kill(pid, signal.SIGKILL)
+                killed = True
+    assert killed, f"{program or 'the container'} does not run in {pod.name}"
+
+
+def path(pod: Pod, absolute: str) -> Path:
+    """Return the path through which this machine reaches a file of the container."""
+    return Path(f"/proc/{_processes(pod)[0]}/root{absolute}")
+
+
+@contextlib.contextmanager
+def inside(pod: Pod) -> Iterator[None]:
+    """Move this thread to the pod's network namespace. The threads that it starts meanwhile stay there."""
+    libc = ctypes.CDLL(None, use_errno=True)
+
+    def enter(descriptor: int) -> None:
+        if libc.setns(descriptor, 0):
+            raise OSError(ctypes.get_errno(), "cannot change the network namespace")
+
+    with _OWN_NETWORK.open() as original, _network(pod).open() as target:
+        enter(target.fileno())
+        try:
+            yield
+        finally:
+            enter(original.fileno())
 
 
 @contextlib.contextmanager
@@ -29,16 +57,19 @@ def cut_off(pod: Pod, others: Sequence[Pod]) -> Iterator[None]:
         chain input {{ type filter hook input priority 0; ip saddr {{ {addresses} }} drop; }}
         chain output {{ type filter hook output priority 0; ip daddr {{ {addresses} }} drop; }}
     }}"""
-    network = Path(f"/proc/{_processes(pod)[0]}/ns/net")
-    assert not network.samefile("/proc/self/ns/net"), f"{pod.name} uses the node's network"
     # The open file keeps the namespace reachable if the container restarts.
-    with network.open() as handle:
+    with _network(pod).open() as handle:
         nft = ["nsenter", f"--net=/proc/{os.getpid()}/fd/{handle.fileno()}", "nft", "--file=-"]
         subprocess.run(nft, input=rules, text=True, check=True)
         try:
             yield
         finally:
             subprocess.run(nft, input=f"delete table {_TABLE}", text=True, check=True)
+
+
+def _network(pod: Pod) -> Path:
+    assert not pod.raw["spec"].get("hostNetwork"), f"{pod.name} uses the node's network"
+    return Path(f"/proc/{_processes(pod)[0]}/ns/net")
 
 
 def _processes(pod: Pod) -> list[int]:

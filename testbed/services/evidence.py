@@ -26,7 +26,7 @@ def save(product: Product, namespace: str, result: Result, folder: Path) -> None
     for pod_namespace in (namespace, NAMESPACE):
         for pod in map(Pod, cluster.get("pods", "-n", pod_namespace)["items"]):
             (folder / f"{pod.name}.json").write_text(json.dumps(pod.raw, indent=2))
-            log = f"/api/v1/namespaces/{pod_namespace}/pods/{pod.name}/log?timestamps=true"
+            log = f"{pod.path}/log?timestamps=true"
             (folder / f"{pod.name}.log").write_text(str(cluster.request("GET", log)[1]))
             if pod.restarts:
                 (folder / f"{pod.name}.previous.log").write_text(str(cluster.request("GET", f"{log}&previous=true")[1]))
@@ -39,5 +39,10 @@ def save(product: Product, namespace: str, result: Result, folder: Path) -> None
         for event in cluster.get("events", "-n", namespace)["items"]
     ]
     (folder / "events.txt").write_text("".join(sorted(events)))
+    save_status(product, namespace, folder / "status.txt")
+
+
+def save_status(product: Product, namespace: str, file: Path) -> None:
     status = product.attempt("status", "-n", namespace)
-    (folder / "status.txt").write_text(status.stdout + status.stderr)
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(f"{status.stdout}{status.stderr}\nexit status {status.returncode}\n")

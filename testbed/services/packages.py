@@ -29,11 +29,32 @@ _WEB_HOOKS = {
     "exits": "echo 'cannot start'\nexit 1",
     "exits-later": f"sleep {CRASH_SECONDS}\necho 'cannot start'\nexit 1",
     "listens-and-exits": f"{_HTTPD} &\nsleep {CRASH_SECONDS}\nkill $!\necho 'cannot continue'\nexit 1",
+    "hangs": "exec sleep 86400",
 }
 WEB = {name: f"acme/web/1.{minor}.0/{RELEASE}" for minor, name in enumerate(_WEB_HOOKS)}
 REDIS = f"acme/redis/7.0.0/{RELEASE}"
 RECONFIGURING_REDIS = f"acme/redis/7.0.1/{RELEASE}"
 """The same with a `reconfigure` hook, so that a new leader restarts no member."""
+REDIS_DEFAULTS = f"port = {REDIS_PORT}\nsnapshots = true\nfenced = false\n"
+NO_SNAPSHOTS, FENCED = "snapshots = false", "fenced = true"
+"""Settings for `--config`. A fenced Redis accepts writes only while it leads and the election is finished."""
+REDIS_SNAPSHOT = "/hab/svc/redis/data/dump.rdb"
+
+# The Supervisor renders templates during an open election, but runs no hook (sup/src/manager/service.rs, `tick`). So
+# the run hook watches a rendered file, which has the number of replicas that a write needs. No group has 99.
+_REDIS_RUN = """\
+{{#if cfg.fenced}}
+while kill -0 $$ 2>/dev/null; do
+  read -r wanted < {{pkg.svc_config_path}}/min-replicas
+  if [ "$wanted" != "$applied" ] && {{pkg.path}}/bin/redis-cli config set min-replicas-to-write "$wanted" | grep -q OK
+  then applied=$wanted; fi
+  sleep 0.2
+done &
+{{/if}}
+exec {{pkg.path}}/bin/redis-server {{pkg.svc_config_path}}/redis.conf"""
+_MIN_REPLICAS = """\
+{{#if cfg.fenced}}{{#if svc.me.leader}}{{#if svc.election_is_finished}}0{{else}}99{{/if}}{{else}}99{{/if}}{{/if}}
+"""
 
 _RECONFIGURE = """\
 #!/bin/sh
@@ -47,7 +68,17 @@ _REDIS_CONFIG = """\
 port {{cfg.port}}
 protected-mode no
 dir {{pkg.svc_data_path}}
+{{#if cfg.snapshots}}
 repl-diskless-sync no
+{{else}}
+save ""
+repl-diskless-sync yes
+repl-diskless-sync-delay 0
+repl-diskless-load swapdb
+{{/if}}
+{{#if cfg.fenced}}
+min-replicas-to-write 99
+{{/if}}
 {{#if svc.me.follower}}
 slaveof {{svc.leader.sys.ip}} {{svc.leader.cfg.port}}
 {{/if}}
@@ -94,14 +125,14 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
         origins.package(f"{origin}/{name}/{version}/{RELEASE}", relocated(program), GLIBC, BUSYBOX)
     for name, hook in _WEB_HOOKS.items():
         _service(origins, WEB[name], HTTP_PORT, hook, {"www/index.html": f"{name}\n"})
-    redis = {**relocated("redis-server", "redis-cli"), "config/redis.conf": _REDIS_CONFIG}
-    run = "exec {{pkg.path}}/bin/redis-server {{pkg.svc_config_path}}/redis.conf"
-    _service(origins, REDIS, REDIS_PORT, run, redis)
-    _service(origins, RECONFIGURING_REDIS, REDIS_PORT, run, redis | {"hooks/reconfigure": _RECONFIGURE})
+    redis: dict[str, str | bytes] = {**relocated("redis-server", "redis-cli"), "config/redis.conf": _REDIS_CONFIG}
+    redis |= {"config/min-replicas": _MIN_REPLICAS, "default.toml": REDIS_DEFAULTS}
+    _service(origins, REDIS, REDIS_PORT, _REDIS_RUN, redis)
+    _service(origins, RECONFIGURING_REDIS, REDIS_PORT, _REDIS_RUN, redis | {"hooks/reconfigure": _RECONFIGURE})
 
 
 def _service(origins: Origins, ident: str, port: int, run: str, files: Mapping[str, str | bytes]) -> None:
-    content = {**files, "hooks/run": f"#!/bin/sh\nexec 2>&1\n{run}\n", "default.toml": f"port = {port}\n"}
+    content = {"hooks/run": f"#!/bin/sh\nexec 2>&1\n{run}\n", "default.toml": f"port = {port}\n", **files}
     origins.package(ident, content, GLIBC, BUSYBOX, EXPOSES=str(port), EXPORTS="port=port")
 
 

@@ -20,47 +20,58 @@ from testbed.servers.builder import FakeBuilder
 from testbed.services.packages import Packages
 from testbed.services.registry import Registry
 
-PREVIOUS_COMMIT = "d957f710"
-"""The commit from which the upgrade is tested."""
 COMMAND_SECONDS = 300
 
 
-def previous_tree() -> Path:
-    """Return a cached copy of PREVIOUS_COMMIT."""
+def tree_of(commit: str) -> Path:
+    """Return a cached copy of a commit of this repository."""
+
+    def git(*arguments: str) -> bytes:
+        return subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+
+    name = git("rev-parse", "--short=8", "--verify", "--end-of-options", f"{commit}^{{commit}}").decode().strip()
 
     def extract(folder: Path) -> None:
-        archive = subprocess.run(
-            ["git", "archive", PREVIOUS_COMMIT], cwd=ROOT, stdout=subprocess.PIPE, check=True
-        ).stdout
-        subprocess.run(["tar", "-xC", folder], input=archive, check=True)
+        subprocess.run(["tar", "-xC", folder], input=git("archive", name), check=True)
 
-    return make_once(f"tree-{PREVIOUS_COMMIT}", extract, label=f"extracting {PREVIOUS_COMMIT}")
+    return make_once(f"tree-{name}", extract, label=f"extracting {name}")
 
 
 @dataclass
 class Product:
-    """The product under test, and the servers that it needs."""
+    """The source tree under test, the servers that it needs, and the packages of one Supervisor."""
 
     cluster: Cluster
     registry: Registry
     builder: FakeBuilder
     packages: Packages
+    tree: Path = ROOT
+    _manifests: dict[tuple[object, ...], str] = field(default_factory=dict)
     _building: threading.Lock = field(default_factory=threading.Lock)
 
-    def attempt(self, *arguments: str, tree: Path = ROOT, stdin: str = "") -> subprocess.CompletedProcess[str]:
-        """Run the command line of a source tree."""
+    def attempt(self, *arguments: str, tree: Path | None = None, stdin: str = "") -> subprocess.CompletedProcess[str]:
+        """Run the command line of the tree under test, or of another."""
         environment = os.environ | {"KUBECONFIG": str(self.cluster.kubeconfig), "HAB_BLDR_URL": self.builder.url}
         environment.pop("HAB_AUTH_TOKEN", None)
         command = [sys.executable, "-m", "webhook", *arguments]
+        tree = tree or self.tree
         return subprocess.run(
             command, input=stdin, capture_output=True, text=True, cwd=tree, env=environment, timeout=COMMAND_SECONDS
         )
 
-    def run(self, *arguments: str, tree: Path = ROOT, stdin: str = "") -> str:
+    def run(self, *arguments: str, tree: Path | None = None, stdin: str = "") -> str:
         """Run a command that must succeed, and return its standard output."""
         result = self.attempt(*arguments, tree=tree, stdin=stdin)
         assert result.returncode == 0, f"habitat-webhook {arguments[0]} failed: {result.stderr}{result.stdout}"
         return result.stdout
+
+    def manifests(self, *arguments: str, tree: Path | None = None) -> str:
+        """Return what `new` prints. The command runs once for all groups that use the same arguments."""
+        key = (*arguments, tree)
+        with self._building:
+            if key not in self._manifests:
+                self._manifests[key] = self.run("new", *arguments, tree=tree)
+        return self._manifests[key]
 
     def image(self, ident: str) -> str:
         """Return the image of a package. It is rebuilt when the packages or the code that builds images change."""
@@ -69,7 +80,7 @@ class Product:
         with self._building:
             if not self.registry.has(f"{prefix}/{package}", f"{version}-{release}"):
                 source = (f"--from={self.packages.folder}", f"--supervisor={self.packages.generation}")
-                self.run("image", ident, *source, f"--push={self.registry.host}/{prefix}")
+                self.run("image", ident, *source, f"--push={self.registry.host}/{prefix}", tree=ROOT)
         return f"{self.registry.host}/{prefix}/{package}:{version}-{release}"
 
     def revision(self) -> int | None:
@@ -79,14 +90,15 @@ class Product:
         )
         return None if result.returncode else int(json.loads(result.stdout)["version"])
 
-    def install(self, tree: Path = ROOT) -> None:
+    def install(self, tree: Path | None = None) -> None:
         """Install a source tree, or upgrade to it. Pods that already run its image are not restarted."""
+        tree = tree or self.tree
         image = cached_image(tree)
         tag = content_tag(image)
         repository = self.registry.push_product(image)
         if self.revision():
             installed = json.loads(self._helm("get", "values", RELEASE, "-o", "json"))["image"]
-            # The registry has another port in each run, and the node still has the image under its earlier name.
+            # The registry may have another port than before, and the node still has the image under its earlier name.
             repository = installed["repository"] if installed["tag"] == tag else repository
         values = f"--set-string=image.repository={repository},image.tag={tag}"
         self._helm("upgrade", "--install", RELEASE, str(tree / "deploy" / "chart"), "--create-namespace", values)
@@ -105,15 +117,18 @@ class Product:
         installation = Installation(self.cluster, 0.0)
         for role in DEPLOYMENTS:
             installation.wait_for_rollout(role)
-        lease = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases/{DEPLOYMENTS['controller']}"
 
         def replaced() -> bool:
             pods = installation.pods("admission") | installation.pods("controller")
-            holder = self.cluster.administer("GET", lease)["spec"].get("holderIdentity") or ""
             terminating = any("deletionTimestamp" in pod["metadata"] for pod in pods.values())
-            return not terminating and holder.startswith(tuple(pods))
+            return not terminating and self.lease_holder().startswith(tuple(pods))
 
         self.cluster.wait("the new pods of the installation to take over", replaced, seconds=120)
+
+    def lease_holder(self) -> str:
+        """Return the identity of the active controller, which starts with the name of its pod."""
+        lease = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases/{DEPLOYMENTS['controller']}"
+        return str(self.cluster.administer("GET", lease)["spec"].get("holderIdentity") or "")
 
     def _helm(self, *arguments: str) -> str:
         return helm(*arguments, f"--namespace={NAMESPACE}", kubeconfig=self.cluster.kubeconfig)

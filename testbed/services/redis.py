@@ -9,24 +9,18 @@ import uuid
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from testbed.services import containers
+from testbed.services import containers, replication
 from testbed.services.clients import FAILURES, Redis, Traffic, client, redis
 from testbed.services.packages import RECONFIGURING_REDIS, REDIS
+from testbed.services.replication import BULK_TIMEOUT_SECONDS, READY_COMMAND, info
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import FOLLOWER, LEADER, Workload, host_volumes, until
 
 PER_SECOND = 20
-READY_COMMAND = (
-    'redis-cli ping | grep -q PONG && redis-cli info replication | grep -Eq "^(role:master|master_link_status:up)"'
-)
-STABLE_SECONDS = 3
 FOLLOWER_READS = 40
 
 _OLD_ENTRIES_KEY = "old"
-_BATCH = 20_000
-_FILL = "for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do redis.call('HSET', KEYS[1], 'field:' .. i, 'value:' .. i) end"
-_BULK_TIMEOUT_SECONDS = 30
 _KILLED = "Service killed"
 
 
@@ -62,60 +56,29 @@ _OPERATIONS: dict[str, tuple[Callable[[Workload], None], int]] = {
 """Each operation, and how often a full run repeats it."""
 
 
-def _info(address: str, *sections: str) -> dict[str, str]:
-    lines = redis(address, "INFO", *sections).splitlines()
-    return dict(line.split(":", 1) for line in lines if ":" in line)
-
-
-def _replicates(group: Workload) -> bool:
-    """Return whether the labeled leader is the only master, and all other members have caught up with it."""
-    pods = group.pods()
-    leaders = [pod.address for pod in pods if pod.labeled(LEADER)]
-    if len(leaders) != 1 or not group.rolled_out():
-        return False
-    try:
-        members = {pod.address: _info(pod.address, "replication", "persistence") for pod in pods}
-    except FAILURES:
-        return False
-    master = members.pop(leaders[0])
-    links = {(member.get("master_host"), member.get("master_link_status")) for member in members.values()}
-    return (master["role"], master["loading"]) == ("master", "0") and links == {(leaders[0], "up")}
-
-
 def _settle(group: Workload) -> float:
-    """Wait until replication has worked for STABLE_SECONDS, and return the Unix time at which it began to work."""
-    since: float | None = None
+    return replication.settle(lambda: group.rolled_out() and replication.replicates(group.pods()))
 
-    def stable() -> float | None:
-        nonlocal since
-        since = (since or time.time()) if _replicates(group) else None
-        return since if since and time.time() - since >= STABLE_SECONDS else None
 
-    return until("one master with two connected replicas", stable)
+def _old_entries(group: Workload) -> int:
+    return int(redis(group.address("-leader"), "HLEN", _OLD_ENTRIES_KEY, timeout=BULK_TIMEOUT_SECONDS))
 
 
 def _fill(group: Workload, entries: int) -> None:
     """Write the old entries if any is missing, and wait until all members have them."""
-    with contextlib.closing(Redis(group.address("-leader"), _BULK_TIMEOUT_SECONDS)) as leader:
-        if leader("HLEN", _OLD_ENTRIES_KEY) == entries:
-            return
-        for first in range(0, entries, _BATCH):
-            leader("EVAL", _FILL, 1, _OLD_ENTRIES_KEY, first, min(first + _BATCH, entries) - 1)
-
-    def replicated() -> bool:
-        with contextlib.suppress(*FAILURES):
-            return all(redis(pod.address, "HLEN", _OLD_ENTRIES_KEY) == entries for pod in group.pods())
-        return False
-
-    until("all members to have the entries", replicated)
+    if _old_entries(group) == entries:
+        return
+    replication.write_entries(group.address("-leader"), _OLD_ENTRIES_KEY, entries)
+    until(
+        "all members to have the entries",
+        lambda: all(replication.has_entries(pod, _OLD_ENTRIES_KEY, entries) for pod in group.pods()),
+    )
     _settle(group)
 
 
 def _lost(group: Workload, entries: int, key: str, traffic: Traffic) -> tuple[int, list[float]]:
     """Return how many old entries the leader lacks, and when the writes that it lacks were acknowledged."""
-    with contextlib.closing(Redis(group.address("-leader"), _BULK_TIMEOUT_SECONDS)) as leader:
-        missing = traffic.succeeded.keys() - set(map(int, leader("SMEMBERS", key)))
-        return entries - leader("HLEN", _OLD_ENTRIES_KEY), sorted(traffic.succeeded[number] for number in missing)
+    return entries - _old_entries(group), replication.lost_writes(group.address("-leader"), key, traffic)
 
 
 def _follower_problem(group: Workload) -> str:
@@ -127,7 +90,7 @@ def _follower_problem(group: Workload) -> str:
         return "the follower label is not on exactly the pods that do not lead"
 
     def server(address: str) -> str:
-        return _info(address, "server")["run_id"]
+        return info(address, "server")["run_id"]
 
     try:
         reached = {server(address) for _ in range(FOLLOWER_READS)}

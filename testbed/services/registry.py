@@ -1,4 +1,4 @@
-"""Run a registry that the node pulls from, and push the image of habitat-webhook to it."""
+"""Run a registry that the nodes pull from, and push the image of habitat-webhook to it."""
 
 from __future__ import annotations
 
@@ -35,11 +35,16 @@ class Registry:
         return repository
 
 
+def storage() -> Path:
+    """Return the folder that keeps the registry's content from run to run."""
+    folder = cache_root().with_name("services-registry")
+    folder.mkdir(exist_ok=True)
+    return folder
+
+
 @contextlib.contextmanager
 def running_registry() -> Iterator[Registry]:
-    """Start a registry on a free port. Its content is kept from run to run."""
-    store = cache_root().with_name("services-registry")
-    store.mkdir(exist_ok=True)
-    storage = {"filesystem": {"rootdirectory": str(store)}}
-    with tempfile.TemporaryDirectory() as folder, docker_registry(Path(folder), storage=storage) as host:
+    """Start a registry on a free port, for a cluster that has none."""
+    settings = {"filesystem": {"rootdirectory": str(storage())}}
+    with tempfile.TemporaryDirectory() as folder, docker_registry(Path(folder), storage=settings) as host:
         yield Registry(host)

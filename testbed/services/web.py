@@ -78,15 +78,34 @@ def _broken_release(run: Run, name: str) -> None:
         web.release(image)
         diagnosis = pool.submit(_seconds_until_diagnosed, run)
         time.sleep(OBSERVE_SECONDS)
-    serving = [pod for pod in web.pods() if pod.uid in old and pod.ready and _serves(pod.address, "healthy")]
     seconds = diagnosis.result()
     result = Result(name, seconds, traffic, note="time until status names the cause")
-    result.require(len(serving) == len(old), f"{len(serving)} of {len(old)} old pods still serve")
+    _require_old_pods(result, web, old)
     result.require(seconds and seconds <= DIAGNOSIS_SECONDS, f"status named no cause in {DIAGNOSIS_SECONDS} s")
     # No probe can know that a service which accepts connections is about to exit.
     if release != "listens-and-exits":
         result.require_no_failed_request()
     run.record(result)
+
+
+def _hanging_release(run: Run, name: str) -> None:
+    """Watch for long enough that a new pod could become Ready without its port, and replace an old one."""
+    image = run.product.image(WEB["hangs"])
+    web = run.new(WEB["healthy"]).start()
+    old = {pod.uid for pod in web.pods()}
+    with requests(web) as traffic:
+        web.release(image)
+        time.sleep(OBSERVE_SECONDS + web.spec["minReadySeconds"])
+        run.save_status(name, traffic.began)
+    result = Result(name, traffic=traffic)
+    _require_old_pods(result, web, old)
+    result.require_no_failed_request()
+    run.record(result)
+
+
+def _require_old_pods(result: Result, web: Workload, old: set[str]) -> None:
+    serving = [pod for pod in web.pods() if pod.uid in old and pod.ready and _serves(pod.address, "healthy")]
+    result.require(len(serving) == len(old), f"{len(serving)} of {len(old)} old pods still serve")
 
 
 def _seconds_until_diagnosed(run: Run) -> float | None:
@@ -149,6 +168,7 @@ _OPERATIONS: dict[str, Callable[..., None]] = {
     "web/exits": _broken_release,
     "web/exits-later": _broken_release,
     "web/listens-and-exits": _broken_release,
+    "web/hangs": _hanging_release,
     "web/time-to-ready": _time_to_ready,
     "web/closed-port": _closed_port,
     "web/portless-exits": _portless_exits,

@@ -10,7 +10,6 @@ from datetime import datetime
 from pathlib import Path
 from typing import TypeVar
 
-from testbed import ROOT
 from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import parse
 from testbed.node.pods import Manifest, Pods
@@ -24,13 +23,13 @@ POLL_SECONDS = 0.25
 EVICTION_RETRY_SECONDS = 1
 
 
-def until(what: str, attempt: Callable[[], T | None], seconds: float = WAIT_SECONDS) -> T:
+def until(what: str, attempt: Callable[[], T | None], seconds: float = WAIT_SECONDS, poll: float = POLL_SECONDS) -> T:
     """Poll at a constant rate until the result is true, and return it. Raises WaitError."""
     deadline = time.monotonic() + seconds
     while not (result := attempt()):
         if time.monotonic() > deadline:
             raise WaitError(f"timed out after {seconds:.0f} s waiting for {what}")
-        time.sleep(POLL_SECONDS)
+        time.sleep(poll)
     return result
 
 
@@ -47,6 +46,14 @@ class Pod:
     @property
     def uid(self) -> str:
         return str(self.raw["metadata"]["uid"])
+
+    @property
+    def path(self) -> str:
+        return f"/api/v1/namespaces/{self.raw['metadata']['namespace']}/pods/{self.name}"
+
+    @property
+    def node(self) -> str:
+        return str(self.raw["spec"].get("nodeName", ""))
 
     @property
     def address(self) -> str:
@@ -70,10 +77,15 @@ class Pod:
         return self._ready_condition.get("status") == "True" and not self.terminating
 
     @property
+    def ready_changed(self) -> float:
+        """Return the Unix time at which the pod last became Ready or not Ready, in whole seconds."""
+        return datetime.fromisoformat(self._ready_condition["lastTransitionTime"]).timestamp()
+
+    @property
     def seconds_to_ready(self) -> float:
         """Return the time from the container's start to Ready. Kubernetes records both in whole seconds."""
         started = datetime.fromisoformat(self.container["state"]["running"]["startedAt"])
-        return (datetime.fromisoformat(self._ready_condition["lastTransitionTime"]) - started).total_seconds()
+        return self.ready_changed - started.timestamp()
 
     @property
     def _ready_condition(self) -> Manifest:
@@ -101,10 +113,10 @@ class Workload:
         self.kind, self.name, self.spec = workload["kind"].lower(), workload["metadata"]["name"], workload["spec"]
 
     @classmethod
-    def new(cls, product: Product, namespace: str, ident: str, *options: str, tree: Path = ROOT) -> Workload:
+    def new(cls, product: Product, namespace: str, ident: str, *options: str, tree: Path | None = None) -> Workload:
         """Generate the manifests. The caller may edit them before it applies them."""
         common = (f"--image={product.image(ident)}", f"--replicas={REPLICAS}", "--accept-license", "--offline")
-        return cls(product, namespace, list(parse(product.run("new", ident, *common, *options, tree=tree))))
+        return cls(product, namespace, list(parse(product.manifests(ident, *common, *options, tree=tree))))
 
     @property
     def reference(self) -> str:
@@ -126,6 +138,16 @@ class Workload:
 
     def apply(self) -> None:
         Pods(self.product.cluster, self.namespace).apply(self.manifests)
+
+    def patch(self, path: str, changes: Manifest) -> None:
+        """Send a merge patch, which takes less CPU time than kubectl."""
+        headers = {"Content-Type": "application/merge-patch+json"}
+        status, response = self.product.cluster.request("PATCH", path, changes, headers=headers)
+        assert status == 200, f"PATCH {path} returned {status}: {response}"
+
+    def scale(self, replicas: int) -> None:
+        path = f"/apis/apps/v1/namespaces/{self.namespace}/{self.kind}s/{self.name}/scale"
+        self.patch(path, {"spec": {"replicas": replicas}})
 
     def start(self) -> Workload:
         self.apply()
@@ -180,15 +202,14 @@ class Workload:
         # A StatefulSet reuses names, so the UID makes sure that a replacement is not evicted.
         options = {"preconditions": {"uid": pod.uid}}
         body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}, "deleteOptions": options}
-        path = f"/api/v1/namespaces/{self.namespace}/pods/{pod.name}/eviction"
-        status, response = self.product.cluster.request("POST", path, body)
+        status, response = self.product.cluster.request("POST", f"{pod.path}/eviction", body)
         assert status in (200, 201, 404, 429), f"the eviction of {pod.name} returned {status}: {response}"
         return status != 429
 
 
 @contextlib.contextmanager
 def host_volumes(workload: Workload, folder: Path, mode: int) -> Iterator[None]:
-    """Provide a hostPath PersistentVolume for each claim of a StatefulSet, because the node has no provisioner."""
+    """Provide a hostPath PersistentVolume for each claim of a StatefulSet. All nodes see the same files there."""
     volumes = []
     for template in workload.spec["volumeClaimTemplates"]:
         for ordinal in range(REPLICAS):

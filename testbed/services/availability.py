@@ -1,0 +1,134 @@
+"""Measure how long a group accepts no writes after a failure. Its Redis changes its role without a restart."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import time
+from collections.abc import Callable
+
+from testbed.services import containers, nodes
+from testbed.services.clients import Traffic, client, redis
+from testbed.services.group import POLL_SECONDS, Group, Setup, with_failure, without_failure
+from testbed.services.nodes import FAILING, SECOND, THIRD, Failure
+from testbed.services.packages import FENCED, RECONFIGURING_REDIS, REDIS_SNAPSHOT
+from testbed.services.results import Result
+from testbed.services.scenario import Run, Scenario
+from testbed.services.workload import Pod, until
+
+PER_SECOND = 5
+FAILOVER_SECONDS, CRASH_LOOP_SECONDS, READ_SECONDS = 16, 20, 20
+KUBELET_SECONDS, PAIR_SECONDS = 10, 20
+"""These two limits count from the time at which Kubernetes marks the pod as not Ready."""
+MARGIN_SECONDS = 5
+"""How long a failure lasts beyond its limit, so that a miss shows."""
+
+
+def _require_gap(result: Result, limit: float) -> None:
+    assert result.traffic is not None
+    result.require(result.traffic.longest_gap <= limit, f"no write for more than {limit} s")
+
+
+def _node_fails(run: Run, group: Group, result: Result, failure: Failure) -> None:
+    failure.prepare(run)
+    with group.writes(PER_SECOND) as result.traffic:
+        with failure.during(run) as began:
+            nodes.sit_out(run, result.operation, began)
+        group.judge_recovery(result)
+    _require_gap(result, FAILOVER_SECONDS)
+
+
+def _direct_writes(pod: Pod, clients: contextlib.ExitStack) -> Traffic:
+    """Write to a pod from its own network namespace, which no cut separates from it."""
+    with containers.inside(pod):
+        return clients.enter_context(client(functools.partial(redis, "127.0.0.1", "SADD", "direct"), PER_SECOND))
+
+
+def _cut_off(run: Run, group: Group, result: Result, failure: Failure) -> None:
+    leader = group.workload.leader()
+    with contextlib.ExitStack() as clients:
+        direct = {pod.uid: _direct_writes(pod, clients) for pod in group.pods()}
+        _node_fails(run, group, result, failure)
+    former = direct.pop(leader.uid).succeeded.values()
+    successors = [moment for traffic in direct.values() for moment in traffic.succeeded.values()]
+    result.require(former, "the leader accepted no direct write, so the test proves nothing")
+    if former and successors:
+        overlap = max(former) - min(successors)
+        result.require(overlap < 0, f"two pods accepted writes\nThe former leader went on for {overlap:.1f} s.")
+
+
+def _marked(run: Run, group: Group, result: Result, failure: Failure, limit: float) -> None:
+    """Judge the time without a write from the moment at which Kubernetes marks the failing worker's pod."""
+    node = nodes.workers(run.product)[FAILING].name
+
+    def marked_at() -> float | None:
+        return next((pod.ready_changed for pod in group.pods() if pod.node == node and not pod.ready), None)
+
+    failure.prepare(run)
+    with group.writes(PER_SECOND) as result.traffic:
+        with failure.during(run) as began:
+            nodes.sit_out(run, result.operation, began)
+            marked = until("Kubernetes to mark the pod", marked_at, 60, POLL_SECONDS)
+            nodes.sleep_until(marked + limit + MARGIN_SECONDS)
+        group.judge_recovery(result)
+    result.seconds, result.note = result.traffic.longest_gap_since(marked), "time: the gap after the pod is marked"
+    result.require(result.seconds <= limit, f"no write for more than {limit} s after the pod was marked")
+
+
+def _follower_reads(run: Run, group: Group, result: Result, failure: Failure) -> None:
+    address = group.workload.address("-followers")
+    failure.prepare(run)
+    with contextlib.ExitStack() as reads:
+        traffic = reads.enter_context(client(lambda _: redis(address, "PING"), PER_SECOND))
+        with failure.during(run) as began:
+            nodes.sit_out(run, result.operation, began)
+            reads.close()
+    group.judge_recovery(result)
+    result.traffic, result.note = traffic, "time: until the last failed read"
+    result.seconds = max((sent for sent, _ in traffic.failed), default=began) - began
+    result.require(traffic.failed, "no read failed, so the test proves nothing")
+    result.require(result.seconds <= READ_SECONDS, f"reads failed for more than {READ_SECONDS} s")
+
+
+def _crash_loop(run: Run, group: Group, result: Result) -> None:
+    """Damage the leader's snapshot and kill its Redis, which then exits at every start."""
+    leader = group.workload.leader()
+    with group.writes(PER_SECOND) as result.traffic:
+        time.sleep(1)
+        began = time.time()
+        containers.path(leader, REDIS_SNAPSHOT).write_text("damaged")
+        containers.kill(leader, "redis-server")
+        nodes.sleep_until(began + CRASH_LOOP_SECONDS + MARGIN_SECONDS)
+        run.save_status(result.operation, began)
+    _require_gap(result, CRASH_LOOP_SECONDS)
+    if result.misses:
+        group.reusable = False  # the pod stays, as evidence
+    else:
+        group.delete_pod(leader)
+        group.judge_recovery(result)
+
+
+def _scenarios() -> list[Scenario]:
+    spread = Setup(RECONFIGURING_REDIS, (FAILING, SECOND, THIRD))
+    fenced = Setup(RECONFIGURING_REDIS, spread.layout, FENCED)
+    pair = functools.partial(_marked, limit=PAIR_SECONDS)
+    rows: list[tuple[str, Setup, Failure, Callable[..., None]]] = [
+        ("node-dies", spread, nodes.POWER_OFF, _node_fails),
+        ("pair-leader", Setup(RECONFIGURING_REDIS, (FAILING, SECOND)), nodes.POWER_OFF, pair),
+        ("pair-follower", Setup(RECONFIGURING_REDIS, (THIRD, FAILING)), nodes.POWER_OFF, pair),
+        ("follower-reads", Setup(RECONFIGURING_REDIS, (SECOND, THIRD, FAILING)), nodes.POWER_OFF, _follower_reads),
+        ("cut-off", fenced, nodes.CUT, _cut_off),
+        ("kubelet-hangs", spread, nodes.KUBELET_HANGS, functools.partial(_marked, limit=KUBELET_SECONDS)),
+        ("controller/node-dies", spread, nodes.POWER_OFF_WITH_CONTROLLER, _node_fails),
+        ("controller/cut-off", fenced, nodes.CUT_WITH_CONTROLLER, _cut_off),
+    ]
+    return [
+        *(
+            with_failure(f"availability/{name}", setup, failure, functools.partial(attempt, failure=failure))
+            for name, setup, failure, attempt in rows
+        ),
+        without_failure("availability/crash-loop", Setup(RECONFIGURING_REDIS), _crash_loop),
+    ]
+
+
+SCENARIOS = _scenarios()

@@ -1,0 +1,90 @@
+"""Test that no failure erases the last copy of a group's data."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+
+from testbed.services import containers, nodes, replication
+from testbed.services.clients import FAILURES, http_get, redis
+from testbed.services.evidence import GATEWAY_PORT
+from testbed.services.group import POLL_SECONDS, START_SECONDS, Group, Setup, with_failure, without_failure
+from testbed.services.nodes import FAILING, POWER_OFF, SECOND, THIRD
+from testbed.services.packages import NO_SNAPSHOTS, RECONFIGURING_REDIS, REDIS
+from testbed.services.results import Result
+from testbed.services.scenario import Run
+from testbed.services.workload import LEADER, Pod, until
+
+PER_SECOND = 1
+_COPY_DELAY_SECONDS = 3600
+
+
+def node_off(run: Run, group: Group, result: Result) -> None:
+    POWER_OFF.prepare(run)
+    with group.writes(PER_SECOND) as result.traffic:
+        with POWER_OFF.during(run) as began:
+            nodes.sit_out(run, result.operation, began)
+        group.judge_recovery(result)
+
+
+def _member_id(pod: Pod) -> str:
+    return str(json.loads(http_get(pod.address, GATEWAY_PORT, "/census"))["local_member_id"])
+
+
+def _copying(run: Run, group: Group, result: Result) -> None:
+    """Replace a follower. The leader delays the copy for the new pod, and the delay ends with the leader's process."""
+    leader = group.workload.leader()
+    delay = ("repl-diskless-sync", "yes", "repl-diskless-sync-delay", _COPY_DELAY_SECONDS)
+    redis(leader.address, "CONFIG", "SET", *delay)
+    old = group.pods()
+    # Among equals, the highest member id wins an election. Keeping the lowest gives the new pod its best chance.
+    group.delete_pod(max((pod for pod in old if not pod.labeled(LEADER)), key=_member_id))
+
+    def waits_for_copy(pod: Pod) -> bool:
+        with contextlib.suppress(*FAILURES):
+            replicas = replication.info(leader.address, "replication").values()
+            return any(f"ip={pod.address}," in replica and "state=wait_bgsave" in replica for replica in replicas)
+        return False
+
+    def copies() -> bool:
+        return any(waits_for_copy(pod) for pod in group.pods() if pod.uid not in {other.uid for other in old})
+
+    until("the new pod to request its copy", copies, START_SECONDS, POLL_SECONDS)
+    node_off(run, group, result)
+
+
+def _scale_from_one(_: Run, group: Group, result: Result) -> None:
+    group.reusable = False  # the next try needs two empty volumes again
+    group.scale(0)
+    group.scale(3)
+    group.judge_recovery(result)
+
+
+def _scale_with_stale_volume(_: Run, group: Group, result: Result) -> None:
+    group.scale(2)
+    group.settle()
+    group.fill()
+    group.scale(0)
+    group.scale(3)
+    group.judge_recovery(result)
+
+
+def _kill_process(_: Run, group: Group, result: Result) -> None:
+    leader = group.workload.leader()
+    with group.writes(PER_SECOND) as result.traffic:
+        containers.kill(leader, "redis-server")
+        group.judge_recovery(result)
+    if not result.misses:
+        # A second crash in the same pod would count as a crash loop, which is another scenario.
+        group.delete_pod(leader)
+        group.settle()
+
+
+SCENARIOS = [
+    with_failure("data/copying", Setup(REDIS, (FAILING, SECOND, THIRD)), POWER_OFF, _copying),
+    with_failure("data/leader-and-follower", Setup(REDIS, (FAILING, FAILING, SECOND)), POWER_OFF, node_off),
+    with_failure("data/both-followers", Setup(REDIS, (THIRD, FAILING, FAILING)), POWER_OFF, node_off),
+    without_failure("data/scale-1-0-3", Setup(REDIS, volumes=True, replicas=1), _scale_from_one),
+    without_failure("data/scale-3-2-0-3", Setup(REDIS, volumes=True), _scale_with_stale_volume),
+    without_failure("data/killed-process", Setup(RECONFIGURING_REDIS, config=NO_SNAPSHOTS), _kill_process),
+]

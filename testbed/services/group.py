@@ -1,0 +1,197 @@
+"""Run a small Redis group on chosen workers, and try a failure on it several times."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import time
+import uuid
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from testbed.controlplane.client import WaitError
+from testbed.services import nodes, replication
+from testbed.services.clients import Traffic, client, redis
+from testbed.services.nodes import Failure
+from testbed.services.results import Result
+from testbed.services.scenario import Run, Scenario
+from testbed.services.workload import LEADER, REPLICAS, Pod, Workload, host_volumes, until
+
+ENTRIES = 1000
+POLL_SECONDS = 1
+START_SECONDS, RECOVERY_SECONDS = 180, 90
+SCHEDULER = "test-services"
+"""No scheduler has this name, so the pods stay pending until the scenario binds them."""
+
+_SWITCHOVER = "habitat.sh/switchover"
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """How a group starts.
+
+    `layout` has the worker of each pod, and the leader's comes first. Without it, the scheduler places the pods.
+    """
+
+    package: str
+    layout: Sequence[int] = ()
+    config: str = ""
+    volumes: bool = False
+    replicas: int = REPLICAS
+    ready_command: bool = True
+
+
+@dataclass
+class Group:
+    """A Redis group, and the keys of the entries that it must keep."""
+
+    workload: Workload
+    layout: Sequence[int]
+    replicas: int
+    keys: list[str] = field(default_factory=list)
+    reusable: bool = True
+
+    @classmethod
+    def create(cls, run: Run, setup: Setup, tree: Path | None = None) -> Group:
+        options = ["--topology=leader"]
+        options += [f"--ready-command={replication.READY_COMMAND}"] if setup.ready_command else []
+        options += [f"--config={setup.config}"] if setup.config else []
+        options += ["--storage=1Gi"] if setup.volumes else []
+        workload = run.new(setup.package, *options, tree=tree)
+        workload.spec["replicas"] = replicas = len(setup.layout) or setup.replicas
+        if setup.layout:
+            workload.spec["template"]["spec"]["schedulerName"] = SCHEDULER
+        if setup.volumes:
+            run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
+        workload.apply()
+        group = cls(workload, setup.layout, replicas)
+        group.settle()
+        return group
+
+    def pods(self) -> list[Pod]:
+        """Return the pods, and bind pending ones to the workers of the layout that lack a pod."""
+        pods, product = self.workload.pods(), self.workload.product
+        if self.layout:
+            indexes = {worker.name: index for index, worker in enumerate(nodes.workers(product))}
+            free = Counter(self.layout) - Counter(indexes[pod.node] for pod in pods if pod.node and not pod.terminating)
+            for pod, worker in zip((pod for pod in pods if not pod.node), free.elements(), strict=False):
+                nodes.bind(product, pod, worker)
+        return pods
+
+    def settle(self, seconds: float = START_SECONDS) -> float:
+        """Wait until all members replicate and the leader's Service works, and return the Unix time since when."""
+        address = self.workload.address("-leader")
+
+        def works() -> bool:
+            pods = self.pods()
+            return len(pods) == self.replicas and replication.replicates(pods) and replication.is_master(address)
+
+        return replication.settle(works, seconds, POLL_SECONDS)
+
+    def place_leader(self) -> None:
+        """Switch over until the leader runs on the first worker of the layout."""
+        node = nodes.workers(self.workload.product)[self.layout[0]].name
+        if self.workload.leader().node == node:
+            return
+
+        def placed() -> bool:
+            pods = self.pods()
+            leader = next((pod for pod in pods if pod.labeled(LEADER)), None)
+            if leader and leader.node != node and _SWITCHOVER not in leader.raw["metadata"]["annotations"]:
+                target = next(pod.name for pod in pods if pod.node == node)
+                self.workload.patch(leader.path, {"metadata": {"annotations": {_SWITCHOVER: target}}})
+            return leader is not None and leader.node == node
+
+        until(f"a switchover to {node}", placed, RECOVERY_SECONDS, POLL_SECONDS)
+        self.settle()
+
+    def fill(self) -> None:
+        """Write entries, and wait until all members have them. The key is new, so no older snapshot has it."""
+        key = uuid.uuid4().hex
+        replication.write_entries(self.workload.leader().address, key, ENTRIES)
+        until("all members to have the entries", lambda: len(self._holders([key])) == self.replicas, 60)
+        self.keys.append(key)
+
+    def scale(self, replicas: int) -> None:
+        """Set the number of pods, and wait until the surplus ones have ended."""
+        self.replicas = replicas
+        self.workload.scale(replicas)
+        until(f"at most {replicas} pods", lambda: len(self.pods()) <= replicas, START_SECONDS, POLL_SECONDS)
+
+    def delete_pod(self, pod: Pod) -> None:
+        """Delete a pod, and wait until it has ended."""
+        self.workload.product.cluster.administer("DELETE", pod.path)
+        until(f"{pod.name} to end", lambda: all(p.uid != pod.uid for p in self.pods()), START_SECONDS, POLL_SECONDS)
+
+    @contextlib.contextmanager
+    def writes(self, per_second: float) -> Iterator[Traffic]:
+        """Write through the leader's Service during the block."""
+        address = self.workload.address("-leader")
+        with client(functools.partial(redis, address, "SADD", "writes"), per_second) as traffic:
+            yield traffic
+
+    def judge_recovery(self, result: Result) -> None:
+        """Require that the group serves again by itself, and that its leader has the old entries."""
+        began, keys, self.keys = time.time(), self.keys, []
+        try:
+            result.seconds = max(0.0, self.settle(RECOVERY_SECONDS) - began)
+        except WaitError:
+            self.reusable = False
+            holders = ", ".join(pod.name for pod in self._holders(keys)) or "no running Redis"
+            result.misses.append(
+                f"the group did not serve again in {RECOVERY_SECONDS} s\nThe entries are in {holders}."
+            )
+            return
+        address = self.workload.address("-leader")
+        lost = sum(ENTRIES - redis(address, "HLEN", key) for key in keys)
+        result.lost = lost, None
+        result.require(not lost, "old entries were lost")
+
+    def _holders(self, keys: Sequence[str]) -> list[Pod]:
+        return [pod for pod in self.pods() if all(replication.has_entries(pod, key, ENTRIES) for key in keys)]
+
+
+Try = Callable[[Run, Group, Result], None]
+"""Subjects a healthy, filled group to a failure, and judges it in the result."""
+
+
+def _repeat(run: Run, name: str, setup: Setup, attempt: Try) -> None:
+    """Run the tries. A group that an earlier try has left unusable is replaced, in a new namespace."""
+    group = None
+    for number in range(run.options.tries):
+        result = Result(name)
+        try:
+            if group is None or not group.reusable:
+                if number:
+                    run.renew_namespace()
+                group = Group.create(run, setup)
+            elif setup.layout:
+                group.settle()
+            if setup.layout:
+                group.place_leader()
+            group.fill()
+            attempt(run, group, result)
+        except Exception as error:  # noqa: BLE001 - it is reported, with its traceback
+            result.abort(error)
+            group = None
+        run.member.end_try()
+        if group is None:
+            run.member.wait_for_others()  # the worker may be about to fail
+        run.record(result)
+
+
+def with_failure(name: str, setup: Setup, failure: Failure, attempt: Try) -> Scenario:
+    """Return a scenario that shares each failure of the worker with the other scenarios of its batch."""
+    return Scenario(name, [name], lambda run: _repeat(run, name, setup, attempt), batch=failure.batch, grouped=True)
+
+
+def without_failure(name: str, setup: Setup, attempt: Try) -> Scenario:
+    """Return a scenario that runs at its own pace on the other workers, while the failing one is powered off."""
+
+    def run_alone(run: Run) -> None:
+        run.member.leave()
+        _repeat(run, name, setup, attempt)
+
+    return Scenario(name, [name], run_alone, batch=nodes.POWER_OFF.batch, grouped=True)

@@ -1,0 +1,1 @@
+"""Tests of testbed/services that need no cluster."""
