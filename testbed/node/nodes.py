@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import signal
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -50,7 +51,7 @@ class Node:
     def start_programs(self) -> None:
         cgroups.create(self.state.cgroup(self.machine))
         self.machine.start("containerd", "--config=containerd.toml")
-        self.run("ctr", f"--connect-timeout={READY_SECONDS}s", "version")
+        self._wait("containerd", self._runs_containerd)
         self.load_image(self.state.sandbox_image)
         flags = ("--config=kubelet.json", "--kubeconfig=kubelet.kubeconfig", f"--node-ip={self.address}")
         self.machine.start(self.state.program("kubelet"), *flags)
@@ -58,12 +59,20 @@ class Node:
 
     def wait_until_ready(self) -> None:
         """Wait until the node accepts pods and routes Services. Raises NodeError with the ends of its logs."""
+        self._wait("the condition Ready", self._is_ready)
+        self._wait("kube-proxy", self._routes_services)
+
+    def _wait(self, what: str, attempt: Callable[[], bool]) -> None:
         try:
-            self.cluster.wait(f"{self.name} to be Ready", self._is_ready, seconds=READY_SECONDS)
-            self.cluster.wait(f"kube-proxy on {self.name}", self._routes_services, seconds=READY_SECONDS)
+            self.cluster.wait(f"{what} on {self.name}", attempt, seconds=READY_SECONDS)
         except WaitError as error:
             logs = map(self.machine.log, ("containerd", "kubelet", "kube-proxy"))
             raise NodeError("\n".join([str(error), *(f"--- {log}\n{tail(log)}" for log in logs)])) from None
+
+    def _runs_containerd(self) -> bool:
+        with contextlib.suppress(NodeError):  # ctr does not try again if the socket exists, but does not listen yet.
+            return bool(self.run("ctr", "version"))
+        return False
 
     def _is_ready(self) -> bool:
         status, node = self.cluster.request("GET", f"/api/v1/nodes/{self.name}")
