@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import gc
 import multiprocessing
 import os
@@ -14,6 +15,7 @@ from collections.abc import Iterator
 from testbed.rings.faults.history import generate
 from testbed.rings.faults.rules import Excuse, Rule
 from testbed.rings.faults.runner import Outcome, Run, shrink
+from testbed.rings.faults.sabotage import RULE_NUMBERS, without_rule
 from testbed.rings.faults.story import Timeline, describe
 
 _SEEDS_SHOWN = 8
@@ -27,6 +29,7 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument("--jobs", type=int, default=1, help="the number of processes")
     parser.add_argument("--rule", type=Rule, choices=list(Rule), help="shrink for this rule, or stop only for it")
     parser.add_argument("--stop", action="store_true", help="stop at the first history that fails")
+    parser.add_argument("--without", type=int, choices=RULE_NUMBERS, help="remove this rule from the controller")
     parser.add_argument("--no-shrink", action="store_true", help="tell the history as it was generated")
     return parser.parse_args()
 
@@ -57,7 +60,7 @@ def _check_all(seeds: range, jobs: int) -> Iterator[tuple[int, Outcome, float]]:
     if jobs == 1:
         yield from map(_check, seeds)
     else:
-        with multiprocessing.Pool(jobs) as pool:
+        with multiprocessing.get_context("fork").Pool(jobs) as pool:
             yield from pool.imap(_check, seeds, chunksize=10)
 
 
@@ -75,7 +78,7 @@ def summarize(seeds: range, jobs: int, stop_for: set[Rule]) -> bool:
         if not stop_for.isdisjoint(outcome.violations):
             break
         if checked % _PROGRESS_HISTORIES == 0:
-            print(f"{checked} histories, {len(failed)} failed", file=sys.stderr)
+            print(f"{checked} histories, {len(failed)} failed: {failed[-_SEEDS_SHOWN:]}", file=sys.stderr)
     print(f"{len(failed)} of {checked} histories failed. Each took {seconds / max(1, checked):.3f} s of CPU time.")
     for rule, its_seeds in failures.items():
         first = f"seeds {' '.join(map(str, its_seeds[:_SEEDS_SHOWN]))}" if its_seeds else ""
@@ -92,6 +95,11 @@ def main() -> int:
     arguments = _parse_arguments()
     if os.environ.get("PYTHONHASHSEED") != "0":  # The controller iterates over sets, whose order a seed must decide.
         os.execve(sys.executable, sys.orig_argv, os.environ | {"PYTHONHASHSEED": "0"})
+    with without_rule(arguments.without) if arguments.without else contextlib.nullcontext():
+        return _run(arguments)
+
+
+def _run(arguments: argparse.Namespace) -> int:
     if arguments.histories is None:
         return int(not tell(arguments.seed, arguments.rule, shrinks=not arguments.no_shrink))
     stop_for = set() if not arguments.stop else {arguments.rule} if arguments.rule else set(Rule)

@@ -125,6 +125,13 @@ class Actions:
         self.nodes.restart(pod, clean=False, downtime=downtime)
         self.faults_end_at = max(self.faults_end_at, self.clock.now + downtime)
 
+    def delete_claim(self, pod: Pod, _: float) -> None:
+        """Delete a pod and its claim. The next pod of that name gets a new, empty one."""
+        if self.cluster.server.available:
+            self.workload.delete(pod)
+            self.nodes.claims.pop(pod.stored.claim, None)
+            self.cluster.server.claims_created.pop(pod.stored.claim, None)
+
     def kill_process(self, pod: Pod, _: float) -> None:
         if pod.running:
             pod.running.service.kill()
@@ -165,6 +172,13 @@ class Actions:
     def lose_packets(self, _: None, seconds: float) -> None:
         self.cluster.losses.rate = LOSS_RATE
         self._last("losses", seconds, partial(setattr, self.cluster.losses, "rate", 0.0))
+
+    def block_messages(self, _: None, seconds: float) -> None:
+        """Close the gossip port for the controllers, as a NetworkPolicy may that admits only their probes."""
+        self.cluster.losses.blocks_messages = True
+        self._last("block", seconds, partial(setattr, self.cluster.losses, "blocks_messages", False))
+        if self.cluster.server.available:
+            self.switch_over(None, 0)
 
     def stop_api(self, _: None, seconds: float) -> None:
         def end() -> None:

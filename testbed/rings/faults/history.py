@@ -59,6 +59,10 @@ FAILURES = {
     "kill_process": Kind(2, _PODS, (0,), "The service of {target} is killed"),
     "crash_loop": Kind(1, _PODS, (15, 40), "The service of {target} keeps crashing for {amount:g} s"),
     "lose_packets": Kind(0.5, _NO_TARGET, (5, 15), "Many probes and messages time out for {amount:g} s"),
+    "block_messages": Kind(
+        0.7, _NO_TARGET, (40,), "A switchover is requested, and no message arrives for {amount:g} s"
+    ),
+    "delete_claim": Kind(1, _PODS, (0,), "A person deletes {target} and its claim, if it has one"),
     "stop_api": Kind(1.5, _NO_TARGET, (3, 8, 20), "The API server is down for {amount:g} s"),
     "kill_controller": Kind(1.5, _NO_TARGET, (3, 20), "The active controller is killed, and down for {amount:g} s"),
     "kill_standby": Kind(0.5, _NO_TARGET, (20,), "The standby controller is killed, and down for {amount:g} s"),

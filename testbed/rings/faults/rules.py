@@ -14,6 +14,7 @@ from enum import StrEnum
 from functools import partial
 
 from testbed.rings.faults.client import Client
+from testbed.rings.faults.recovery import MAJORITY_SECONDS, Recovery
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.controllers import Controller
 from testbed.rings.model.kubelet import Pod
@@ -72,7 +73,7 @@ class Judge:
 
     def __init__(self, cluster: Cluster, client: Client, note: Callable[[str], None]) -> None:
         self.cluster, self.clock, self.nodes, self.client = cluster, cluster.clock, cluster.nodes, client
-        self._note = note
+        self._note, self.recovery = note, Recovery(cluster)
         self.violations: dict[Rule, Violation] = {}
         self.excuses: set[Excuse] = set()
         self.old: set[Hashable] = set()
@@ -135,6 +136,8 @@ class Judge:
         self._check_never_two_leaders(running, writable)
         self._expire_elections(served_by if len(writable) == 1 else None)
         self._check_label_returns()
+        if self.recovery.is_overdue(is_served=served_by is not None, is_managed=self._managed_seconds > 0):
+            self.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {MAJORITY_SECONDS:g} s.")
         self._writable = [service for _, service in writable]
 
     # -- what is true -------------------------------------------------------------------------------------------------
@@ -142,7 +145,7 @@ class Judge:
         now, active = self.clock.now, self.cluster.active
         if active is None or not active.link.reaches_api():
             self._unmanaged_at = now
-        if self.cluster.losses.rate:
+        if self.cluster.losses.rate or self.cluster.losses.blocks_messages:
             self._lossy_at = now
         for node in self.nodes.off | self.nodes.isolated:
             self._silent_at[node] = now
@@ -295,9 +298,12 @@ class Judge:
             return
         pod, process = self._last_labeled
         is_healthy = process.running and process.service.runs and not pod.stored.terminating
-        if not is_healthy or nodes.off or nodes.isolated or nodes.hanging:
+        losses = self.cluster.losses
+        if losses.blocks_messages:  # The controller can give the label back only to a leader that has not stepped down.
+            is_healthy = is_healthy and process.service.accepts_writes and process.has_leader
+        if not is_healthy or nodes.off or nodes.isolated or nodes.hanging or losses.rate:
             self._label_due_from = now
-        elif min(now - self._label_due_from, self._managed_seconds) > RELABEL_SECONDS:
+        elif now - max(self._label_due_from, self._unmanaged_at) > RELABEL_SECONDS:
             self.fail(Rule.LABEL, f"{pod.stored.name} is healthy, but has lost the label, and no pod has got it.")
 
     # -- rule 5 -------------------------------------------------------------------------------------------------------

@@ -61,6 +61,7 @@ class Run:
                 self._await_vacancy()
             cluster.run(step.wait)
             target = self.actions.take(step)
+            self.judge.recovery.restart()
             self._note("STEP", f"{step} ({target})" if target else str(step))
         cluster.run(max(AFTERMATH_SECONDS, self.actions.faults_end_at - cluster.clock.now))
         self._note("STEP", "All faults have ended.")
@@ -84,9 +85,9 @@ class Run:
         """Run until the group is at rest, or for RECOVERY_SECONDS, and return whether it serves."""
         if self._wait(self._is_at_rest) or self._wait(self._serves, 0 if self._is_stuck() else RECOVERY_SECONDS / 3):
             return True
-        claims = self.cluster.nodes.claims  # A StatefulSet has created them in the order of its ordinals.
-        if any(storage.entries for storage in list(claims.values())[self.cluster.workload.replicas :]):
-            self._scale(len(claims))
+        ordinals = (int(name.rpartition("-")[2]) for name, claim in self.cluster.nodes.claims.items() if claim.entries)
+        if (replicas := max(ordinals, default=0) + 1) > self.cluster.workload.replicas:
+            self._scale(replicas)
             if self._wait(self._serves):
                 self.judge.excuse(Excuse.UNUSED_CLAIM)
                 return True

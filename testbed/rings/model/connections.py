@@ -24,9 +24,13 @@ class Losses:
     """For each of these addresses, one probe is lost after this many have arrived."""
     messages: dict[str, int] = field(default_factory=dict)
     """The same for gossip messages."""
+    blocks_messages: bool = False
+    """Whether all gossip messages time out."""
 
     def takes_next(self, address: str, *, is_message: bool) -> bool:
         """Count a connection, and return whether it is the one that is lost."""
+        if is_message and self.blocks_messages:
+            return True
         countdowns = self.messages if is_message else self.probes
         if address not in countdowns:
             return False
@@ -59,7 +63,7 @@ class Link:
     def run(self, call: Callable[[], None]) -> None:
         """Make a call that may connect to pods. It needs a task only if a connection can time out."""
         nodes, losses = self.nodes, self.losses
-        if self.node is not None and (nodes.off or nodes.isolated or losses.rate or losses.probes or losses.messages):
+        if self.node is not None and (nodes.off or nodes.isolated or losses != Losses()):
             self._task = Task(nodes.clock, call)
             self._task.resume()
         else:

@@ -88,7 +88,8 @@ class Healer:
         self._schedule.update(observed, planned, sent, leadership)
         delays = [delay for delay in (self._schedule.next_due(), self._registry.next_due(now)) if delay is not None]
         unreachable = self._registry.unreachable | errors
-        requeue_after = min(delays, default=None)
+        is_idle = standby and all(group.settled for group in leadership.values())
+        requeue_after = None if is_idle else min(delays, default=None)
         return HealResult(observed.supervisors, sent, unreachable, leadership, requeue_after, _watched(observed))
 
     def forget_leaders(self) -> None:

@@ -14,6 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
+from webhook.rings.leadership import rules
 from webhook.rings.leadership.group import Member
 from webhook.rings.leadership.succession import ChangeReason
 from webhook.rings.observation.census import Census
@@ -23,8 +24,6 @@ HANDOVER_DELAY = 1.5
 
 _STEP_DOWN_SECONDS = 3.0
 """A leader that has received the message but then stops answering has stepped down after this time."""
-
-_TIMEOUT_SECONDS = 8.0
 
 
 class Step(Enum):
@@ -56,7 +55,7 @@ class Handover:
 
     def next_step(self, leader: Member, successor: Member, now: float) -> Step:
         """Return the step that is due. A probe that fails says nothing about the leader."""
-        overdue = now - self.started_at > self.delay + _TIMEOUT_SECONDS
+        overdue = rules.label_must_return(now - self.started_at - self.delay)
         if self.unlabeled_at is None or now < self.unlabeled_at + self.delay / 2:
             return Step.GIVE_UP if overdue else Step.WAIT
         reported = leader.follows(successor) and leader.census is Census.CURRENT

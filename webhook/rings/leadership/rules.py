@@ -26,6 +26,7 @@ _MAX_STEP_DOWN_SECONDS = 60.0
 """In a large ring, a leader needs minutes to notice that it is alone. Kubernetes has marked its pod by this time."""
 
 _JOIN_SECONDS = 10.0
+_HANDOVER_TIMEOUT_SECONDS = 8.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,12 +101,14 @@ def leaders_to_step_down(group: Group, successor: Member) -> list[Member]:
 
 
 def never_take_what_cannot_be_given_back(group: Group, leader: Member, successor: Member) -> bool:
-    """Rule 4. Return whether a handover may begin by removing the label, because it can also be completed.
-
-    `handover.py` gives the label back if it fails nevertheless.
-    """
+    """Rule 4. Return whether a handover may begin by removing the label, because it can also be completed."""
     deliverable = group.has_key and group.pods_confirmed and leader.sees(successor) and successor.sees(leader)
     return deliverable and successor.has_quorum
+
+
+def label_must_return(overdue_seconds: float) -> bool:
+    """Rule 4, for a handover that has begun. Return whether it has failed, because it is this much behind its plan."""
+    return overdue_seconds > _HANDOVER_TIMEOUT_SECONDS
 
 
 def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> Notice | None:

@@ -76,7 +76,13 @@ class LeaderTracker:
             holds = list(hold_unled_members(group, record)) if is_managed else []
             leader = group.running(record.leader)
             is_led = leader is not None and leader.claims_to_lead and leader.has_quorum
-            is_held = bool(group.reporting) and all(m.election and m.election.held for m in group.reporting)
+            # A member that has just started would elect with the other new ones.
+            is_starting = any(m.may_run and not m.supervisor and m.is_starting(now) for m in group.members)
+            is_held = (
+                not is_starting
+                and not group.is_partly_probed
+                and all(e.held for m in group.members if (e := m.election))
+            )
             result[group.name] = Leadership(messages=holds, settled=not is_managed or is_held or (is_led and not holds))
         self.forget()
         return result

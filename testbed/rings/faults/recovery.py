@@ -1,0 +1,51 @@
+"""Check that a group serves again while a fault still lasts, if a majority with the data is healthy."""
+
+from __future__ import annotations
+
+from testbed.rings.model.cluster import Cluster
+from testbed.rings.model.kubelet import Pod
+from testbed.supervisor.running.service import Service
+
+MAJORITY_SECONDS = 35.0
+"""A leader of five needs 20 s to step down, a Lease 15 s to move, and a service may restart for its new role."""
+
+_READY_SECONDS = 2.0
+"""A controller can know that a member is in sync once its pod has been Ready for this long."""
+
+
+class Recovery:
+    """Measures for how long a group that could serve has not."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._in_sync: dict[Service, int] = {}  # The members that had the last write, and their number of crashes.
+        self._since = 0.0
+
+    def restart(self) -> None:
+        """Start the time again, because another step has been taken."""
+        self._since = self._cluster.clock.now
+
+    def is_overdue(self, *, is_served: bool, is_managed: bool) -> bool:
+        """Observe the group, and return whether it should serve by now."""
+        cluster, now = self._cluster, self._cluster.clock.now
+        healthy = [pod for pod in cluster.workload.pods if self._is_healthy(pod)]
+        if is_served:
+            ready = (pod for pod in healthy if pod.stored.ready and now - pod.stored.ready_changed_at >= _READY_SECONDS)
+            services = [pod.running.service for pod in ready if pod.running.service.caught_up]
+            self._in_sync = {service: service.status.restart_count for service in services}
+        services = (pod.running.service for pod in healthy)
+        has_data = any(self._in_sync.get(service) == service.status.restart_count for service in services)
+        has_majority = 2 * len(healthy) > len(cluster.nodes.pods)
+        # A kubelet that hangs keeps Kubernetes from routing to a new leader, until the node controller has noticed it.
+        if (
+            is_served
+            or not (is_managed and has_data and has_majority)
+            or cluster.nodes.hanging - cluster.workload.not_ready_nodes
+        ):
+            self.restart()
+        return now - self._since > MAJORITY_SECONDS
+
+    def _is_healthy(self, pod: Pod) -> bool:
+        nodes = self._cluster.nodes
+        is_connected = pod.stored.node not in nodes.isolated and pod.stored.node not in nodes.hanging
+        return bool(pod.running and is_connected and not pod.running.service.crashes_at_start)
