@@ -225,6 +225,11 @@ def test_pods_that_an_unreachable_leader_has_never_seen_make_no_majority() -> No
     assert phase(decide(group(*members), state())) == (Phase.HELD, Obstacle.NO_MAJORITY)
 
 
+def test_new_pod_completes_the_majority_if_the_unreachable_leader_is_alone() -> None:
+    members = silent(1, 20), member(2, WITHOUT_1), new(3, WITHOUT_1, 22)
+    assert leader_of(decide(group(*members), state(1, 2))) == 2
+
+
 @pytest.mark.parametrize("lost", [False, True])
 def test_one_of_two_leads_once_kubernetes_has_given_the_other_up(lost: bool) -> None:
     decision = decide(group(silent(1, 45, node_lost=lost), member(2, view(2, dead=[1]))), state(1, 2))

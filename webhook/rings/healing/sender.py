@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 
 from webhook.rings.gossip.message import ElectionRumor, MemberRumor
 from webhook.rings.gossip.reported import SupervisorIdentity
@@ -32,27 +33,43 @@ class RepairSender:
     allowed: Callable[[], bool]
 
     def send(self, planned: Sequence[Repair], now: float) -> tuple[list[Repair], dict[str, ProbeError]]:
-        """Send the repairs in this order. Return those that were sent, and the errors by pod uid."""
+        """Return the repairs that were sent, and the errors by pod uid.
+
+        Results, holds, and other messages keep their order. Within each of these stages, recipients do not wait for
+        each other.
+        """
         repairs = self.history.select_due(planned, now)[:_MAX_MESSAGES_PER_ROUND]
         pods = {pod.uid: pod for repair in repairs for pod in self._pods_involved(repair)}
         crashed_at = {uid: self.registry.last_known(uid).crashed_at for uid in pods}
         identities = self.registry.verify(pods.values(), now)
         just_crashed = {uid for uid in pods if self.registry.last_known(uid).crashed_at != crashed_at[uid]}
-        sent, errors = [], {}
-        for repair in repairs:
-            if repair.kind is not RepairKind.HOLD and not self.allowed():
-                continue
-            if isinstance(repair.rumor, ElectionRumor) and repair.subject and repair.subject.pod.uid in just_crashed:
-                continue  # The next round decides again.
-            recipient = repair.recipient.pod
-            if recipient.uid in errors or not self._still_applies(repair, identities, now):
-                continue
-            if error := self.registry.client.send(recipient, *repair.preceded_by, repair.rumor):
-                errors[recipient.uid] = error
-            else:
-                self.history.record_sent(repair, now)
-                sent.append(repair)
+        # After a crash that has only just been reported, the next round decides again.
+        repairs = [r for r in repairs if not (_is_result(r) and r.subject and r.subject.pod.uid in just_crashed)]
+        sent, errors = list[Repair](), dict[str, ProbeError]()
+        for _, stage in groupby(repairs, key=lambda repair: (_is_result(repair), repair.kind is RepairKind.HOLD)):
+            by_recipient: dict[RingPod, list[Repair]] = {}
+            for repair in stage:
+                if repair.recipient.pod.uid not in errors and self._still_applies(repair, identities, now):
+                    by_recipient.setdefault(repair.recipient.pod, []).append(repair)
+            results = self.registry.map_pods(
+                lambda pod, batches=by_recipient: self._deliver(batches[pod]), by_recipient
+            )
+            for pod, (delivered, error) in zip(by_recipient, results, strict=True):
+                sent += delivered
+                errors |= {pod.uid: error} if error else {}
+        for repair in sent:
+            self.history.record_sent(repair, now)
         return sent, errors
+
+    def _deliver(self, repairs: Sequence[Repair]) -> tuple[list[Repair], ProbeError | None]:
+        """Send repairs to one recipient, until one fails. Return those that were delivered, and the error."""
+        delivered: list[Repair] = []
+        for repair in repairs:
+            if repair.kind is RepairKind.HOLD or self.allowed():
+                if error := self.registry.client.send(repair.recipient.pod, *repair.preceded_by, repair.rumor):
+                    return delivered, error
+                delivered.append(repair)
+        return delivered, None
 
     def _pods_involved(self, repair: Repair) -> Iterator[RingPod]:
         """Yield the pods at the addresses that a repair relies on."""
@@ -83,3 +100,7 @@ class RepairSender:
         if isinstance(identity, ProbeError) and self.containers.is_in_use(rumor.endpoint):
             return identity in (ProbeError.CLOSED, ProbeError.UNREACHABLE)
         return not still_runs(rumor.member, pod, identity)
+
+
+def _is_result(repair: Repair) -> bool:
+    return isinstance(repair.rumor, ElectionRumor) and repair.rumor.finished

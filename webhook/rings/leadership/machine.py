@@ -190,7 +190,7 @@ def _lead(group: Group, state: GroupState, leader: Member) -> Decision:
         sent += (message for member in unled for message in messages.hold(member))
     is_labeled = bool(leader.pod.leader_label)
     leads = (leader.claims_to_lead or group.votes.leader == leader.pod.uid) and (is_labeled or not rivals)
-    is_quiet = not sent and not state.lagging_since and state.doubted_since is None
+    is_quiet = not state.lagging_since and state.doubted_since is None
     needs_reports = (not has_term and group.is_partly_probed) or in_sync.has_unrecorded_followers(group, state.record)
     recheck_after = None if is_quiet or not leader.report else _WATCH_SECONDS
     predecessor = f" after {change.former.pod}, {change.reason.clause}" if change and change.former else ""
@@ -200,7 +200,7 @@ def _lead(group: Group, state: GroupState, leader: Member) -> Decision:
         messages=sent,
         leader=leader.pod.uid if leads else "",
         may_keep_label="" if leader.follows_another else leader.pod.uid,
-        settled=leads and is_quiet and not needs_reports,
+        settled=leads and is_quiet and not sent and not needs_reports,
         recheck_after=POLL_SECONDS if state.is_changing(group.now) and not (leads and is_labeled) else recheck_after,
     )
 

@@ -60,8 +60,9 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
     apart = [m for m in running if not (m.supervisor and successor.sees(m)) and not _is_joining(group, record, m)]
     together = len([m for m in running if m.supervisor and successor.sees(m)])
     leader = group.running(record.leader)
-    if leader in apart and leader and leader.unreachable_since is not None:
-        together = min(together, _known_to_leader(group, record, leader.unreachable_since, apart))
+    since = leader.unreachable_since if leader and leader in apart else None
+    if since is not None and _known_to_leader(group, record, since, apart) < len(apart):
+        return False
     return together > len(apart) or (together == len(apart) and all(m.is_lost(group.now) for m in apart))
 
 
@@ -115,10 +116,11 @@ def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> N
     """Rule 5. Return the Warning for a group that goes on without the copies that were in sync."""
     if after.data_lost_at == before.data_lost_at:
         return None
-    lost = join_names([copy.describe() for copy in before.in_sync])
+    places = [copy.describe() for copy in before.in_sync]
+    lost = f" Its latest data was in {join_names(places)}." if places else ""
     if kept := [copy.describe() for copy in after.in_sync]:
         outcome = f"goes on with the data of {join_names(kept)}, which may lack writes or be empty"
     else:
         outcome = "starts empty"
-    note = f"{group.name} {outcome}. Its latest data was in {lost}. Check the data, and restore a backup if necessary."
+    note = f"{group.name} {outcome}.{lost} Check the data, and restore a backup if necessary."
     return Notice("DataLost", f"{note} See {FAILURES_URL}")

@@ -78,12 +78,9 @@ class LeaderTracker:
             is_led = leader is not None and leader.claims_to_lead and leader.has_quorum
             # A member that has just started would elect with the other new ones.
             is_starting = any(m.may_run and not m.supervisor and m.is_starting(now) for m in group.members)
-            is_held = (
-                not is_starting
-                and not group.is_partly_probed
-                and all(e.held for m in group.members if (e := m.election))
-            )
-            result[group.name] = Leadership(messages=holds, settled=not is_managed or is_held or (is_led and not holds))
+            is_held = not group.is_partly_probed and all(e.held for m in group.members if (e := m.election))
+            is_safe = not is_managed or (not is_starting and (is_held or (is_led and not holds)))
+            result[group.name] = Leadership(messages=holds, settled=is_safe)
         self.forget()
         return result
 
@@ -125,7 +122,7 @@ class LeaderTracker:
         """Return whether the pods are current, and a leader whose container Kubernetes reports as ended has ended."""
         last = self._answering_leaders.get(group.name)
         current = group.by_uid.get(last.pod.uid) if last else None
-        seems_ended = last and (current is None or current.pod.running_since != last.pod.running_since)
+        seems_ended = last and (current is None or current.pod.running_since is None)
         if last and seems_ended and still_runs(last.member_id, last.pod, self.registry.client.identify(last.pod)):
             return False
         return self.cluster.is_current([member.pod for member in group.members])
