@@ -66,6 +66,12 @@ def test_leader_has_stepped_down_only_when_its_census_says_so() -> None:
     assert handover.decision.messages[0].rumor.term == 30
 
 
+def test_successor_is_not_appointed_after_most_members_have_been_cut_off() -> None:
+    handover = Handover()
+    handover.at(1, UNLABELED)
+    assert handover.at(2, STEPPED_DOWN, followers=(member(2), silent(3, 0), silent(4, 0))) == []
+
+
 def test_leader_that_ignores_the_message_gets_its_label_back() -> None:
     handover = Handover()
     handover.at(1, UNLABELED)

@@ -50,6 +50,11 @@ def test_follower_is_in_sync_once_it_is_ready_and_follows_the_leader() -> None:
     assert in_sync_after(0, leading(), member(2, view(1, 2, 3, leader=None)), member(3, None), before=state(1)) == [1]
 
 
+def test_leader_has_the_data_even_if_a_follower_is_reported_as_ready_first() -> None:
+    first_start = replace(state(), record=replace(state().record, in_sync=()))
+    assert in_sync_after(0, leading(ready=False), member(2), new(3), before=first_start) == [1, 2]
+
+
 def test_follower_that_was_cut_off_is_not_in_sync_by_its_old_status() -> None:
     back = member(2)
     back.supervisor = replace(back.supervisor, answers_since=NOW)

@@ -53,10 +53,10 @@ class Handover:
             return replace(self, unlabeled_at=None)
         return replace(self, unlabeled_at=now) if self.unlabeled_at is None else self
 
-    def next_step(self, leader: Member, successor: Member, now: float) -> Step:
+    def next_step(self, leader: Member, successor: Member, now: float, *, has_majority: bool) -> Step:
         """Return the step that is due. A probe that fails says nothing about the leader."""
         overdue = rules.label_must_return(now - self.started_at - self.delay)
-        if self.unlabeled_at is None or now < self.unlabeled_at + self.delay / 2:
+        if self.unlabeled_at is None or not has_majority or now < self.unlabeled_at + self.delay / 2:
             return Step.GIVE_UP if overdue else Step.WAIT
         reported = leader.follows(successor) and leader.census is Census.CURRENT
         presumed = (

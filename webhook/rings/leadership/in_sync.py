@@ -120,11 +120,12 @@ def only(group: Group, record: Record, member: Member) -> Record:
 def with_ready_members(group: Group, record: Record, leader: Member) -> Record:
     """Return the record with the leader and the followers that are Ready. The leader must not have crashed."""
     in_sync, behind, followers = list(record.in_sync), record.behind, record.followers
-    for member in (leader, *group.candidates):
-        if not member.pod.ready or not (member is leader or _follows(member, leader)):
-            continue
+    ready = [m for m in group.candidates if m is not leader and m.pod.ready and _follows(m, leader)]
+    # Kubernetes may report a follower as Ready before its leader.
+    for member in (leader, *ready) if leader.pod.ready or ready else ():
         recorded = copy_of(group, in_sync, member)
-        if recorded and member.runs_container_of(recorded) and not member.has_crashed_since(recorded):
+        is_current = recorded and member.runs_container_of(recorded) and not member.has_crashed_since(recorded)
+        if is_current or (recorded and not member.pod.ready):
             continue
         earlier = (
             recorded or copy_of(group, behind, member) or next((c for c in behind if c.uid == member.pod.uid), None)

@@ -149,7 +149,8 @@ def _hand_over(group: Group, state: GroupState, handover: Handover, leader: Memb
     successor, handover = group.by_uid.get(handover.successor_uid), handover.observing(leader, group.now)
     if successor is None or not succession.can_still_succeed(RunningLeader(group, state.record, leader), successor):
         return None
-    step = handover.next_step(leader, successor, group.now)
+    has_majority = successor is group.forced or rules.never_two_leaders(group, state.record, successor)
+    step = handover.next_step(leader, successor, group.now, has_majority=has_majority)
     state = replace(state, handover=handover, held_since=None)
     if step is Step.GIVE_UP:
         return None

@@ -6,6 +6,7 @@ functions before it acts. The fault checker (testbed/rings/faults) fails if any 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -67,18 +68,23 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
 
 
 def _is_joining(group: Group, record: Record, member: Member) -> bool:
-    """Return whether a member is new and has no leader, so that it cannot be part of a majority elsewhere."""
+    """Return whether a member is new and has not joined, so that it cannot be part of a majority elsewhere."""
     is_new = member.is_starting(group.now) and not member.pod.has_been_ready
-    return is_new and member is not group.running(record.leader)
+    is_cut_off = member.supervisor is None and bool(member.member_id)
+    return is_new and not is_cut_off and member is not group.running(record.leader)
 
 
 def _known_to_leader(group: Group, record: Record, unreachable_since: float, apart: Sequence[Member]) -> int:
     """Count the members that an unreachable leader misses. It steps down only if they are at least half of its group.
 
-    Pods that were created later do not count, because that leader has never heard of them.
+    Containers that have started later do not count, because that leader has never heard of them. But a leader that is
+    alone misses every member that was in sync.
     """
-    earlier = {m.pod.uid for m in group.members if m.may_run and m.pod.created < unreachable_since - _JOIN_SECONDS}
-    return len((earlier | {copy.uid for copy in record.in_sync}) - {member.pod.uid for member in apart})
+    earlier = {
+        m.pod.uid for m in group.members if (m.pod.running_since or math.inf) < unreachable_since - _JOIN_SECONDS
+    }
+    in_sync = {copy.uid for copy in record.in_sync if len(apart) == 1 or group.running(copy)}
+    return len((earlier | in_sync) - {member.pod.uid for member in apart})
 
 
 def time_to_step_down(group: Group, leader: Member) -> float:
