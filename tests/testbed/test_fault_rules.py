@@ -52,7 +52,7 @@ def test_election_by_votes_is_excused_only_without_a_controller(start: Start, co
         run.cluster.kill_controller(node, 100)
     run.cluster.power_off(run.cluster.labeled.stored.node)
     run.cluster.run(40)
-    expected = ({Rule.ELECTION}, set()) if controllers_run else (set(), {Excuse.UNREACHABLE})
+    expected = ({Rule.ELECTION, Rule.RECOVERY}, set()) if controllers_run else (set(), {Excuse.UNREACHABLE})
     assert (run.judge.violations.keys(), run.judge.excuses) == expected
 
 
