@@ -230,6 +230,20 @@ def test_selectors_find_the_pods_of_one_role(objects: list[Document]) -> None:
             assert container[probe]["httpGet"]["port"] in ports[name]
 
 
+@pytest.mark.parametrize(
+    ("value", "is_shortened"),
+    [
+        ("controller.replicas=2", True),
+        ("controller.extraArgs={--lease-renew=12}", False),
+        ("controller.env.HABITAT_WEBHOOK_LEASE_DURATION=sixty", False),
+    ],
+)
+@pytest.mark.usefixtures("programs")
+def test_lease_is_shortened_unless_the_user_sets_one_of_its_times(value: str, is_shortened: bool) -> None:
+    args = container(parse(template("--set", value)), CONTROLLER)["args"]
+    assert ("--lease-duration=10" in args) is is_shortened
+
+
 def test_serve_gets_its_certificate_and_time_to_drain(objects: list[Document]) -> None:
     pod = pods(objects)[SERVE]
     [container] = pod["containers"]

@@ -94,7 +94,7 @@ class LeaseElection:
     @property
     def vacant(self) -> bool:
         """Whether no leader has been seen to renew the Lease lately. It may have died, or the API server be down."""
-        return not self.leading and boot_clock() - self._observed_at > 2 * self._retry_period
+        return not self.leading and boot_clock() - self._observed_at > 3 * self._retry_period
 
     def run(self, stop: threading.Event) -> None:
         """Take part in the election until `stop` is set, then release the Lease. Call this only once.
