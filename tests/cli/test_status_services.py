@@ -151,11 +151,12 @@ def test_startup_probe_that_holds_back_a_running_service_is_explained(
     assert "habitat.sh/ready-port" in finding["message"]
 
 
-@pytest.mark.parametrize("pod_log", [403, log(STARTED, age=25)], ids=["forbidden", "readable"])
+@pytest.mark.parametrize("is_readable", [False, True], ids=["forbidden", "readable"])
 @pytest.mark.parametrize(("message", "code"), [(NO_SHELL, "StartupProbeFails"), (NOT_RUNNING, "NotReady")])
 def test_image_without_a_shell_is_recognized_by_the_kubelets_event(
-    api: FakeApiServer, pod_log: Any, message: str, code: str
+    api: FakeApiServer, is_readable: bool, message: str, code: str
 ) -> None:
+    pod_log = log(STARTED, age=25) if is_readable else 403
     [pod] = pods(ready=False, age=25)
     [finding] = findings(api, None, pods=[pod], log=pod_log, events=[probe_event(pod, message)]).values()
     assert finding["code"] == code

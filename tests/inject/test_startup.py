@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import socket
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from testbed.samples.pods import a_pod, in_shop, injected, problems, with_redis
+from testbed.controlplane.client import wait_for
+from testbed.samples.other_webhooks import add_proxy
+from testbed.samples.pods import a_pod, in_shop, injected, patched, problems, with_redis
 from webhook.inject import startup
 
 HTTP = {"name": "http", "containerPort": 8080}
@@ -44,6 +48,35 @@ def test_service_that_waits_for_a_bind_or_an_election_is_never_restarted(annotat
 def test_named_port_is_required_and_needs_no_shell(value: str, port: int) -> None:
     pod = a_pod(with_redis(ready_port=value), ports=[HTTP], readinessProbe=OWN_PROBE)
     assert probe_of(pod)["tcpSocket"] == {"port": port}
+
+
+EXPORTED = "registry.example.com/core/redis:7.0.15-20260101000000"
+MESHES = {
+    "sidecar": add_proxy,
+    "native sidecar": lambda pod: pod["spec"].update(
+        initContainers=[{"name": "istio-proxy", "restartPolicy": "Always"}]
+    ),
+    "template": lambda pod: pod["metadata"]["annotations"].update({"linkerd.io/inject": "enabled"}),
+}
+
+
+@pytest.mark.parametrize("mesh", MESHES.values(), ids=MESHES)
+@pytest.mark.parametrize(
+    ("container", "has_shell"), [({"image": EXPORTED}, True), ({"command": ["/init.sh"]}, True), ({}, False)]
+)
+def test_named_port_is_checked_behind_a_proxy_or_gets_a_warning(mesh, container, has_shell) -> None:
+    pod = a_pod(with_redis(ready_port="http"), ports=[HTTP], **container)
+    mesh(pod)
+    result, outcome = injected(pod)
+    assert startup.required_port(result["startupProbe"]) == 8080
+    assert ("exec" in result["startupProbe"]) == has_shell
+    assert any("may only check a mesh's proxy" in warning for warning in outcome.warnings) != has_shell
+
+
+def test_named_port_is_checked_behind_a_proxy_that_is_added_later() -> None:
+    pod = patched(a_pod(with_redis(ready_port="http"), ports=[HTTP], image=EXPORTED))
+    add_proxy(pod)
+    assert startup.checked_ports(probe_of(pod)) == [8080]
 
 
 def test_unknown_port_name_is_refused_with_the_names_that_exist() -> None:
@@ -120,9 +153,9 @@ class Service:
         self.process.kill()
         self.process.wait()
 
-    def failure(self, *ports: int) -> str:
+    def failure(self, *ports: int, required: bool = False) -> str:
         """Return what the script prints, which is nothing if and only if it passes."""
-        text = startup.script("web", ports).replace("/hab/svc/web/PID", str(self.file))
+        text = startup.script("web", ports, required=required).replace("/hab/svc/web/PID", str(self.file))
         result = subprocess.run([*self.shell, "-c", text], capture_output=True, text=True)
         assert (result.returncode, result.stderr) == (1 if result.stdout else 0, "")
         return result.stdout.strip()
@@ -138,6 +171,9 @@ def service(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.
 
 def test_script_fails_for_a_process_that_has_exited_or_never_started(service: Service) -> None:
     assert service.failure() == ""
+    service.process.kill()
+    os.waitid(os.P_PID, service.process.pid, os.WEXITED | os.WNOWAIT)  # leaves a zombie
+    assert service.failure() == "the service is not running"
     service.stop()
     assert service.failure() == "the service is not running"
     service.file.unlink()
@@ -168,3 +204,13 @@ def test_script_waits_for_all_ports_but_not_forever(service: Service, monkeypatc
         assert service.failure(*ports) == ""
     monkeypatch.setattr(startup, "OPTIONAL_PORT_SECONDS", 0)
     assert service.failure(*ports) == ""
+    assert service.failure(ports[0], required=True) == f"the service does not listen on port {ports[0]} yet"
+
+
+def test_script_passes_for_a_process_whose_main_thread_has_exited(service: Service) -> None:
+    code = "import ctypes, threading; threading.Timer(60, int).start(); ctypes.CDLL(None).pthread_exit(None)"
+    service.stop()
+    service.process = subprocess.Popen([sys.executable, "-c", code])
+    service.file.write_text(str(service.process.pid))
+    wait_for("the state Z", lambda: ") Z " in Path(f"/proc/{service.process.pid}/stat").read_text())
+    assert service.failure() == ""

@@ -126,6 +126,8 @@ def test_pod_that_could_start_becomes_ready_after_injection(case: Case) -> None:
     """The model in testbed/supervisor is independent of the product's table of flags, so this compares the two."""
     assume(isinstance(predict_verdict(licensed(case), case.target, case.image), Ready))
     outcome, after = result(case)
+    # The user's own probe can contradict an annotation, such as that for the gateway's token.
+    assume(not any(re.match(r"the container's \w+Probe ", warning) for warning in outcome.warnings))
     verdict = predict_verdict(after, case.target, case.image)
     assert isinstance(verdict, Ready), (verdict, outcome.warnings)
 

@@ -60,6 +60,9 @@ class CommandLine:
     has_wrapper: bool = False
     """Whether the container has its own command, which may consume some of the args."""
 
+    has_added_wrapper: bool = False
+    """Whether another webhook has put a command before these args. A policy treats that as `entrypoint: custom`."""
+
     wrapper_flags: frozenset[str] = frozenset()
     """Flags that appear in the words of a wrapper, such as a shell script, which may pass them on."""
 
@@ -102,6 +105,17 @@ def parse_command_line(
     if command is None:
         return _ArgsParser(args, _expand_references(args, env), has_wrapper=False).parse()
     return _parse_wrapped(command, args, env)
+
+
+def with_wrapper(line: CommandLine, words: Sequence[str], env: Mapping[str, str | None]) -> CommandLine:
+    """Return a command line with the flags that another webhook's wrapper may pass on. Raises TooLongError."""
+    outer = _parse_wrapped(words, [], env)
+    return replace(
+        line,
+        has_added_wrapper=True,
+        may_have_any_flag=line.may_have_any_flag or outer.may_have_any_flag,
+        wrapper_flags=line.wrapper_flags.union(outer.wrapper_flags, outer.flags),
+    )
 
 
 def _parse_wrapped(command: Sequence[str], args: Sequence[str], env: Mapping[str, str | None]) -> CommandLine:

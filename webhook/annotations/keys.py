@@ -22,6 +22,9 @@ CONFIG_GENERATION = PREFIX + "config-generation"
 SWITCHOVER = PREFIX + "switchover"
 SWITCHOVER_REFUSED = PREFIX + "switchover-refused"
 
+EVICTABLE_VOLUMES = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
+"""The only annotation of another project that the webhook adds to pods."""
+
 WRITTEN: Mapping[str, str] = {
     INJECTED: "A record of what was injected.",
     PEERS: "The addresses of the pod's peers, written by the controller.",

@@ -104,7 +104,7 @@ class Options:
     stateless: bool | None = option(
         kinds.BOOLEAN,
         "true: the leader group keeps no data, which turns off the warning that a rollout can lose data.",
-        becomes="nothing in the pod",
+        becomes="whether the cluster autoscaler may discard the emptyDir with the service's data",
         example="true",
         scope=("pod",),
         since="0.2",

@@ -102,6 +102,8 @@ class _Resolver:
             values["service"] = service
         values |= dict.fromkeys(unknown_values, NOT_IN_POD)
         sources = self.sources | unknown_values | possible_flags
+        if self.container.command.has_added_wrapper:  # A tenant can forge the record that makes a command look added.
+            values["entrypoint"], sources["entrypoint"] = "custom", ARGS
         checker = ComplianceChecker(values, sources, service, options, self.container, self.collector)
         return checker.check(forced, self.context.rules.demands, self.context.namespace)
 

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import Any
 
-from webhook.annotations.command_line import CommandLine, parse_command_line
+from webhook.annotations.command_line import CommandLine, parse_command_line, with_wrapper
 from webhook.annotations.container import ContainerSettings
 from webhook.annotations.context import InjectionContext, Layer, Rules
 from webhook.annotations.demands import Action
-from webhook.annotations.keys import INJECTED, PEERS, PREFIX
+from webhook.annotations.keys import EVICTABLE_VOLUMES, INJECTED, PEERS, PREFIX
 from webhook.annotations.layers import warn_about_unknown_annotations
 from webhook.annotations.problems import Problem, ProblemCollector, truncate_warning
 from webhook.annotations.resolve import resolve
@@ -21,6 +22,7 @@ from webhook.inject import (
     args,
     copies,
     env,
+    eviction,
     files,
     filesystem,
     lifecycle,
@@ -28,20 +30,21 @@ from webhook.inject import (
     ports,
     probes,
     record,
-    startup,
     volumes,
 )
 from webhook.inject.budget import approximate_size, size_problem
 from webhook.inject.decide import decide, has_habitat_annotations
 from webhook.inject.defaults import drop_conflicting
+from webhook.inject.earlier import NO_EARLIER_CHOICES, EarlierChoices
 from webhook.inject.outcome import Outcome
 from webhook.inject.patch import Operation, Patch, Pod, dry_run_patch
 from webhook.inject.pod_fields import check_pod
 from webhook.inject.reasons import Reason
-from webhook.inject.record import Record, checksums
+from webhook.inject.record import COMMAND_LINE, Record, checksums, command_line_sums
 from webhook.inject.reinject import Merge, operations_between
 from webhook.inject.target import Target, find_target, keeps_entrypoint, runs_supervisor
 from webhook.inject.uninject import name_of, with_current_container, without_injection
+from webhook.inject.wrapped import find_wrapper
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
 
 
@@ -119,55 +122,58 @@ def _inject_again(pod: Pod, stored: Record | None, context: InjectionContext) ->
         warnings = (truncate_warning(Reason.DEBUG_COPY.sentence),)
         return Outcome(Reason.DEBUG_COPY, copies.leave_ring(pod, earlier), warnings, container=earlier.container)
 
-    bare_pod = without_injection(pod, earlier) if earlier else pod
-    choices = _EarlierChoices.from_pod(pod, earlier) if earlier else _NO_EARLIER_CHOICES
+    unwrapped, bare_pod, wrapper, choices = pod, pod, None, NO_EARLIER_CHOICES
+    if earlier:
+        container = _container_named(pod, earlier.container)
+        wrapper = find_wrapper(container, earlier)
+        unwrapped = wrapper.remove(pod) if wrapper else pod
+        bare_pod = without_injection(unwrapped, earlier)
+        choices = EarlierChoices.from_container(container, earlier, wrapper.words if wrapper else ())
     outcome = _inject_bare_pod(bare_pod, context, choices)
     if outcome.record is None:
         return outcome
     desired = dry_run_patch(bare_pod, outcome.operations)
     collector = ProblemCollector([], [*outcome.warnings])
     if earlier:
-        desired = Merge(earlier, outcome.record, collector).merge_pod(pod, desired)
+        desired = Merge(earlier, outcome.record, collector).merge_pod(unwrapped, desired)
+    if wrapper:
+        desired = wrapper.restore(desired, _container_named(desired, choices.container))
     operations = operations_between(pod, desired)
-
-    annotations = {}
-    if annotations_of(pod).get(PEERS):
-        annotations[PEERS] = ""
-        collector.warn(f"{PEERS} was set on a new pod and is cleared: the controller sets the peers")
-    if operations or stored is None or (stored.container, stored.ports) != (outcome.container, outcome.record.ports):
-        annotations[INJECTED] = desired["metadata"]["annotations"][INJECTED]
-    patch = Patch()
-    patch.update(mapping(pod, "metadata"), "/metadata", "annotations", annotations)
-    operations += patch.operations
+    is_outdated = bool(operations) or stored is None or not stored.matches(outcome.record)
+    operations += _annotation_operations(pod, annotations_of(desired), collector, rewrite_record=is_outdated)
     reason = Reason.INJECTED if operations else Reason.ALREADY_CURRENT
     return replace(outcome, reason=reason, operations=operations, warnings=tuple(collector.warnings))
 
 
-class _EarlierChoices(NamedTuple):
-    """The choices of an earlier injection that a new one keeps: the target container, and the startup script."""
-
-    container: str = ""
-    has_startup_script: bool = False
-
-    @classmethod
-    def from_pod(cls, pod: Pod, stored: Record) -> _EarlierChoices:
-        probe = next(
-            (
-                mapping(container, "startupProbe")
-                for container in containers_of(pod)
-                if name_of(container) == stored.container
-            ),
-            {},
-        )
-        return cls(stored.container, startup.checked_ports(probe) is not None)
+def _container_named(pod: Pod, name: str) -> Mapping[str, Any]:
+    return next((container for container in containers_of(pod) if name_of(container) == name), {})
 
 
-_NO_EARLIER_CHOICES = _EarlierChoices()
+def _annotation_operations(
+    pod: Pod, desired: Mapping[str, Any], collector: ProblemCollector, *, rewrite_record: bool
+) -> list[Operation]:
+    """Return the operations that update the annotations of a pod that was injected before."""
+    present, changes, patch = annotations_of(pod), {}, Patch()
+    if present.get(PEERS):
+        changes[PEERS] = ""
+        collector.warn(f"{PEERS} was set on a new pod and is cleared: the controller sets the peers")
+    if present.get(EVICTABLE_VOLUMES) != desired.get(EVICTABLE_VOLUMES):
+        rewrite_record = True
+        if EVICTABLE_VOLUMES in desired:
+            changes[EVICTABLE_VOLUMES] = desired[EVICTABLE_VOLUMES]
+        else:
+            patch.replace("/metadata/annotations", {key: present[key] for key in present if key != EVICTABLE_VOLUMES})
+    if rewrite_record:
+        changes[INJECTED] = desired[INJECTED]
+    patch.update(mapping(pod, "metadata"), "/metadata", "annotations", changes)
+    return patch.operations
+
+
 _NO_CONTAINER = ContainerSettings("spec", CommandLine(), {}, (), (), {}, can_store_key=True)
 """Stands in for the target container of a pod that has none, so that its annotations can still be checked."""
 
 
-def _inject_bare_pod(pod: Pod, context: InjectionContext, earlier: _EarlierChoices = _NO_EARLIER_CHOICES) -> Outcome:
+def _inject_bare_pod(pod: Pod, context: InjectionContext, earlier: EarlierChoices = NO_EARLIER_CHOICES) -> Outcome:
     """Inject a pod that has no injected parts, and ignore defaults that would make it fail."""
     outcome = _Injection(pod, context, earlier=earlier).run()
     rules = context.rules
@@ -183,7 +189,7 @@ def _inject_bare_pod(pod: Pod, context: InjectionContext, earlier: _EarlierChoic
 class _Injection:
     """One injection into a pod that has no injected parts."""
 
-    def __init__(self, pod: Pod, context: InjectionContext, *, earlier: _EarlierChoices) -> None:
+    def __init__(self, pod: Pod, context: InjectionContext, *, earlier: EarlierChoices) -> None:
         self.pod = pod
         self.context = context
         self.earlier = earlier
@@ -192,6 +198,7 @@ class _Injection:
         self.spec = mapping(pod, "spec")
         self.collector = ProblemCollector(problems=[], warnings=list(map(truncate_warning, context.rules.notes)))
         self.patch = Patch()
+        self.command_line: list[int] = []
         self.has_wrapper = self._raw_option("entrypoint") == "custom"
 
     def run(self) -> Outcome:
@@ -216,10 +223,10 @@ class _Injection:
         spec = resolve(self.annotations, self.context, own_settings, self.collector)
         if spec is None:
             return self._refuse(target.name)
-        self._write_patch(spec, target, own_settings)
+        annotations = self._write_patch(spec, target, own_settings)
         if self.collector.problems:
             return self._refuse(target.name)
-        new_record = self._write_record(spec, target)
+        new_record = self._write_record(spec, target, annotations)
         operations = self.patch.operations
         return _build_outcome(
             Reason.INJECTED, operations, self.collector, container=target.name, spec=spec, record=new_record
@@ -247,6 +254,8 @@ class _Injection:
             variables = resolve_env(entries, self.context.namespace)
             location = "args"
             command_line = parse_command_line(sequence(target.container, "args"), variables, command=command)
+            if self.earlier.wrapper:
+                command_line = with_wrapper(command_line, self.earlier.wrapper, variables)
         except TooLongError as error:
             self.collector.add_problem(f"{target.field}.{location}", str(error), "move long text into a ConfigMap")
             return None
@@ -255,8 +264,8 @@ class _Injection:
         can_store_key = filesystem.can_store_key(mounts, target.container, self.spec)
         return ContainerSettings(target.field, command_line, variables, prefixes, entries, mounts, can_store_key)
 
-    def _write_patch(self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings) -> None:
-        """Add the operations for each part of the pod."""
+    def _write_patch(self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings) -> dict[str, str]:
+        """Add the operations for each part of the pod, and return the annotations to write with the record."""
         settings, container, patch, collector = self.context.settings, target.container, self.patch, self.collector
         if self.pod.get("metadata") is None:
             patch.add("/metadata", {})
@@ -278,8 +287,8 @@ class _Injection:
         key_secret = ring.key_secret_in(self.context.namespace)
         has_pod_ip = "POD_IP" not in own_settings.env or env.has_pod_ip(container, collector)
         flags = args.missing_flags(spec, membership.dns_peer(spec, ring_service), has_pod_ip=has_pod_ip)
-        user_args = sequence(container, "args")
-        wrapper = sequence(container, "command") if self.has_wrapper else []
+        command, user_args = sequence(container, "command"), sequence(container, "args")
+        wrapper = command if self.has_wrapper else []
         if wrapper:
             args.check_script(wrapper, user_args, collector)
         merged_args = args.merge(spec, user_args, flags, wrapper)
@@ -287,24 +296,31 @@ class _Injection:
             collector.problems.append(merged_args)
         else:
             args.write(patch, target.path, container, merged_args)
+            if command or user_args:
+                self.command_line = command_line_sums(command, merged_args)
         variables = env.desired_variables(spec, ring_service, key_secret, home)
         env.write(patch, target, own_settings.env, variables, collector)
 
         # Add what Kubernetes needs to run it.
         ports.write(patch, target, spec, collector)
         ports.check_neighbors(self.spec, target, spec, collector)
-        probes.write(patch, target, spec, collector, env=own_settings.env, had_script=self.earlier.has_startup_script)
-        lifecycle.write(patch, target, self.spec, spec.options, collector)
+        probes.write(patch, target, spec, collector, pod=self.pod, env=own_settings.env, earlier=self.earlier)
+        lifecycle.write(patch, target, self.spec, spec.options, collector, as_command=self.earlier.avoids_sleep_action)
         volumes.write(patch, target, self.spec, storage, collector)
         filesystem.write_fs_group(patch, identity, spec, self.spec)
         membership.write_labels(patch, self.metadata, membership.desired_labels(spec), collector)
         files.write_copier(patch, self.pod, target, identity, spec, collector)
         check_pod(self.spec, spec.options.discovery, collector)
+        return eviction.desired_annotations(self.annotations, spec, storage, collector)
 
-    def _write_record(self, spec: SupervisorSpec, target: Target) -> Record:
+    def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> Record:
         """Record in the pod what was written into it."""
         patch, settings = self.patch, self.context.settings
+        if annotations:
+            patch.remember("annotations", annotations, annotations.values())
         sums = {name: checksums(parts) for name, parts in patch.parts.items()}
+        if self.command_line:
+            sums[COMMAND_LINE] = self.command_line
         new_record = Record(
             version=settings.version,
             commit=settings.commit,
@@ -315,7 +331,7 @@ class _Injection:
             sums=sums,
             ports=ports.explicit_ports(spec),
         )
-        patch.update(self.metadata, "/metadata", "annotations", {INJECTED: new_record.text()})
+        patch.set_members(self.metadata, "/metadata", "annotations", {**annotations, INJECTED: new_record.text()})
         return new_record
 
     def _refuse(self, container: str) -> Outcome:

@@ -2,6 +2,10 @@
 
 Kubernetes stops a container and removes its endpoints at the same time, so clients still reach it for a moment. The
 hook is the kubelet's own `sleep` action, which needs nothing from the image and is on by default since Kubernetes 1.30.
+
+A webhook that was built with older Kubernetes types drops that action, and the API server refuses the empty hook. Such
+a webhook may be called again after our last call, so the hook then becomes a command. If the image has no shell, the
+command fails, and the container stops at once.
 """
 
 from __future__ import annotations
@@ -32,7 +36,13 @@ _SLEEP_COMMAND = re.compile(r"\bsleep +([0-9]{1,9})")
 
 
 def write(
-    patch: Patch, target: Target, pod_spec: Mapping[str, Any], options: Options, collector: ProblemCollector
+    patch: Patch,
+    target: Target,
+    pod_spec: Mapping[str, Any],
+    options: Options,
+    collector: ProblemCollector,
+    *,
+    as_command: bool,
 ) -> None:
     """Add the hook, unless the container has its own, or the grace period leaves no time for it."""
     grace = pod_spec.get("terminationGracePeriodSeconds")
@@ -50,7 +60,12 @@ def write(
             f"{PREFIX}pre-stop-sleep is cut to {seconds} s: set terminationGracePeriodSeconds to {required_grace}"
         )
     if seconds:
-        patch.update(target.container, target.path, "lifecycle", {"preStop": {"sleep": {"seconds": seconds}}})
+        hook = (
+            {"exec": {"command": ["/bin/sh", "-c", f"sleep {seconds}"]}}
+            if as_command
+            else {"sleep": {"seconds": seconds}}
+        )
+        patch.update(target.container, target.path, "lifecycle", {"preStop": hook})
 
 
 def _check_handover_time(target: Target, options: Options, available: int, collector: ProblemCollector) -> None:
@@ -58,7 +73,7 @@ def _check_handover_time(target: Target, options: Options, available: int, colle
     needed, hooks = LEADER_SLEEP_SECONDS, mapping(target.container, "lifecycle")
     risk = f"a leader needs {needed} s to hand over, or it can lose writes"
     if "preStop" in hooks:
-        if _known_duration(mapping(hooks, "preStop")) < needed:
+        if sleep_seconds(mapping(hooks, "preStop")) < needed:
             collector.warn(f"{risk}: let the container's preStop hook begin with `sleep {needed}`")
     elif options.pre_stop_sleep is not None:
         if options.pre_stop_sleep >= needed:
@@ -68,7 +83,7 @@ def _check_handover_time(target: Target, options: Options, available: int, colle
         collector.warn(f"{risk}: set terminationGracePeriodSeconds to {needed + _SHUTDOWN_SECONDS}")
 
 
-def _known_duration(hook: Mapping[str, Any]) -> int:
+def sleep_seconds(hook: Mapping[str, Any]) -> int:
     """Return the seconds that a hook is seen to sleep, as an action or in its command."""
     seconds = mapping(hook, "sleep").get("seconds")
     if isinstance(seconds, int):

@@ -42,7 +42,7 @@ class Patch:
         if name == "args":
             self.added.setdefault(name, []).extend(items)
         else:
-            self._remember(name, map(_MOUNT_PATH if name == "volumeMounts" else _NAME, items), items)
+            self.remember(name, map(_MOUNT_PATH if name == "volumeMounts" else _NAME, items), items)
         if parent.get(name):
             end = f"{path}/{name}/-"
             for item in items:
@@ -52,14 +52,18 @@ class Patch:
 
     def insert(self, path: str, item: Any) -> None:
         """Insert an item before the list element at a path."""
-        self._remember(path.split("/")[-2], [item["name"]], [item])
+        self.remember(path.split("/")[-2], [item["name"]], [item])
         self.add(path, item)
 
     def update(self, parent: Any, path: str, name: str, members: dict[str, Any]) -> None:
         """Set members of the object parent[name]. Create the object if it is absent or null."""
         if not members:
             return
-        self._remember(name, members, members.values())
+        self.remember(name, members, members.values())
+        self.set_members(parent, path, name, members)
+
+    def set_members(self, parent: Any, path: str, name: str, members: dict[str, Any]) -> None:
+        """Do the same as `update`, but do not list the members as added."""
         existing = parent.get(name)
         if existing is None:
             self.set_field(parent, path, name, members)
@@ -68,7 +72,8 @@ class Patch:
             op = "replace" if key in existing else "add"
             self.operations.append({"op": op, "path": f"{path}/{name}/{escape(key)}", "value": value})
 
-    def _remember(self, name: str, names: Iterable[str], parts: Iterable[Any]) -> None:
+    def remember(self, name: str, names: Iterable[str], parts: Iterable[Any]) -> None:
+        """List entries of a collection as added."""
         self.added.setdefault(name, []).extend(names)
         self.parts.setdefault(name, []).extend(parts)
 
@@ -121,7 +126,11 @@ def dry_run_patch(pod: Pod, operations: Iterable[Operation]) -> Pod:
         parent = copies[parent_path] if parent_path in copies else _copy_path(copies, parent_path, operation)
         if segment == "-" and type(parent) is list and operation["op"] == "add":
             parent.append(operation["value"])
-        elif type(parent) is dict and operation["op"] == "add" and (key := unescape(segment)) not in parent:
+        elif (
+            type(parent) is dict
+            and operation["op"] == "add"
+            and (key := unescape(segment) if "~" in segment else segment) not in parent
+        ):
             parent[key] = operation["value"]
         else:
             _overwrite_or_insert(parent, segment, operation)
@@ -137,9 +146,10 @@ def _copy_path(copies: dict[str, Any], path: str, operation: Operation) -> Any:
     parent_path, _, segment = path.rpartition("/")
     parent = copies[parent_path] if parent_path in copies else _copy_path(copies, parent_path, operation)
     key = _existing_key(parent, segment, operation)
-    if not isinstance(parent[key], (dict, list)):
+    child = parent[key]
+    if not isinstance(child, (dict, list)):
         raise PatchError(f"{operation['path']}: the path leads through a scalar")
-    copies[path] = parent[key] = child = parent[key].copy()
+    copies[path] = parent[key] = child = child.copy()
     return child
 
 
@@ -148,7 +158,7 @@ def _existing_key(parent: Any, segment: str, operation: Operation) -> Any:
     if type(parent) is list:
         if segment.isdecimal() and int(segment) < len(parent):
             return int(segment)
-    elif (key := unescape(segment)) in parent:
+    elif (key := unescape(segment) if "~" in segment else segment) in parent:
         return key
     raise PatchError(f"{operation['path']}: there is no {segment}")
 
@@ -169,7 +179,7 @@ def _overwrite_or_insert(parent: Any, segment: str, operation: Operation) -> Non
 
 def unescape(token: str) -> str:
     """Return the key that a reference token stands for (RFC 6901 §4)."""
-    return token.replace("~1", "/").replace("~0", "~") if "~" in token else token
+    return token.replace("~1", "/").replace("~0", "~")
 
 
 def apply(pod: Pod, operations: Iterable[Operation]) -> Pod:

@@ -18,6 +18,7 @@ from webhook.annotations.keys import PREFIX
 from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject import startup
+from webhook.inject.earlier import EarlierChoices
 from webhook.inject.patch import Patch
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.inject.target import Target
@@ -54,12 +55,13 @@ def write(
     spec: SupervisorSpec,
     collector: ProblemCollector,
     *,
+    pod: Fields,
     env: Collection[str],
-    had_script: bool,
+    earlier: EarlierChoices,
 ) -> None:
     """Add the requested probes that the container does not have.
 
-    `env` has the names of the container's own variables. See `startup.action` for `had_script`.
+    `env` has the names of the container's own variables.
     """
     names, container = spec.options.probes, target.container
     for flag, effect in (("--http-disable", "turns off the gateway"), ("--ca-certs", "requires client certificates")):
@@ -68,13 +70,14 @@ def write(
             return
     has_token = bool(spec.options.gateway_auth_secret) or GATEWAY_TOKEN_VARIABLE in env
     names_port = spec.sources.get("ready_port") == POD and spec.options.ready_port not in ("auto", "none")
-    if names_port and ("startup" not in names or container.get("startupProbe") is not None):
+    has_own_startup = container.get("startupProbe") is not None and "startupProbe" not in earlier.probes
+    if names_port and ("startup" not in names or has_own_startup):
         collector.warn(f"{PREFIX}ready-port has no effect, because no startup probe is injected")
     for name in names:
         field = f"{name}Probe"
         present = container.get(field)
         if present is None:
-            if name == "startup" and (action := startup.action(target, spec, collector, had_script=had_script)):
+            if name == "startup" and (action := startup.action(pod, target, spec, collector, earlier)):
                 timing = startup.TIMING
             else:
                 action = _gateway_action(spec, _health_path(spec) if name == "readiness" else "/", has_token=has_token)

@@ -22,6 +22,10 @@ NULL_SUFFIX = "=null"
 
 USERS_ARGS = "usersArgs"
 """The key in `added` for the user's args that precede an equal injected one, as in `core/redis run core/redis`."""
+
+COMMAND_LINE = "commandLine"
+"""The key in `sums` for the result of `command_line_sums`. It is omitted if the injected args are the only words."""
+
 _STRING_FIELDS = ("version", "container", "digest")
 
 
@@ -74,6 +78,11 @@ class Record:
         names = self.added.get(collection, [])
         return dict(zip_longest(names, self.sums.get(collection, [])[: len(names)]))
 
+    def matches(self, other: Record) -> bool:
+        """Return whether two records agree on what can change although no injected part does."""
+        own, others = ((record.container, record.ports, record.sums.get(COMMAND_LINE)) for record in (self, other))
+        return own == others
+
     def has_created(self, name: str) -> bool:
         """Return whether a field was absent or null before."""
         return name in self.created or name + NULL_SUFFIX in self.created
@@ -81,7 +90,12 @@ class Record:
 
 def checksums(parts: Iterable[Any]) -> list[int]:
     """Return a checksum for each part. The order of keys does not matter."""
-    return [crc32(orjson.dumps(part, option=orjson.OPT_SORT_KEYS)) for part in parts]
+    return [crc32(orjson.dumps(part, None, orjson.OPT_SORT_KEYS)) for part in parts]  # Keywords are slower.
+
+
+def command_line_sums(command: list[str], args: list[str]) -> list[int]:
+    """Return the lengths of a container's command and args, and the checksum of their words."""
+    return [len(command), len(args), crc32(orjson.dumps(command + args))]
 
 
 def read(annotations: Mapping[str, Any]) -> Record | None:

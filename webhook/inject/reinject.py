@@ -6,6 +6,8 @@ injection into the original pod would write.
 
 - Variables, labels and probes that were edited since belong to the user (`uninject.py`). The new injection respects
   them. This also preserves probes that a service mesh has rewritten.
+- A wrapper that another webhook has put before the command stays (`wrapped.py`). Fields that it has dropped return,
+  except for the `sleep` action, without which the pod is invalid (`lifecycle.py`).
 - Other injected parts are updated in place. Fields that were added to them stay as long as the injection writes the
   same part as before; fields that were added to the init container always stay.
 - The user's own entries do not move. New entries follow the last injected one, so that variables after it can still use
@@ -124,7 +126,7 @@ class Merge:
         """
         old_sum, new_sum = sums
         if name == "initContainers":
-            return current if old_sum == new_sum else _merge_init_container(current, desired)
+            return _with_seccomp(current, desired) if old_sum == new_sum else _merge_init_container(current, desired)
         is_current = is_same if name == "env" else covers
         if old_sum in (None, new_sum) and is_current(current, desired):
             return current
@@ -132,6 +134,14 @@ class Merge:
             label = current[LIST_KEYS[name]]
             self.collector.warn(f"{name}: {label} was edited and is restored: change the annotation that sets it")
         return desired
+
+
+def _with_seccomp(current: dict[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
+    """Restore the seccomp profile, which Pod Security `restricted` requires, and webhooks from before 1.19 drop."""
+    security = mapping(current, "securityContext")
+    if security.get("seccompProfile"):
+        return current
+    return {**current, "securityContext": {**security, "seccompProfile": desired["securityContext"]["seccompProfile"]}}
 
 
 def _merge_init_container(current: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:

@@ -17,7 +17,9 @@ from webhook.annotations.context import POD
 from webhook.annotations.keys import PREFIX
 from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
-from webhook.annotations.wrapper import required_shell
+from webhook.annotations.wrapper import ENTRYPOINT, required_shell
+from webhook.inject.earlier import EarlierChoices
+from webhook.inject.mesh import has_proxy
 from webhook.inject.target import Target, keeps_entrypoint
 from webhook.objects.raw import mapping, sequence
 from webhook.text import list_names, quote_value
@@ -40,11 +42,12 @@ _TICKS_PER_SECOND = 100
 # The script needs only built-in commands of a POSIX shell, and does not call the gateway, so it needs no token. Without
 # a `sleep` that takes fractions, it passes one period later. `left` is the rest of the first second, with a leading 1
 # that keeps two digits. The shell's own start time is the current time. The kubelet replaces $$ and $(VARIABLE) in the
-# command of a probe, so the script contains neither.
+# command of a probe, so the script contains neither. A process that has exited but was not reaped has the state Z and
+# one thread (fields 3 and 20); with more threads, only its main thread has exited.
 _CHECK_PROCESS = """\
 exec 2>/dev/null
 fail() { echo "$1"; exit 1; }
-started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && ticks=${20}; }
+started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
 read -r pid </hab/svc/@SERVICE@/PID
 started "${pid:-0}" || fail "the service is not running"
 since=$ticks; started self; age=$((ticks - since))
@@ -55,7 +58,6 @@ since=$ticks; started self; age=$((ticks - since))
 # In /proc/net/tcp, state 0A is TCP_LISTEN, ports are hexadecimal, and the listening sockets come first (Linux,
 # Documentation/networking/proc_net_tcp.rst). The script stops after them: a shell needs minutes for thousands of lines.
 _CHECK_PORTS = """\
-[ $age -lt @MAX_TICKS@ ] || exit 0
 open=,
 for table in tcp tcp6; do
   { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do open=$open$((0x${at##*:})),; done; } \\
@@ -65,31 +67,31 @@ for port in @PORTS@; do
   case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
 done
 """
+_GIVE_UP = "[ $age -lt "
+_RELEASE_TAG = re.compile(r"-[0-9]{14}(?:@|$)")
+"""The end of the tag VERSION-RELEASE, which the images of Habitat packages have. All of them contain a shell."""
+
 _FIRST_LINE = _CHECK_PROCESS.partition("\n")[0]
 _PORT_LIST = re.compile(r"^for port in ((?:\d{1,5} )*\d{1,5});", re.MULTILINE)
 
 
 def action(
-    target: Target, spec: SupervisorSpec, collector: ProblemCollector, *, had_script: bool
+    pod: Mapping[str, Any], target: Target, spec: SupervisorSpec, collector: ProblemCollector, earlier: EarlierChoices
 ) -> dict[str, Any] | None:
-    """Return the action of a startup probe that waits for the service, or None if the service is not checked.
-
-    `had_script` says whether an earlier injection added the script. It then stays even if a service mesh has rewritten
-    the injected readiness probe, which makes that probe look like the user's own.
-    """
+    """Return the action of a startup probe that waits for the service, or None if the service is not checked."""
     ready_port, container = spec.options.ready_port, target.container
     if ready_port == "none":
         return None
     if ready_port != "auto":
-        port = _required_port(target, spec, collector)
-        return {"tcpSocket": {"port": port}} if port else None
-    has_own_readiness = container.get("readinessProbe") is not None and not had_script
+        port = _named_port(target, spec, collector)
+        return _port_action(pod, container, spec.service, port, collector, earlier) if port else None
+    has_own_readiness = container.get("readinessProbe") is not None and not _had_script(earlier)
     if has_own_readiness or "readiness" not in spec.options.probes:
         return None  # the user decides what Ready means
     if target.native_sidecar:
         return None  # its startup probe holds back the other containers, which the service may need
     ports = service_ports(container, spec)
-    shell = "/bin/sh" if keeps_entrypoint(container) else required_shell(sequence(container, "command"))
+    shell = "/bin/sh" if keeps_entrypoint(container) else _shell_of_command(container)
     if shell is None:
         if ports:
             collector.warn(f"the image may have no shell, so Ready does not wait for a port: set {PREFIX}ready-port")
@@ -97,13 +99,67 @@ def action(
     return {"exec": {"command": [shell, "-c", script(spec.service, ports)]}}
 
 
-def script(service: str, ports: Sequence[int]) -> str:
-    """Return a shell script that succeeds once the service's process has started and listens on all of these ports."""
+def _had_script(earlier: EarlierChoices) -> bool:
+    """Return whether an earlier injection found no readiness probe of the user's, and so added the script.
+
+    The script stays even if a mesh has since rewritten the injected readiness probe, which then looks like the user's.
+    """
+    probe = earlier.startup_probe
+    return "readinessProbe" in earlier.probes or (checked_ports(probe) is not None and not required_port(probe))
+
+
+def _port_action(
+    pod: Mapping[str, Any],
+    container: Mapping[str, Any],
+    service: str,
+    port: int,
+    collector: ProblemCollector,
+    earlier: EarlierChoices,
+) -> dict[str, Any]:
+    """Return an action that requires a port.
+
+    The proxy of a mesh accepts every connection, so the script replaces `tcpSocket` there. Users name a port because
+    their image has no shell, so the script needs evidence of one.
+    """
+    if has_proxy(pod):
+        # Another webhook may have replaced the tag with a digest since the script was injected.
+        had_shell = checked_ports(earlier.startup_probe) and required_port(earlier.startup_probe)
+        has_shell = had_shell or _RELEASE_TAG.search(str(container.get("image")))
+        if shell := _shell_of_command(container) or ("/bin/sh" if has_shell else None):
+            return {"exec": {"command": [shell, "-c", script(service, [port], required=True)]}}
+        collector.warn(
+            f"{PREFIX}ready-port may only check a mesh's proxy: in an exported image, set command: [{ENTRYPOINT}]"
+        )
+    return {"tcpSocket": {"port": port}}
+
+
+def _shell_of_command(container: Mapping[str, Any]) -> str | None:
+    """Return the shell that the container's own command needs. The command may continue in the args."""
+    command = sequence(container, "command")
+    return required_shell(command) or ("/bin/sh" if command and ENTRYPOINT in sequence(container, "args") else None)
+
+
+def script(service: str, ports: Sequence[int], *, required: bool = False) -> str:
+    """Return a shell script that succeeds once the service's process has started and listens on all of these ports.
+
+    Unless the ports are `required`, it also succeeds after OPTIONAL_PORT_SECONDS.
+    """
     min_ticks, max_ticks = MIN_UPTIME_SECONDS * _TICKS_PER_SECOND, OPTIONAL_PORT_SECONDS * _TICKS_PER_SECOND
     text = _CHECK_PROCESS.replace("@MIN_TICKS@", str(min_ticks)).replace("@SERVICE@", service)
     if ports:
-        text += _CHECK_PORTS.replace("@MAX_TICKS@", str(max_ticks)).replace("@PORTS@", " ".join(map(str, ports)))
+        if not required:
+            text += f"{_GIVE_UP}{max_ticks} ] || exit 0\n"
+        text += _CHECK_PORTS.replace("@PORTS@", " ".join(map(str, ports)))
     return text
+
+
+def required_port(probe: Mapping[str, Any]) -> int | None:
+    """Return the port without which an injected startup probe never passes, or None if there is no such port."""
+    port = mapping(probe, "tcpSocket").get("port")
+    if isinstance(port, int):
+        return port
+    ports = checked_ports(probe)
+    return ports[0] if ports and _GIVE_UP not in probe["exec"]["command"][-1] else None
 
 
 def checked_ports(probe: Mapping[str, Any]) -> list[int] | None:
@@ -131,7 +187,7 @@ def _tcp_ports(container: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     return [port for port in sequence(container, "ports") if (port.get("protocol") or "TCP") == "TCP"]
 
 
-def _required_port(target: Target, spec: SupervisorSpec, collector: ProblemCollector) -> int | None:
+def _named_port(target: Target, spec: SupervisorSpec, collector: ProblemCollector) -> int | None:
     """Return the number of the port that the option names. Report a problem if the container has no such port.
 
     Only the pod's own annotation may name a port that is not declared. A default for a whole namespace would otherwise

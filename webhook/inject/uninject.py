@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from webhook.annotations.keys import WRITTEN
+from webhook.annotations.keys import EVICTABLE_VOLUMES, WRITTEN
 from webhook.annotations.kinds import PROBE_NAMES
 from webhook.inject.membership import ROLE_LABELS
 from webhook.inject.patch import Pod
@@ -65,7 +65,9 @@ def without_injection(pod: Pod, record: Record) -> Pod:
         _remove_list_entries(spec, "volumes", record)
         _remove_map_entries(spec, "securityContext", record.members("securityContext"), record)
     _remove_map_entries(metadata, "labels", record.members("labels") | dict.fromkeys(ROLE_LABELS), record)
-    _remove_map_entries(metadata, "annotations", dict.fromkeys(WRITTEN), record)
+    # A forged record must not hide other annotations, such as those that a policy checks.
+    evictable = {key: checksum for key, checksum in record.members("annotations").items() if key == EVICTABLE_VOLUMES}
+    _remove_map_entries(metadata, "annotations", dict.fromkeys(WRITTEN) | evictable, record)
     if "metadata" in record.created and not metadata:
         del bare["metadata"]
     return bare
@@ -87,6 +89,11 @@ def injected_entry_test(collection: str, record: Record) -> Callable[[Any], bool
 def is_unchanged(part: Any, checksum: int | None) -> bool:
     """Return whether a part still has the checksum that it was written with, or was written without one."""
     return checksum is None or checksums([_without_defaults(part)]) == [checksum]
+
+
+def is_emptied(part: Any) -> bool:
+    """Return whether a part has lost all its fields, as a hook does in a webhook that does not know its action."""
+    return isinstance(part, dict) and not any(part.values())
 
 
 def is_same(part: Any, desired: Any) -> bool:
@@ -159,7 +166,7 @@ def _remove_map_entries(parent: dict[str, Any], name: str, injected: Mapping[str
         parent[name] = {
             key: value
             for key, value in parent[name].items()
-            if key not in injected or not is_unchanged(value, injected[key])
+            if key not in injected or not (is_unchanged(value, injected[key]) or is_emptied(value))
         }
     _restore_empty_field(parent, name, record)
 

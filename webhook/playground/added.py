@@ -38,9 +38,10 @@ class AddedLines:
 
     def added(self, old: Any, node: Node, place: str = "") -> Iterator[Added]:
         """Yield the values that a node of the text has and the old value does not."""
-        if node.kind == "mapping":
+        # If a key is written twice, the old value belongs to its last node, which can have another type.
+        if node.kind == "mapping" and isinstance(old or {}, dict):
             yield from self._added_to_object(old or {}, node, place)
-        elif node.kind == "sequence":
+        elif node.kind == "sequence" and isinstance(old or [], list):
             yield from self._added_to_list(old or [], node, place)
 
     def _added_to_object(self, old: dict[str, Any], node: Node, place: str) -> Iterator[Added]:

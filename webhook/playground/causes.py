@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from webhook.annotations.consistency import config_variable
 from webhook.annotations.context import ARGS, BUILT_IN, ENV, POD
-from webhook.annotations.keys import INJECTED, PREFIX
+from webhook.annotations.keys import EVICTABLE_VOLUMES, INJECTED, PREFIX
 from webhook.annotations.options import BY_NAME, FLAG_OPTIONS, SECRET_OPTIONS
 from webhook.annotations.spec import SupervisorSpec
 from webhook.diagnosis.explain.explanation import effective_settings
@@ -93,6 +93,12 @@ _WRITABLE = InjectionCause(
     "The Supervisor writes to a few folders, and this user could not write there otherwise.",
     "what-is-injected.md#users-and-security-contexts",
 )
+_EVICTABLE = InjectionCause(
+    "Scratch volumes",
+    "Needed by the injected emptyDir volumes.",
+    "The cluster autoscaler would otherwise never remove the pod's node.",
+    "what-is-injected.md#volumes",
+)
 _START = InjectionCause(
     "Startup timeout",
     "Every injected pod has this.",
@@ -120,6 +126,7 @@ _OTHERS = {
     "POD_NAME": _ADDRESS,
     "HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS": _START,
     INJECTED: _RECORD,
+    EVICTABLE_VOLUMES: _EVICTABLE,
 }
 
 

@@ -35,7 +35,7 @@ def startup_passes(probe: Mapping[str, Any] | None, supervisor: Supervisor) -> b
     if probe is None:
         return True
     service = supervisor.service
-    if "tcpSocket" in probe:
+    if startup.required_port(probe):
         return service.listens
     ports = startup.checked_ports(probe)
     if ports is None:

@@ -17,7 +17,7 @@ spec:
         habitat.sh/service: postgresql
         habitat.sh/license: accept-no-persist
         habitat.sh/data-volume: data
-        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1034650304,1563110872],"startupProbe":[4268900480,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288],"labels":[1052860110,3650986170,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"db","digest":"5905ceaa9ed65e9f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/hab/svc/postgresql/data","/habitat"],"securityContext":["fsGroup"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1034650304,1563110872],"startupProbe":[3204170519,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[1526684248,550353942],"securityContext":[841265288],"labels":[1052860110,3650986170,1052860110,2511422538]}}'
     spec:
       containers:
         - name: db
@@ -79,7 +79,7 @@ spec:
                 - |
                   exec 2>/dev/null
                   fail() { echo "$1"; exit 1; }
-                  started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && ticks=${20}; }
+                  started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
                   read -r pid </hab/svc/postgresql/PID
                   started "${pid:-0}" || fail "the service is not running"
                   since=$ticks; started self; age=$((ticks - since))
@@ -131,7 +131,7 @@ spec:
           annotations:
             habitat.sh/service: report
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"664da1a9ea0939a2","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2349386110,1563110872],"startupProbe":[1150295071,4174605796],"livenessProbe":[3784901709,1012835923],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,2926486299,1052860110,2511422538]}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"report","digest":"664da1a9ea0939a2","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2349386110,1563110872],"startupProbe":[1942167968,4174605796],"livenessProbe":[3784901709,1012835923],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,2926486299,1052860110,2511422538]}}'
           labels:
             habitat.sh/ring: default
             habitat.sh/service: report
@@ -199,7 +199,7 @@ spec:
                     - |
                       exec 2>/dev/null
                       fail() { echo "$1"; exit 1; }
-                      started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && ticks=${20}; }
+                      started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
                       read -r pid </hab/svc/report/PID
                       started "${pid:-0}" || fail "the service is not running"
                       since=$ticks; started self; age=$((ticks - since))
@@ -247,7 +247,7 @@ items:
           annotations:
             habitat.sh/service: agent
             habitat.sh/license: accept-no-persist
-            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"545a19d42968329f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[262342703,1563110872],"startupProbe":[695852055,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4252408932,1052860110,2511422538]}}'
+            habitat.sh/injected: '{"version":"0.1.0","container":"agent","digest":"545a19d42968329f","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[262342703,1563110872],"startupProbe":[2726269948,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4252408932,1052860110,2511422538]}}'
         spec:
           containers:
             - name: agent
@@ -309,7 +309,7 @@ items:
                     - |
                       exec 2>/dev/null
                       fail() { echo "$1"; exit 1; }
-                      started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && ticks=${20}; }
+                      started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
                       read -r pid </hab/svc/agent/PID
                       started "${pid:-0}" || fail "the service is not running"
                       since=$ticks; started self; age=$((ticks - since))

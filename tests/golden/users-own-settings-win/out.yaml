@@ -20,7 +20,7 @@ spec:
         habitat.sh/license: accept-no-persist
         habitat.sh/config-map: web-config
         habitat.sh/http-port: "7000"
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"19cf447adc86da68","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_RING_KEY"],"ports":["hab-gossip-tcp"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-peers"],"volumeMounts":["/hab/user/web/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","readinessProbe","startupProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1087750075,2507484197,751095044,652065297,1675332324],"ports":[1810901091],"readinessProbe":[2554492239,1563110872],"startupProbe":[1886858016,4174605796],"lifecycle":[1063273896],"volumes":[1366992868,3846790771],"volumeMounts":[2032500873,550353942],"labels":[1052860110,1199329878,1052860110,2511422538]},"ports":{"http_port":8080}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"19cf447adc86da68","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_RING_KEY"],"ports":["hab-gossip-tcp"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-peers"],"volumeMounts":["/hab/user/web/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","readinessProbe","startupProbe","lifecycle"],"sums":{"env":[798631208,2645908018,2862805618,1087750075,2507484197,751095044,652065297,1675332324],"ports":[1810901091],"readinessProbe":[2554492239,1563110872],"startupProbe":[986938903,4174605796],"lifecycle":[1063273896],"volumes":[1366992868,3846790771],"volumeMounts":[2032500873,550353942],"labels":[1052860110,1199329878,1052860110,2511422538]},"ports":{"http_port":8080}}'
     spec:
       volumes:
         - {name: scratch, emptyDir: {}}
@@ -103,7 +103,7 @@ spec:
                 - |
                   exec 2>/dev/null
                   fail() { echo "$1"; exit 1; }
-                  started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && ticks=${20}; }
+                  started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
                   read -r pid </hab/svc/web/PID
                   started "${pid:-0}" || fail "the service is not running"
                   since=$ticks; started self; age=$((ticks - since))

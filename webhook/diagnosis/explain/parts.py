@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from webhook.diagnosis.formatting import truncate
-from webhook.inject import Pod, startup, uninject
+from webhook.inject import Pod, lifecycle, startup, uninject
 from webhook.objects.raw import containers_of, mapping, sequence
 from webhook.text import list_names
 
@@ -79,7 +79,7 @@ def _describe_probe(name: str, probe: Mapping[str, Any]) -> str:
 
 def _describe_pre_stop(new: Mapping[str, Any], old: Mapping[str, Any]) -> list[str]:
     hook, before = (mapping(container, "lifecycle").get("preStop") for container in (new, old))
-    return [f"sleep {hook['sleep']['seconds']} s"] if hook and not before else []
+    return [f"sleep {lifecycle.sleep_seconds(hook)} s"] if hook and not before else []
 
 
 def _describe_volume(name: str, volumes: Mapping[str, Any]) -> str:

@@ -8,7 +8,7 @@ from typing import Any
 
 from webhook.annotations.keys import PREFIX
 from webhook.inject import record
-from webhook.inject.startup import checked_ports
+from webhook.inject.startup import checked_ports, required_port
 from webhook.objects.raw import annotations_of, containers_of, mapping
 from webhook.objects.volumes import any_persistent, writable_mounts
 from webhook.rings.pods import RingPod
@@ -52,13 +52,13 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
         name for name in ("readinessProbe", "startupProbe") if container.get(name) and not injection.has_created(name)
     }
     startup = {} if "startupProbe" in own_probes else mapping(container, "startupProbe")
-    ports, required = checked_ports(startup), mapping(startup, "tcpSocket").get("port")
+    ports, required = checked_ports(startup), required_port(startup)
     return Safeguards(
         container=injection.container,
         has_own_readiness_probe="readinessProbe" in own_probes,
         has_own_startup_probe="startupProbe" in own_probes,
-        optional_ports=None if ports is None else tuple(ports),
-        required_port=required if isinstance(required, int) else None,
+        optional_ports=None if ports is None or required else tuple(ports),
+        required_port=required,
         has_persistent_volume=any_persistent(mapping(pod, "spec"), writable_mounts(container)),
         stateless=annotations.get(PREFIX + "stateless") == "true",
         labels=mapping(mapping(pod, "metadata"), "labels") if ring_pod.has_leader_topology else {},

@@ -1,0 +1,79 @@
+"""The second call keeps the pod valid and injected, whatever other webhooks have done to it, in any order."""
+
+from __future__ import annotations
+
+from hypothesis import assume, given
+from hypothesis import strategies as st
+
+from testbed.samples import other_webhooks as others
+from tests.support.pod_parts import copied
+from tests.support.pods import cases, fill_in_defaults
+from webhook.inject import Reason, apply, inject, lifecycle, startup
+
+CHANGES = [
+    others.drop_sleep_action,
+    others.drop_newer_fields,
+    others.rewrite_probes,
+    others.wrap_probes,
+    others.mirror_images,
+    others.add_proxy,
+    others.add_agent,
+    *others.WRAPPERS.values(),
+]
+
+
+def named(pod, name):
+    return next(
+        (c for c in (*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ())) if c["name"] == name), {}
+    )
+
+
+def sleep_of(container):
+    return lifecycle.sleep_seconds((container.get("lifecycle") or {}).get("preStop") or {})
+
+
+@given(cases(), st.permutations(CHANGES), st.sampled_from([[], ["/init.sh"], ["/opt/own"]]))
+def test_second_call_keeps_the_injection_and_the_changes_of_other_webhooks(case, order, command) -> None:
+    """Try each change alone and after all that precede it, because Hypothesis alone would repeat the same few."""
+    pod = copied(case.pod)
+    if command:
+        named(pod, case.target)["command"] = command
+        pod["metadata"]["annotations"]["habitat.sh/entrypoint"] = "custom"
+    first = inject(pod)
+    assume(first.reason is Reason.INJECTED)
+    once = apply(pod, first.operations)
+    for index, change in enumerate(order):
+        for changes in ([change], order[: index + 1]):
+            assert_second_call_works(first, once, changes)
+
+
+def assert_second_call_works(first, once, changes) -> None:
+    changed = copied(once)
+    for change in changes:
+        fill_in_defaults(changed)
+        change(changed)
+
+    second = inject(changed)
+    assert not second.problems, second.message()
+    result = apply(changed, second.operations)
+    assert inject(result).operations == []
+    assert second.record.digest == first.record.digest
+    assert result["metadata"]["labels"] == once["metadata"]["labels"]
+
+    ours, theirs, final = (named(version, first.container) for version in (once, changed, result))
+    for field in ("command", "args", "image", "env", "ports", "volumeMounts", "readinessProbe", "livenessProbe"):
+        assert final.get(field) == theirs.get(field), field
+    assert result["spec"].get("volumes") == changed["spec"].get("volumes")
+    assert [c["name"] for c in result["spec"]["containers"]] == [c["name"] for c in changed["spec"]["containers"]]
+    if first.record.has_created("startupProbe"):
+        assert final["startupProbe"]["failureThreshold"] == ours["startupProbe"]["failureThreshold"]
+        if ours["startupProbe"].get("exec"):
+            assert startup.checked_ports(final["startupProbe"]) == startup.checked_ports(ours["startupProbe"])
+    if copier := named(result, "habitat-files"):
+        assert copier["image"] == final["image"]
+        assert copier["securityContext"] == named(once, "habitat-files")["securityContext"]
+
+    # The API server may call the other webhooks once more after the second call.
+    if others.drop_sleep_action in changes or others.drop_newer_fields in changes:
+        others.drop_newer_fields(result)
+    assert sleep_of(named(result, first.container)) == sleep_of(ours)

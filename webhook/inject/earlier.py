@@ -1,0 +1,43 @@
+"""The choices of an earlier injection that a new one keeps, whatever other webhooks have done to the pod since."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Any, NamedTuple
+
+from webhook.inject.record import Record
+from webhook.inject.uninject import PROBES, is_emptied
+from webhook.objects.raw import mapping
+
+
+class EarlierChoices(NamedTuple):
+    """What a new injection must know about the earlier one. The defaults describe a pod that was never injected."""
+
+    container: str = ""
+    probes: frozenset[str] = frozenset()
+    """The fields of the injected probes. After a service mesh has rewritten one, it looks like the user's own."""
+
+    startup_probe: Mapping[str, Any] = MappingProxyType({})
+    """The container's present startup probe."""
+
+    avoids_sleep_action: bool = False
+    """Whether another webhook has dropped the `sleep` action of the injected hook, in this call or an earlier one."""
+
+    wrapper: tuple[str, ...] = ()
+    """The words that another webhook has put before the container's command."""
+
+    @classmethod
+    def from_container(cls, container: Mapping[str, Any], record: Record, wrapper: tuple[str, ...]) -> EarlierChoices:
+        hook = mapping(mapping(container, "lifecycle"), "preStop")
+        has_hook = "preStop" in mapping(container, "lifecycle") and "preStop" in record.added.get("lifecycle", ())
+        return cls(
+            record.container,
+            frozenset(filter(record.has_created, PROBES)),
+            mapping(container, "startupProbe"),
+            has_hook and (is_emptied(hook) or "exec" in hook),
+            wrapper,
+        )
+
+
+NO_EARLIER_CHOICES = EarlierChoices()

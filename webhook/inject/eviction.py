@@ -1,0 +1,46 @@
+"""Tell the cluster autoscaler which injected volumes it may discard.
+
+The autoscaler does not remove a node that has a pod with an emptyDir, unless an annotation of the pod lists the volume
+(kubernetes/autoscaler, cluster-autoscaler/utils/drain/drain.go, `HasBlockingLocalStorage`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from webhook.annotations.keys import EVICTABLE_VOLUMES
+from webhook.annotations.problems import ProblemCollector
+from webhook.annotations.spec import SupervisorSpec
+from webhook.inject.volumes import Storage
+
+_EVICTABLE_POD = "cluster-autoscaler.kubernetes.io/safe-to-evict"
+
+
+def desired_annotations(
+    annotations: Mapping[str, Any], spec: SupervisorSpec, storage: Storage, collector: ProblemCollector
+) -> dict[str, str]:
+    """Return the annotation that lists the injected scratch volumes, unless the pod has its own."""
+    names = [name for name, volume in storage.volumes.items() if "emptyDir" in volume]
+    if not names or _EVICTABLE_POD in annotations:
+        return {}
+    data_volume = _data_volume(spec, storage)
+    names = [name for name in names if name != data_volume]
+    if EVICTABLE_VOLUMES not in annotations:
+        return {EVICTABLE_VOLUMES: ",".join(names)} if names else {}
+    if not set(names).issubset(str(annotations[EVICTABLE_VOLUMES]).split(",")):
+        collector.warn("safe-to-evict-local-volumes lacks injected emptyDirs, so the cluster autoscaler keeps the node")
+    return {}
+
+
+def _data_volume(spec: SupervisorSpec, storage: Storage) -> str | None:
+    """Return the injected volume that contains the data folder of a service that is known to keep data."""
+    options = spec.options
+    keeps_data = options.topology == "leader" if options.stateless is None else not options.stateless
+    if keeps_data:
+        for path in (f"/hab/svc/{spec.service}/data", f"/hab/svc/{spec.service}", "/hab/svc"):
+            if path in storage.mounts:
+                return str(storage.mounts[path]["name"])
+            if path in storage.user_mounts:
+                break
+    return None
