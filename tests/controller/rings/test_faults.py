@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from testbed.rings.faults.history import KINDS, generate
+from testbed.rings.faults.rules import Rule
 from testbed.rings.faults.runner import Run
 from testbed.rings.faults.story import Timeline
 from testbed.rings.model.cluster import LEASE_SECONDS, Cluster, Setup
@@ -22,11 +23,21 @@ from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Li
 HISTORIES = 300
 
 
-def test_no_history_breaks_a_rule() -> None:
-    """The checker has its own process, because a seed decides a run only if the hashes of strings are fixed."""
-    command = [sys.executable, "-m", "testbed.rings.faults", "--histories", str(HISTORIES), "--stop"]
-    result = subprocess.run(command, cwd=Path(__file__).parents[3], capture_output=True, text=True, check=False)
+def check(*options: str) -> subprocess.CompletedProcess[str]:
+    """Run the checker in its own process, because a seed decides a run only if the hashes of strings are fixed."""
+    command = [sys.executable, "-m", "testbed.rings.faults", "--stop", *options]
+    return subprocess.run(command, cwd=Path(__file__).parents[3], capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize("seed", range(0, HISTORIES, 100))
+def test_no_history_breaks_a_rule(seed: int) -> None:
+    result = check("--histories=100", f"--seed={seed}")
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize(("number", "rule"), enumerate(list(Rule)[:5], 1))
+def test_checker_fails_without_any_one_rule(number: int, rule: Rule) -> None:
+    assert f"1  {rule} " in check("--histories=2000", f"--without={number}", f"--rule={rule}").stdout
 
 
 def test_histories_have_every_kind_of_step() -> None:

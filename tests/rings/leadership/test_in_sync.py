@@ -55,14 +55,10 @@ def test_leader_has_the_data_even_if_a_follower_is_reported_as_ready_first() -> 
     assert in_sync_after(0, leading(ready=False), member(2), new(3), before=first_start) == [1, 2]
 
 
-def test_follower_that_was_cut_off_is_not_in_sync_by_its_old_status() -> None:
-    back = member(2)
-    back.supervisor = replace(back.supervisor, answers_since=NOW)
+def test_member_that_was_behind_is_not_in_sync_by_the_status_that_it_had_before_it_followed() -> None:
     before = state(1, behind=[2])
-    assert (in_sync_after(14, leading(), back, before=before), in_sync_after(15, leading(), back, before=before)) == (
-        [1],
-        [1, 2],
-    )
+    assert [in_sync_after(seconds, leading(), member(2), before=before) for seconds in (14, 15)] == [[1], [1, 2]]
+    assert in_sync_after(0, leading(), member(2, ready_since=NOW), before=before) == [1, 2]
 
 
 @pytest.mark.parametrize(

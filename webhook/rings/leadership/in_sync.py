@@ -21,7 +21,9 @@ _MAJORITY_LAG_SECONDS = 12.0
 """If most members stop being Ready at once, the leader may be cut off from them. They suspect it within this time."""
 
 _STALE_STATUS_SECONDS = 15.0
-"""A pod on a node that was cut off is Ready according to Kubernetes until its kubelet reports again."""
+"""A pod that was cut off, or that led, stays Ready until its probe has failed and its kubelet has reported that."""
+
+_SKEW_SECONDS = 2.0
 
 _RECENT_CRASH_SECONDS = 30.0
 
@@ -111,13 +113,25 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     return replace(record, in_sync=in_sync, behind=behind, data_lost_at=group.now // 1)
 
 
+def with_member(group: Group, record: Record, member: Member) -> Record:
+    """Return the record with a Ready member of a group that has more of them than the record can name."""
+    return replace(record, in_sync=(*record.in_sync[: MAX_COPIES - 1], member.copy(group.now)))
+
+
 def only(group: Group, record: Record, member: Member) -> Record:
     """Return the record of a group in which a member leads although it is not in sync."""
     behind = tuple(copy for copy in record.behind if group.holder(copy) is not member)
     return replace(record, in_sync=(member.copy(group.now),), behind=behind, data_lost_at=group.now // 1)
 
 
-def with_ready_members(group: Group, record: Record, leader: Member) -> Record:
+def returning(group: Group, record: Record, leader: Member, before: Mapping[str, float]) -> dict[str, float]:
+    """Return since when each member that is behind has followed the leader, by uid. `before` is the last result."""
+    behind = (member for copy in record.behind if (member := group.running(copy)) and member.supervisor)
+    following = (m for m in behind if _follows(m, leader) or (m.report is None and m.pod.uid in before))
+    return {member.pod.uid: before.get(member.pod.uid, group.now) for member in following}
+
+
+def with_ready_members(group: Group, record: Record, leader: Member, following_since: Mapping[str, float]) -> Record:
     """Return the record with the leader and the followers that are Ready. The leader must not have crashed."""
     in_sync, behind, followers = list(record.in_sync), record.behind, record.followers
     ready = [m for m in group.candidates if m is not leader and m.pod.ready and _follows(m, leader)]
@@ -130,7 +144,9 @@ def with_ready_members(group: Group, record: Record, leader: Member) -> Record:
         earlier = (
             recorded or copy_of(group, behind, member) or next((c for c in behind if c.uid == member.pod.uid), None)
         )
-        if member is not leader and (len(in_sync) >= MAX_COPIES or _has_stale_status(group, member, earlier)):
+        if member is not leader and (
+            len(in_sync) >= MAX_COPIES or _has_stale_status(group, member, earlier, following_since)
+        ):
             continue
         in_sync = [*[copy for copy in in_sync if copy is not recorded][: MAX_COPIES - 1], member.copy(group.now)]
         behind = tuple(copy for copy in behind if copy is not earlier)
@@ -154,7 +170,7 @@ def _follows(member: Member, leader: Member) -> bool:
     return member.follows(leader) and member.sees(leader)
 
 
-def _has_stale_status(group: Group, member: Member, earlier: Copy | None) -> bool:
+def _has_stale_status(group: Group, member: Member, earlier: Copy | None, following_since: Mapping[str, float]) -> bool:
     """Return whether a pod may be Ready only because Kubernetes has not noticed what has happened to it."""
     ready_since = member.pod.ready_since or 0.0
     if member.crashed_at >= ready_since and group.now - member.crashed_at < _RECENT_CRASH_SECONDS:
@@ -163,8 +179,8 @@ def _has_stale_status(group: Group, member: Member, earlier: Copy | None) -> boo
         return False
     if not member.runs_container_of(earlier):
         return True  # Another Supervisor answers, so the container has restarted.
-    answers_since = member.supervisor.answers_since if member.supervisor else group.now
-    return ready_since <= earlier.since and group.now - answers_since < _STALE_STATUS_SECONDS
+    since = following_since.get(member.pod.uid, group.now)
+    return ready_since < max(since - _SKEW_SECONDS, earlier.since) and group.now - since < _STALE_STATUS_SECONDS
 
 
 def _has_standbys(group: Group, leader: Member) -> bool:

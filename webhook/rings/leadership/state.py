@@ -43,6 +43,8 @@ class GroupState:
     term: Term = field(default_factory=Term)
     lagging_since: Mapping[Copy, float] = field(default_factory=dict)
     """Since when each copy in sync has missed writes."""
+    following_since: Mapping[str, float] = field(default_factory=dict)
+    """Since when each member that is behind has followed the leader again, by pod uid."""
     doubted_since: float | None = None
     """Since when most members have suspected the leader."""
     held_since: float | None = None

@@ -26,12 +26,13 @@ def updated(group: Group, state: GroupState) -> GroupState:
     record, leader = in_sync.without_crashed(group, state.record), group.running(state.record.leader)
     if not state.is_changing(group.now) and not group.members_elect and in_sync.keeps_data(group, record):
         record = in_sync.without_overwritten(group, record)
-    lagging = {}
+    lagging, returning = {}, {}
     if leader and record.leader and leader.has_crashed_since(record.leader):
         if group.members_elect or not in_sync.has_crashed(group, record, leader):
             record = _after_unnoticed_crash(group, record, leader)
     elif leader and (group.members_elect or rules.only_a_member_with_the_data_leads(group, record, leader)):
-        record = in_sync.with_ready_members(group, record, leader)
+        returning = in_sync.returning(group, record, leader, state.following_since)
+        record = in_sync.with_ready_members(group, record, leader, returning)
         lagging = in_sync.lagging(group, record, leader, state.lagging_since)
         record = in_sync.without_lagging(group, record, leader, lagging)
     if leader and leader.election and leader.election.term > record.term and not state.handover:
@@ -43,6 +44,7 @@ def updated(group: Group, state: GroupState) -> GroupState:
         state,
         record=record,
         change=change,
+        following_since=returning,
         replaced_at={member_id: time for member_id, time in state.replaced_at.items() if group.now - time < _HOUR},
         lagging_since={copy: since for copy, since in lagging.items() if copy in record.in_sync},
         doubted_since=(state.doubted_since or group.now) if leader and group.most_doubt(leader) else None,
@@ -79,10 +81,8 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
     """Return the state in which a member is the recorded leader. The state machine then sends that to the group."""
     now, record, former = group.now, state.record, group.running(state.record.leader)
     if not rules.only_a_member_with_the_data_leads(group, record, successor):
-        is_ready = (
-            successor.pod.ready and reason is not ChangeReason.FORCED
-        )  # A large group has more than are recorded.
-        record = (in_sync.with_ready_members if is_ready else in_sync.only)(group, record, successor)
+        is_ready = successor.pod.ready and reason is not ChangeReason.FORCED
+        record = (in_sync.with_member if is_ready else in_sync.only)(group, record, successor)
     replaced_at = dict(state.replaced_at)
     change = Change(former=record.leader, reason=reason, decided_at=now)
     if former:

@@ -99,8 +99,8 @@ class _Container:
     retry_at: float = 0.0
     member_id: str = ""
     """The id with which the Supervisor answered last."""
-    changed_at: float | None = None
-    """When it began to answer, or stopped answering. This is None before the first probe."""
+    failing_since: float | None = None
+    """When the first probe failed after the last response."""
     census: CensusCheck = field(default_factory=CensusCheck)
 
     def record(self, identity: SupervisorIdentity, now: float) -> None:
@@ -108,14 +108,12 @@ class _Container:
         if identity.hooks is None and self.identity is not None:
             self.crashes.checked_at = now
         else:
-            if self.identity is None:
-                self.changed_at = now
-            self.identity, self.member_id = identity, identity.member_id
+            self.identity, self.member_id, self.failing_since = identity, identity.member_id, None
             self.crashes.record(identity.crashes, now)
 
     def record_failure(self, error: ProbeError, now: float) -> None:
-        if self.identity is not None or self.changed_at is None:
-            self.changed_at = now
+        if self.failing_since is None:
+            self.failing_since = now
         self.identity, self.error = None, error
         delay = (now - self.last_contact) * _RETRY_FRACTION
         self.retry_at = now + min(_MAX_RETRY_SECONDS, max(_MIN_RETRY_SECONDS, delay))
@@ -253,16 +251,14 @@ class SupervisorRegistry:
         if container is None:
             return LastKnown()
         has_ended = container.error is ProbeError.CLOSED and container.member_id
-        unreachable_since = None if container.identity or has_ended else container.changed_at
+        unreachable_since = None if has_ended else container.failing_since
         return LastKnown(container.member_id, unreachable_since, container.crashes.crashed_at)
 
     @property
     def supervisors(self) -> list[LiveSupervisor]:
         """The Supervisors that have identified themselves, the oldest first."""
         identified = (
-            LiveSupervisor(
-                c.pod, c.member_id, c.identity.hooks, crash_loop=c.crashes.loop, answers_since=c.changed_at or 0.0
-            )
+            LiveSupervisor(c.pod, c.member_id, c.identity.hooks, crash_loop=c.crashes.loop)
             for c in self._containers.values()
             if c.identity is not None
         )

@@ -23,8 +23,6 @@ class LiveSupervisor:
     """What it knows of its ring, or None if this round has not probed it."""
     crash_loop: CrashLoop | None = None
     census: Census = Census.UNKNOWN
-    answers_since: float = 0.0
-    """When it began to answer, after its start or after it was unreachable."""
 
     @property
     def has_suitability_hook(self) -> bool:
