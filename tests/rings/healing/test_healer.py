@@ -36,6 +36,7 @@ class Ring:
         self.pods = {address: pod(n, address=address) for n, address in enumerate((A, B, C), 1)}
         while self.round().requeue_after is not None:
             pass
+        self.lab.wait(10)
         self.client.reset_mock()
 
     def leader_address(self) -> str:

@@ -8,7 +8,7 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
-from tests.rings.leadership.groups import ALL, group, leader_of, leading, member, new, sent, silent, state, view
+from tests.rings.leadership.groups import ALL, copy, group, leader_of, leading, member, new, sent, silent, state, view
 from webhook.rings.leadership.handover import HANDOVER_DELAY
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Phase
@@ -98,6 +98,12 @@ def test_leader_leads_again_if_its_successor_ends() -> None:
 def test_label_stays_if_the_handover_could_not_be_completed(fields, report, refusal) -> None:
     decision = decide(group(leading(1, report, switchover="web-2"), *FOLLOWERS, **fields), state())
     assert (decision.leader, decision.state.handover, decision.refusals.get(pod(1).uid)) == (pod(1).uid, None, refusal)
+
+
+def test_switchover_right_after_a_change_waits_until_readiness_is_about_the_new_leader() -> None:
+    before = replace(state(), record=replace(state().record, leader=copy(1, since=NOW)))
+    waits, starts = (decide(group(leading(switchover="any"), *FOLLOWERS, after=after), before) for after in (7, 8))
+    assert (waits.leader, waits.refusals, starts.state.record.phase) == (pod(1).uid, {}, Phase.HANDING_OVER)
 
 
 def test_election_is_held_while_a_deleted_leader_has_no_ready_successor() -> None:

@@ -140,8 +140,10 @@ def _keep_or_hand_over(group: Group, state: GroupState, leader: Member, handover
         return decision
     refusals = {plan.requested_on: refusal} if refusal and plan.requested_on else {}
     # A handover needs the reports of all members, and the next round has them if this one is not settled.
-    settled = decision.settled and not group.is_partly_probed and not (plan.requested_on and not refusal)
-    return replace(decision, refusals=refusals, settled=settled)
+    is_pending = bool(plan.requested_on) and not refusal
+    settled = decision.settled and not group.is_partly_probed and not is_pending
+    recheck_after = decision.recheck_after or (_WATCH_SECONDS if is_pending else None)
+    return replace(decision, refusals=refusals, settled=settled, recheck_after=recheck_after)
 
 
 def _hand_over(group: Group, state: GroupState, handover: Handover, leader: Member) -> Decision | None:

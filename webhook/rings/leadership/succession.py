@@ -21,6 +21,9 @@ from webhook.rings.leadership.switchover import ANY, Refusal, forced
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import RepairKind
 
+_READINESS_SECONDS = 8.0
+"""A follower that has not reached a new leader is no longer Ready after this time."""
+
 
 class ChangeReason(Enum):
     """Why a pod no longer leads: a metric label, a clause that follows its name, and how its messages are counted."""
@@ -126,7 +129,8 @@ def requested_member(running: RunningLeader) -> Member | Refusal | None:
             for m in group.members
             if m is not running.member
         )
-        return best_ready_member(running) if any_ready else Refusal.NO_READY_MEMBER
+        caught_up = (member for member in running.followers if _has_caught_up(running, member))
+        return best_successor(group, running.record, caught_up) if any_ready else Refusal.NO_READY_MEMBER
     if name == pod.name:
         return Refusal.ALREADY_LEADS
     target = next((m for m in group.members if (m.pod.namespace, m.pod.name) == (pod.namespace, name)), None)
@@ -136,7 +140,14 @@ def requested_member(running: RunningLeader) -> Member | Refusal | None:
         return Refusal.TARGET_CRASHES
     if not target.pod.ready:
         return Refusal.TARGET_NOT_READY
-    return target if target in running.followers else None
+    return target if target in running.followers and _has_caught_up(running, target) else None
+
+
+def _has_caught_up(running: RunningLeader, member: Member) -> bool:
+    """Return whether a member is Ready with this leader. After a change, its status may be from the time before."""
+    appointed_at = running.record.leader.since if running.record.leader else 0.0
+    is_new_status = (member.pod.ready_since or 0.0) > appointed_at
+    return member.pod.ready and (is_new_status or running.group.now - appointed_at >= _READINESS_SECONDS)
 
 
 def refuse_forced_request(group: Group) -> dict[str, Refusal]:
