@@ -225,7 +225,8 @@ def test_leader_group_that_can_lose_data_gets_notes(
 def test_deleted_pod_is_not_named_as_a_leader(api: FakeApiServer) -> None:
     health = RingHealth(2, leaders={"redis.default": "deleted", "web.default": "web-0", "db.default": ""})
     ring = report(api, None, health, pods=pods(2, topology="leader", stateless="true"))
-    assert (ring["gossip"]["leaders"], ring["findings"]) == ([], [])
+    assert ring["gossip"]["leaders"] == [{"group": "redis.default", "pod": None}]
+    assert [finding["code"] for finding in ring["findings"]] == ["NoLeader"]
 
 
 def test_followers_are_shown_with_their_leader(api: FakeApiServer) -> None:

@@ -59,18 +59,7 @@ def cache_pod(name: str, address: str, **facts: Any) -> RingPod:
 
 
 EXPECTED_TEXT = """\
-ring cache in namespace shop: 2 pods, 2 seeded, 2 ready
-├─ Service habitat-ring-cache: present
-├─ ring key: managed, Secret habitat-ring-cache-key: present
-├─ gossip: 3 members, all know each other; cache-1 leads redis.default; from outside: 192.168.0.7
-├─ note  ConfigurationRollsOut: 2 versions of the ConfigMap cache (0123456789abcdef: cache-0, fedcba9876543210: cache-1)
-│  POD      STATE    READY  SEEDED  AGE  IP        PEERS     CONFIG
-├─ cache-0  running  yes    yes     25h  10.0.1.1  10.0.1.2  01234567
-└─ cache-1  running  yes    yes     65s  10.0.1.2  10.0.1.1  fedcba98
-
 ring default in namespace shop: 5 pods, 2 seeded, 3 ready
-├─ Service habitat-ring-default: drifted
-├─ ring key: managed, Secret habitat-ring-default-key: present
 ├─ error ServiceDrifted: the Service shop/habitat-ring-default: spec.publishNotReadyAddresses is true: \
 the name leads to pods that end, or whose node is dead
 │    The controller repairs this within seconds: check that it runs. \
@@ -86,6 +75,8 @@ Delete the pod if its list had no other address.
 ├─ error DeadPeer: 10.0.0.9 (no live pod of the ring) is listed by web-1
 │    The controller repairs this within seconds: check that it runs. \
 A ring key keeps the next pod with that address from joining.
+├─ Service habitat-ring-default: drifted
+├─ ring key: managed, Secret habitat-ring-default-key: present
 │  POD    STATE         READY  SEEDED  AGE  IP        PEERS
 ├─ dns-1  running       yes    -       5m   10.0.0.6  by DNS
 ├─ hand   not injected  yes    -       5m   10.0.0.7  -
@@ -94,6 +85,15 @@ A ring key keeps the next pod with that address from joining.
 ├─ web-3  running       yes    no      5m   10.0.0.3  10.0.0.3(itself)
 ├─ web-4  starting      no     -       3s   -         -
 └─ web-5  going         -      -       5m   10.0.0.5  -
+
+ring cache in namespace shop: 2 pods, 2 seeded, 2 ready
+├─ Service habitat-ring-cache: present
+├─ ring key: managed, Secret habitat-ring-cache-key: present
+├─ gossip: 3 members, all know each other; cache-1 leads redis.default; from outside: 192.168.0.7
+├─ note  ConfigurationRollsOut: 2 versions of the ConfigMap cache (0123456789abcdef: cache-0, fedcba9876543210: cache-1)
+│  POD      STATE    READY  SEEDED  AGE  IP        PEERS     CONFIG
+├─ cache-0  running  yes    yes     25h  10.0.1.1  10.0.1.2  01234567
+└─ cache-1  running  yes    yes     65s  10.0.1.2  10.0.1.1  fedcba98
 
 in no ring: 1 pod
 │  POD   STATE    READY  SEEDED  AGE  IP        PEERS

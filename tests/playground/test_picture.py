@@ -47,7 +47,7 @@ def test_ring_has_its_groups_with_their_leaders() -> None:
     ]
     assert result["summary"] == "6 pods"
     (group,) = part("shop/default", *sample_ring(redis=3, leads=False))["groups"]
-    assert (group["leader"], group["election"]) == (None, "leader unknown")
+    assert (group["leader"], group["election"]) == (None, "no leader, election in progress")
 
 
 CASES = {

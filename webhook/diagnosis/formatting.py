@@ -14,6 +14,7 @@ from webhook.runtime.findings import Finding, LogExcerpt, Severity, pluralize
 from webhook.text import escape_controls
 
 _SEVERITY_COLORS = {Severity.ERROR: "red", Severity.NOTE: "yellow", Severity.OK: "green"}
+_MAX_EPOCH_SECONDS = 2.0**37
 _REMARK_COLORS = {"error": "red", "warning": "yellow", "audit": "cyan"}
 
 
@@ -95,6 +96,11 @@ def remark_lines(**texts_by_label: Iterable[str]) -> Iterator[str]:
 def truncate(line: str, max_length: int) -> str:
     """Truncate a line to `max_length` characters, the last of which is then an ellipsis."""
     return line if len(line) <= max_length else line[: max_length - 1] + "…"
+
+
+def format_epoch(seconds: float) -> str:
+    """Format seconds since the epoch as a timestamp. Anyone may write an absurd number on a ring's Service."""
+    return format_timestamp(datetime.fromtimestamp(min(seconds, _MAX_EPOCH_SECONDS), UTC))
 
 
 def format_timestamp(moment: datetime) -> str:

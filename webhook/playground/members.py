@@ -20,6 +20,7 @@ _DESCRIPTIONS = {
     PodState.WAITS_FOR_KEY: "The pod is waiting for the Secret with the ring key.",
     PodState.TERMINATING: "The pod is terminating, or has finished.",
     PodState.NOT_INJECTED: "The pod has the label of the ring, but was not injected.",
+    PodState.NODE_LOST: "The pod's node does not answer.",
 }
 _UNREADY_DESCRIPTION = "Its Supervisor is running, but the pod is not Ready."
 _NO_KNOWN_PROBLEM = "No problem is known. A new pod needs a few seconds."
@@ -69,6 +70,8 @@ def next_command(
 ) -> str:
     """Return the command that shows more about a pod. `container` is None if the pod is Ready."""
     pod = status.pod
+    if status.state is PodState.NODE_LOST:
+        return shlex.join(("kubectl", "describe", "node", pod.node))
     if any(finding.advice.startswith(BY_CONTROLLER) for finding in findings):
         return f"{program} check"
     if status.state is PodState.NOT_INJECTED:

@@ -14,12 +14,14 @@ from typing import Any
 import orjson
 
 from webhook.diagnosis.formatting import finding_json
+from webhook.diagnosis.rings.leaders import describe_copies
 from webhook.diagnosis.rings.report import KeyStatus, PodState, PodStatus, Presence, RingReport, RingStatus
 from webhook.diagnosis.rings.startup import UnreadyContainer
 from webhook.playground.events import ControllerEvent, newest_first
 from webhook.playground.members import member_json, next_command, short_labels, state_of
 from webhook.rings.leadership.leader_label import LEADS
-from webhook.rings.pods import RingPod, full_name, short_name
+from webhook.rings.leadership.record import Phase
+from webhook.rings.pods import full_name, short_name
 from webhook.runtime.findings import Finding, Severity, pluralize
 
 OVERVIEW = "overview"
@@ -33,6 +35,7 @@ NO_SERVICE = "not injected"
 """The group of pods that carry a ring's label, but were not injected."""
 
 _ELECTION_IN_PROGRESS = "no leader, election in progress"
+_WAITING = "no leader, waiting for members"
 _LEADER_UNKNOWN = "leader unknown"
 """No Supervisor has reported a leader to the controller."""
 
@@ -78,7 +81,7 @@ def build_picture(report: RingReport, context: PageContext, outage: Outage | Non
     if report.outside:
         rings[OUTSIDE] = _outside_part(report, context)
     pods = [*(pod for status in report.rings for pod in status.pods), *report.outside]
-    members = [pod.pod for pod in pods if pod.state is not PodState.TERMINATING]
+    members = [pod for pod in pods if pod.state is not PodState.TERMINATING]
     overview = {
         "cluster": context.cluster,
         "namespace": report.scope.namespace,
@@ -86,7 +89,7 @@ def build_picture(report: RingReport, context: PageContext, outage: Outage | Non
         "connection": context.connection,
         "rings": list(rings),
         "pods": len(members),
-        "ready": sum(member.ready for member in members),
+        "ready": sum(member.serves for member in members),
         "findings": list(map(finding_json, context.installation)),
         "missing": list(context.missing),
         "actions": None if context.events is None else list(map(asdict, events[:_MAX_EVENTS])),
@@ -100,7 +103,7 @@ def _ring_id(status: RingStatus) -> str:
 
 
 def _ring_part(status: RingStatus, context: PageContext, events: Sequence[ControllerEvent]) -> dict[str, Any]:
-    present = [p.pod for p in status.pods if p.state not in (PodState.TERMINATING, PodState.NOT_INJECTED)]
+    present = [p for p in status.pods if p.state not in (PodState.TERMINATING, PodState.NOT_INJECTED)]
     findings_by_pod = _findings_by_pod(status.findings)
     worst = _worst_severity(status.findings)
     peers = {uid: [full_name(other) for other in others] for uid, others in status.graph.peers.items()}
@@ -135,8 +138,8 @@ def _outside_part(report: RingReport, context: PageContext) -> dict[str, Any]:
     }
 
 
-def _readiness_summary(members: Sequence[RingPod]) -> str:
-    ready = sum(member.ready for member in members)
+def _readiness_summary(members: Sequence[PodStatus]) -> str:
+    ready = sum(member.serves for member in members)
     pods = pluralize(len(members), "pod")
     if not members:
         return "no pods"
@@ -187,9 +190,9 @@ def _findings_by_pod(findings: Iterable[Finding]) -> Mapping[str, Sequence[Findi
 
 def _leadership(status: RingStatus, group: str, pods: Sequence[PodStatus]) -> dict[str, str | None]:
     """Return the leader of a group: the pod with the label, or else the one that the Supervisors name."""
-    present = [p.pod for p in pods if p.state is not PodState.TERMINATING]
-    if not any(member.has_leader_topology for member in present):
+    if not any(p.pod.has_leader_topology for p in pods if p.state is not PodState.TERMINATING):
         return {}
+    present = [p.pod for p in pods if p.state not in (PodState.TERMINATING, PodState.NODE_LOST)]
     reported_leader = status.health.leaders.get(group) if status.health else None
     leader = next((member for member in present if member.leader_label == LEADS), None) or next(
         (
@@ -201,6 +204,8 @@ def _leadership(status: RingStatus, group: str, pods: Sequence[PodStatus]) -> di
     )
     if leader:
         return {"leader": full_name(leader)}
+    if group in status.groups and status.groups[group].phase is Phase.WAITING:
+        return {"election": _WAITING}
     return {"election": _LEADER_UNKNOWN if reported_leader is None else _ELECTION_IN_PROGRESS}
 
 
@@ -211,11 +216,11 @@ def _facts(status: RingStatus) -> list[tuple[str, str]]:
     facts += [("Service", f"{status.ring.service}: {status.service.presence.value}")]
     facts += [("Ring key", _describe_key(key)) for key in status.keys] or [("Ring key", "none")]
     if status.health and status.health.members:
-        agreement = ", which all know each other" if status.health.whole and status.health.members > 1 else ""
+        agreement = ", which all know each other" if status.is_whole else ""
         facts.append(("Supervisors see", pluralize(status.health.members, "member") + agreement))
     elif any(pod.pod.has_leader_topology for pod in status.pods):
         facts.append(("Supervisors see", "unknown, because none has responded to the controller"))
-    return facts
+    return facts + [(f"Data of {group}", copies) for group, copies in describe_copies(status)]
 
 
 def _describe_key(key: KeyStatus) -> str:

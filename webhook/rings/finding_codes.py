@@ -19,6 +19,30 @@ _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true".'
 class RingCode(FindingKind, Enum):
     """The kinds of findings about rings. An Event about a finding has its code as the reason."""
 
+    NODE_LOST = (
+        "NodeLost",
+        Severity.ERROR,
+        "A node has failed, or is cut off from the network.",
+        "Bring the node back. The finding says what happens to its pods until then, and when.",
+    )
+    KUBELET_HANGS = (
+        "KubeletHangs",
+        Severity.ERROR,
+        "The kubelet of a node no longer reports. Its pods still run, but Services send them no traffic.",
+        "Restart the kubelet, or restore its connection to the API server.",
+    )
+    EVICTED = (
+        "EvictedFromLostNode",
+        Severity.NOTE,
+        "Kubernetes has evicted pods from a node that does not report. Nothing waits for them.",
+        "They stay Terminating until the node is back, or is deleted.",
+    )
+    NO_ANSWER = (
+        "NoAnswer",
+        Severity.ERROR,
+        "Supervisors have just stopped answering the controller. Their node may have failed.",
+        "Check their nodes: kubectl get pods -o wide. Within about a minute, another finding names the cause.",
+    )
     NO_PEER = (
         "NoPeer",
         Severity.ERROR,
@@ -79,6 +103,18 @@ class RingCode(FindingKind, Enum):
         "The members of a leader group have not agreed on a leader.",
         BY_CONTROLLER + " Without a controller, an election needs at least two members; three are recommended.",
     )
+    ELECTION_HELD = (
+        "ElectionHeld",
+        Severity.ERROR,
+        "The controller holds the election of a leader group open, because no member can safely be appointed yet.",
+        "The controller appoints a leader as soon as that is safe. If the finding stays, check that it runs.",
+    )
+    NO_LEADER = (
+        "NoLeader",
+        Severity.ERROR,
+        "The pods of a leader group run, but none that works has the label habitat.sh/leader. Writes reach no pod.",
+        "Check that the controller runs and reaches the Supervisors. The Events of the ring's Service say what it did.",
+    )
     WAITING_FOR_DATA = (
         "WaitingForData",
         Severity.ERROR,
@@ -90,6 +126,21 @@ class RingCode(FindingKind, Enum):
         Severity.ERROR,
         "Half or more of the members of a leader group are unreachable. They may still run, and have a leader.",
         "The group continues by itself when those members are back, or when their pods are gone.",
+    )
+    DATA_LOST = (
+        "DataLost",
+        Severity.NOTE,
+        "Within the last 24 hours, a leader group went on without its latest data.",
+        "Check the data, and restore a backup if necessary.",
+    )
+    MAJORITY_ON_ONE_NODE = (
+        "MajorityOnOneNode",
+        Severity.NOTE,
+        "One node runs most pods of a leader group. If that node fails, the other members cannot elect a leader.",
+        (
+            "If the new pod returns to that node, add topologySpreadConstraints for kubernetes.io/hostname, and check "
+            "that its volume can move."
+        ),
     )
     CRASH_LOOP = (
         "ServiceCrashLoop",
@@ -268,6 +319,13 @@ class RingCode(FindingKind, Enum):
         "ConfigurationRollsOut",
         Severity.NOTE,
         "A changed configuration is being rolled out: some pods of the ring still have the old version.",
+        "",
+        STATUS_ONLY,
+    )
+    CHANGING = (
+        "RingChanging",
+        Severity.NOTE,
+        "Pods are starting or terminating, or a leader is handing over, and the ring has not caught up yet.",
         "",
         STATUS_ONLY,
     )

@@ -97,7 +97,7 @@ def test_state_of_a_single_pod_is_known_once_it_answers_and_until_it_ends(harnes
 def test_split_is_counted_once_and_ends_when_the_ring_stays_whole(harness: Harness, clock: Clock) -> None:
     """Members that are introduced across a broken network count as alive until they have missed some pings."""
     harness.api.add_service(RING)
-    for state in (SPLIT, WHOLE, SPLIT, None, WHOLE, WHOLE):
+    for state in (SPLIT, WHOLE, SPLIT, None, WHOLE):
         assert observe(harness, state).lost == LOST
         clock.now += 10
     assert (harness.metric("ring_splits_total"), harness.metric("split_rings"), harness.events) == (1, 1, [])

@@ -114,7 +114,7 @@ def test_report_finds_groups_that_do_not_name_each_other() -> None:
 @pytest.mark.parametrize(
     ("other", "expected"),
     [
-        (pod("c", going=True), ["DeadPeer [shop/a] 10.0.0.3 (c, which is terminating) is listed by a"]),
+        (pod("c", going=True), ["RingChanging [shop/a] 10.0.0.3 (c, which is terminating) is listed by a"]),
         (MANUALLY_LABELED, ["NotInjected", "DeadPeer [shop/a] 10.0.0.3 (c, which is not a member) is listed by a"]),
         (pod("c", ring="x"), ["ForeignPeer [shop/a] 10.0.0.3 (shop/c of the ring x.shop) is listed by a"]),
     ],

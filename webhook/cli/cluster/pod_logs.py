@@ -155,7 +155,7 @@ def _select_logs(
     sampled: set[str] = set()
     for pod in pods:
         member, stage = pod.member, _stage(pod, now)
-        if pod.safeguards is None or member.terminating_or_finished:
+        if pod.safeguards is None or member.terminating_or_finished or member.node_lost:  # The kubelet serves logs.
             continue
         could_loop = member.running_since is not None and now - member.running_since >= _MIN_CRASH_LOOP_SECONDS
         if member.uid in crashing:

@@ -23,6 +23,7 @@ from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
 from webhook.diagnosis.rings.examine import build_report, managed_keys, rings_with_unknown_peers
+from webhook.diagnosis.rings.leaders import has_majority_on_one_node
 from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.reported import crashing_and_unmonitored
 from webhook.diagnosis.rings.safeguards import read_safeguards
@@ -32,7 +33,7 @@ from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.informer import Informer
 from webhook.kube.paths import path_to
-from webhook.objects.raw import mapping
+from webhook.objects.raw import mapping, sequence
 from webhook.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.rings import service
 from webhook.rings.pods import SELECTOR, ring_pod
@@ -41,10 +42,11 @@ SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
 
 CACHE_SECONDS = 5.0
-"""How long the objects that are not watched are cached: Secrets, disruption budgets and workloads."""
+"""How long the objects that are not watched are cached: Secrets, nodes, disruption budgets and workloads."""
 
 _SYNC_TIMEOUT_SECONDS = 60
 _DEBOUNCE_SECONDS = 0.2
+_MAX_NODES = 50
 _MAX_SINGLE_SECRET_READS = 3
 """Up to this many Secrets are read individually, which needs fewer permissions than a list."""
 
@@ -120,9 +122,20 @@ class RingReader:
         reasons, logs = self._logs.examine(objects.pods, now, *crashing_and_unmonitored(pods, objects.services or ()))
         safeguards = {pod.member.uid: pod.safeguards for pod in objects.pods if pod.safeguards}
         evidence = Evidence(reasons, logs, safeguards, now=now)
+        if has_majority_on_one_node(pods):
+            evidence = replace(evidence, nodes=self._cached("nodes", self._list_nodes, None))
         if not any(map(evidence.may_keep_data, pods)):
             return evidence
         return replace(evidence, budgets=self._cached("budgets", self._list_budgets, None))
+
+    def _list_nodes(self) -> frozenset[str] | None:
+        """Return some of the nodes that accept any pod. One page has enough of them to spread a group."""
+        page, _ = next(self.client.list("/api/v1/nodes", fields="spec.unschedulable=false", limit=_MAX_NODES))
+        return frozenset(
+            node["metadata"]["name"]
+            for node in page
+            if all(taint.get("effect") == "PreferNoSchedule" for taint in sequence(mapping(node, "spec"), "taints"))
+        )
 
     def _list_budgets(self) -> Budgets | None:
         """Return the selectors of PodDisruptionBudgets. A budget without a valid selector selects nothing."""

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import Any
 
 from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.rings.report import Peer, PeerListState, PodStatus, RingReport, RingStatus
 from webhook.rings.healing.health import NameSample, RingHealth
+from webhook.rings.leadership.record import Copy, Record
 from webhook.rings.pods import full_name
 
 _JSON_VERSION = 1
@@ -17,7 +17,7 @@ def as_json(report: RingReport, now: float) -> dict[str, Any]:
     """Return the report as JSON values. `now` is in seconds since the epoch."""
     return {
         "version": _JSON_VERSION,
-        "time": _timestamp(now),
+        "time": findings.format_epoch(now),
         "namespace": report.scope.namespace or None,
         "ok": not findings.has_errors(report.all_findings),
         "rings": [_ring_json(ring) for ring in report.rings],
@@ -43,6 +43,7 @@ def _ring_json(status: RingStatus) -> dict[str, Any]:
             for key in status.keys
         ],
         "gossip": _gossip_json(status.health) if status.health else None,
+        "groups": [_group_json(name, record) for name, record in sorted(status.groups.items())],
         "pods": [_pod_json(pod, partial=status.partial) for pod in status.pods],
         "findings": list(map(findings.finding_json, status.findings)),
     }
@@ -58,7 +59,25 @@ def _gossip_json(health: RingHealth) -> dict[str, Any]:
         "merged": _names_json(health.merged),
         "outside": _names_json(health.external),
         "silent": [{"reason": error.value} | _names_json(names) for error, names in health.unreachable.items()],
+        "stopped": _names_json(health.stopped),
+        "lostNodes": _names_json(health.lost_nodes),
+        "hangingNodes": _names_json(health.hanging_nodes),
     }
+
+
+def _group_json(name: str, record: Record) -> dict[str, Any]:
+    return {
+        "group": name,
+        "phase": record.phase.value,
+        "obstacle": record.obstacle.value or None,
+        "inSync": list(map(_copy_json, record.in_sync)),
+        "behind": list(map(_copy_json, record.behind)),
+        "dataLostAt": findings.format_epoch(record.data_lost_at) if record.data_lost_at else None,
+    }
+
+
+def _copy_json(copy: Copy) -> dict[str, Any]:
+    return {"pod": f"{copy.namespace}/{copy.pod}", "node": copy.node or None, "claim": copy.claim or None}
 
 
 def _names_json(names: NameSample) -> dict[str, Any]:
@@ -75,7 +94,7 @@ def _pod_json(status: PodStatus, *, partial: bool) -> dict[str, Any]:
         "state": status.state.value,
         "ready": pod.ready,
         "seeded": None if status.peer_list_state is PeerListState.NONE else status.peer_list_state.value,
-        "created": _timestamp(pod.created),
+        "created": findings.format_epoch(pod.created),
         "address": pod.address or None,
         "peers": [_peer_json(peer, partial=partial) for peer in status.peers],
         "generation": pod.config.generation,
@@ -93,7 +112,3 @@ def _peer_json(peer: Peer, *, partial: bool) -> dict[str, Any]:
     if peer.pod is None:
         return {"address": peer.address, "pod": None, "alive": None if partial else False}
     return {"address": peer.address, "pod": full_name(peer.pod), "alive": True}
-
-
-def _timestamp(seconds: float) -> str:
-    return findings.format_timestamp(datetime.fromtimestamp(seconds, UTC))

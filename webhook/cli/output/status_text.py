@@ -8,7 +8,8 @@ from dataclasses import dataclass
 import click
 
 from webhook.diagnosis.channels import FollowerStatus
-from webhook.diagnosis.formatting import align_columns, count_summary, finding_lines, wrap_text
+from webhook.diagnosis.formatting import align_columns, count_summary, finding_lines, has_errors, wrap_text
+from webhook.diagnosis.rings.leaders import describe_copies
 from webhook.diagnosis.rings.report import (
     KeyStatus,
     Peer,
@@ -22,14 +23,19 @@ from webhook.diagnosis.rings.report import (
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.healing.health_findings import format_names
 from webhook.rings.pods import RingPod, short_name
-from webhook.runtime.findings import join_names, pluralize
+from webhook.runtime.findings import Severity, join_names, pluralize
 from webhook.text import escape_controls
 
 _BRANCH, _LAST_BRANCH, _STEM, _BLANK = "├─ ", "└─ ", "│  ", "   "
 _SHORT_GENERATION_LENGTH = 8
 _MIN_WIDTH = 60
 
-_STATE_COLORS = {PodState.RUNNING: "green", PodState.TERMINATING: "bright_black", PodState.NOT_INJECTED: "red"}
+_STATE_COLORS = {
+    PodState.RUNNING: "green",
+    PodState.TERMINATING: "bright_black",
+    PodState.NOT_INJECTED: "red",
+    PodState.NODE_LOST: "red",
+}
 _PEER_LIST_COLORS = {PeerListState.YES: "green", PeerListState.FIRST: "green", PeerListState.NO: "red"}
 _PRESENCE_COLORS = {Presence.PRESENT: "green", Presence.UNNEEDED: None, Presence.UNCHECKED: None}
 
@@ -63,8 +69,9 @@ def _styled(text: str, color: str | None = None) -> str:
 
 
 def render(report: RingReport, style: Style) -> str:
-    """Return the whole text. It ends with a line of totals."""
-    blocks = [list(_ring_lines(ring, style)) for ring in report.rings]
+    """Return the whole text. It begins with the errors, and ends with a line of totals."""
+    rings = sorted(report.rings, key=lambda ring: not has_errors(ring.findings))
+    blocks = [list(_ring_lines(ring, style)) for ring in rings]
     if report.outside:
         blocks.append(list(_outside_lines(report, style)))
     if report.followers:
@@ -126,16 +133,20 @@ def _two_units(first: int, first_unit: str, second: int, second_unit: str) -> st
 def _ring_lines(status: RingStatus, style: Style) -> Iterator[str]:
     members = [p for p in status.pods if p.state not in (PodState.TERMINATING, PodState.NOT_INJECTED)]
     seeded = sum(p.peer_list_state in (PeerListState.YES, PeerListState.FIRST) for p in members)
-    ready = sum(p.pod.ready for p in members)
+    ready = sum(p.serves for p in members)
     counts = f"{pluralize(len(members), 'pod')}, {seeded} seeded, {ready} ready"
     name = click.style(f"ring {status.ring.name}", bold=True)
     yield f"{name} in namespace {status.ring.namespace}: {counts}"
-    parts = [[_service_line(status)], *([line] for line in _key_lines(status))]
+    errors = [finding for finding in status.findings if finding.kind.severity is Severity.ERROR]
+    parts = [finding_lines(finding, style.text_width) for finding in errors]
+    parts += [[_service_line(status)], *([line] for line in _key_lines(status))]
     if status.health:
         parts.append(wrap_text(f"gossip: {escape_controls(_gossip_summary(status, status.health))}", style.text_width))
+    for group, copies in describe_copies(status):
+        parts.append(wrap_text(f"data of {group}: {copies}", style.text_width))
     if status.budgets_unchecked:
         parts.append(["PodDisruptionBudgets: not checked (they could not be listed)"])
-    parts += [finding_lines(finding, style.text_width) for finding in status.findings]
+    parts += [finding_lines(finding, style.text_width) for finding in status.findings if finding not in errors]
     yield from _branches(parts, has_more=bool(status.pods))
 
     yield from _pod_table(status.pods, status.ring.namespace, style, partial=status.partial)
@@ -186,7 +197,7 @@ def _gossip_summary(status: RingStatus, health: RingHealth) -> str:
     if not health.members:
         return "unknown, because no Supervisor responds to the controller"
     members = pluralize(health.members, "member")
-    parts = [f"{members}, all know each other" if health.whole and health.members > 1 else members]
+    parts = [f"{members}, all know each other" if status.is_whole else members]
     parts += [
         f"{leader} leads {group}{_followed_by(status, group)}" for group, leader in health.leaders.items() if leader
     ]
@@ -246,7 +257,7 @@ def _pod_rows(
 
 
 def _ready_cell(status: PodStatus) -> str:
-    if status.state is PodState.TERMINATING:
+    if status.state in (PodState.TERMINATING, PodState.NODE_LOST):
         return "-"
     return _styled("yes", "green") if status.pod.ready else _styled("no", "yellow")
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from typing import Any
 
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, Secrets, has_managed_key, has_managed_peers
 from webhook.diagnosis.rings.graph import build_graph
+from webhook.diagnosis.rings.leaders import health_without_false_leaders
 from webhook.diagnosis.rings.report import Peer, PeerListState, PodState, PodStatus, RingReport, RingStatus, Scope
 from webhook.diagnosis.rings.rules import findings_outside_rings, ring_findings
 from webhook.diagnosis.rings.services import Evidence
@@ -30,7 +31,8 @@ def build_report(
     """
     rings: dict[Ring, list[RingPod]] = defaultdict(list)
     outside = []
-    for pod in sorted(pods, key=lambda pod: (pod.namespace, pod.name, pod.uid)):
+    pods = sorted(pods, key=lambda pod: (pod.namespace, pod.name, pod.uid))
+    for pod in pods:
         if pod.ring is None or scope.names_unshared_ring(pod):
             outside.append(pod)
         else:
@@ -47,11 +49,12 @@ def build_report(
             pod.address: pod for members in rings.values() for pod in members if pod.live and has_managed_peers(pod)
         },
         evidence=evidence or Evidence(),
+        pods=pods,
     )
     return RingReport(
         scope,
         rings=tuple(_ring_status(RingFacts(ring, rings[ring], cluster)) for ring in sorted(rings)),
-        outside=tuple(PodStatus(pod, _pod_state(pod, waits_for_key=False), PeerListState.NONE) for pod in outside),
+        outside=tuple(PodStatus(pod, _pod_state(pod, cluster.marked_nodes), PeerListState.NONE) for pod in outside),
         findings=tuple(findings_outside_rings(outside, cluster)),
     )
 
@@ -83,9 +86,10 @@ def _ring_status(facts: RingFacts) -> RingStatus:
         keys=facts.keys,
         pods=_pod_statuses(facts),
         graph=facts.graph,
-        health=facts.health,
+        health=health_without_false_leaders(facts),
         findings=tuple(ring_findings(facts)),
         budgets_unchecked=evidence.budgets is None and any(map(evidence.may_keep_data, facts.active_pods)),
+        groups=facts.records,
     )
 
 
@@ -95,7 +99,7 @@ def _pod_statuses(facts: RingFacts) -> tuple[PodStatus, ...]:
     return tuple(
         PodStatus(
             pod,
-            _pod_state(pod, waits_for_key=facts.waits_for_key(pod)),
+            _pod_state(pod, facts.lost_nodes, waits_for_key=facts.waits_for_key(pod)),
             _peer_list_state(pod, facts, is_first=pod is first),
             tuple(
                 Peer(address, pod if address == pod.address else by_address.get(address)) for address in pod.peers or ()
@@ -123,11 +127,13 @@ def _peer_list_state(pod: RingPod, facts: RingFacts, *, is_first: bool) -> PeerL
     return PeerListState.FIRST if is_first and not facts.partial else PeerListState.NO
 
 
-def _pod_state(pod: RingPod, *, waits_for_key: bool) -> PodState:
+def _pod_state(pod: RingPod, lost_nodes: Container[str], *, waits_for_key: bool = False) -> PodState:
     if pod.terminating_or_finished:
         return PodState.TERMINATING
     if not pod.injected:
         return PodState.NOT_INJECTED
+    if pod.node in lost_nodes:
+        return PodState.NODE_LOST
     if pod.running_since is not None:
         return PodState.RUNNING
     if waits_for_key:

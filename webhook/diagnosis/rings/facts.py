@@ -2,27 +2,32 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.rings.causes import missing_reference
 from webhook.diagnosis.rings.graph import build_graph
 from webhook.diagnosis.rings.report import KeyStatus, Presence, Scope, ServiceStatus
-from webhook.diagnosis.rings.reported import current_health
+from webhook.diagnosis.rings.reported import current_health, read_health, read_records
 from webhook.diagnosis.rings.services import Evidence
 from webhook.rings import service
-from webhook.rings.pods import RingPod, short_name
+from webhook.rings.pods import RingPod, leader_groups, short_name
 from webhook.runtime.findings import join_names
 
 Secrets = Mapping[tuple[str, str], bool | None]
 """Whether a Secret exists, by namespace and name. None means that this is unknown."""
 
+START_SECONDS = 30.0
+"""A pod gets this long to receive its peers, join its ring, and learn who leads, until the controller reports that."""
+
 _PRESENCE = {True: Presence.PRESENT, False: Presence.MISSING, None: Presence.UNCHECKED}
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ClusterFacts:
     """What is known about all rings in the scope."""
 
@@ -35,6 +40,33 @@ class ClusterFacts:
     """The live pods of all rings, by address."""
 
     evidence: Evidence
+    pods: Sequence[RingPod]
+
+    @cached_property
+    def marked_nodes(self) -> frozenset[str]:
+        """The nodes that Kubernetes has given up. It then marks all of their pods that were Ready."""
+        with_ready_pod = {pod.node for pod in self.pods if pod.ready}
+        return frozenset({pod.node for pod in self.pods if pod.node_lost} - with_ready_pod - {""})
+
+    @cached_property
+    def used_nodes(self) -> frozenset[str]:
+        """The nodes that run a Ready pod."""
+        return frozenset(pod.node for pod in self.pods if pod.ready and pod.node)
+
+    @cached_property
+    def moving_workloads(self) -> frozenset[tuple[str, str, str]]:
+        """The workloads whose pods are in several leader groups, because a rollout changes their ring or group."""
+        groups = {(pod.workload, pod.ring, pod.service_group) for pod in self.pods if pod.has_leader_topology}
+        counts = Counter(workload for workload, _, _ in groups)
+        return frozenset(workload for workload, count in counts.items() if count > 1)
+
+    def is_recent(self, time: float, seconds: float = START_SECONDS) -> bool:
+        """Return whether something has just happened. The clock of a node or of the controller may be ahead."""
+        return time > 0 and abs(self.evidence.now - time) < seconds
+
+    def is_new(self, pod: RingPod) -> bool:
+        """Return whether a pod has just been created, or its container has just started."""
+        return self.is_recent(pod.created) or self.is_recent(pod.running_since or 0.0)
 
 
 class RingFacts:
@@ -49,14 +81,33 @@ class RingFacts:
         self.active_pods = [pod for pod in pods if pod.injected and not pod.terminating_or_finished]
         """The pods that are injected, and are neither terminating nor finished."""
 
+        terminating = (pod for pod in pods if pod.terminating_or_finished and not pod.finished and pod.address)
+        self.terminating_addresses = {pod.address: self.name(pod) for pod in terminating}
+        """The names of the terminating pods by address. Peer lists name them for a moment longer."""
+
         self.partial = cluster.scope.is_partial(ring)
         """Whether the ring may have pods in namespaces that were not read."""
 
         self.graph = build_graph(filter(has_managed_peers, pods))
         self.service = (cluster.services or {}).get(ring)
         self.service_status = self._service_status()
-        self.health = current_health(ring, self.service, self.active_pods, cluster.scope)
+        reported = read_health(self.service) if self.active_pods else None
+        nodes = {pod.node for pod in pods if not pod.finished}
+        self.hanging_nodes = nodes & cluster.marked_nodes & set(reported.hanging_nodes.first if reported else ())
+        self.lost_nodes = (nodes & cluster.marked_nodes) - self.hanging_nodes
+        self.lost_nodes |= nodes & set(reported.lost_nodes.first if reported else ())
+        self.failed_nodes = self.lost_nodes | self.hanging_nodes
+
+        self.surviving_pods = [pod for pod in self.active_pods if pod.node not in self.lost_nodes]
+        """The active pods that are not on a lost node."""
+
+        self.health = current_health(ring, reported, self.surviving_pods, cluster.scope) if reported else None
         """What the Supervisors last reported to the controller, or None if there is no report."""
+
+        self.groups = leader_groups(pod for pod in pods if pod.injected and not pod.finished)
+        """The pods of each leader group, including those that are terminating."""
+
+        self.records = {name: record for name, record in read_records(self.service).items() if name in self.groups}
 
         self.keys = self._key_statuses()
         self._missing_keys = {(key.namespace, key.secret) for key in self.keys if key.presence is Presence.MISSING}
@@ -65,6 +116,11 @@ class RingFacts:
     def gossip_is_whole(self) -> bool:
         """Whether all Supervisors know each other, regardless of what their peer lists say."""
         return self.health is not None and self.health.whole and self.health.members >= len(self.graph.nodes)
+
+    def is_changing(self, pods: Iterable[RingPod]) -> bool:
+        """Return whether one of these pods is starting or terminating, as in a rollout."""
+        working = (pod for pod in pods if pod.injected and not pod.finished and pod.node not in self.failed_nodes)
+        return any(pod.terminating_or_finished or self.cluster.is_new(pod) for pod in working)
 
     def waits_for_key(self, pod: RingPod) -> bool:
         """Return whether a pod cannot start because the Secret of its managed key is missing."""

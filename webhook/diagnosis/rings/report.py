@@ -5,7 +5,8 @@ The values of the enums appear in the JSON output, so they must not change.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from enum import Enum
 
 from webhook.annotations.rings import Ring
@@ -14,6 +15,7 @@ from webhook.diagnosis.rings.graph import PeerGraph
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.follower_label import FOLLOWS
 from webhook.rings.leadership.leader_label import LEADS
+from webhook.rings.leadership.record import Record
 from webhook.rings.pods import RingPod
 from webhook.runtime.findings import Finding
 
@@ -29,6 +31,7 @@ class PodState(Enum):
     """The pod is terminating or has finished."""
 
     NOT_INJECTED = "not injected"
+    NODE_LOST = "node lost"
 
 
 class PeerListState(Enum):
@@ -114,9 +117,14 @@ class PodStatus:
     peers: tuple[Peer, ...] = ()
 
     @property
+    def serves(self) -> bool:
+        """Whether it is Ready, and not only because Kubernetes has not noticed yet that its node is lost."""
+        return self.pod.ready and self.state is not PodState.NODE_LOST
+
+    @property
     def role(self) -> str | None:
         """The role that the pod's labels give it in a leader group: "leader", "follower", or None."""
-        if self.pod.terminating_or_finished:
+        if self.state in (PodState.TERMINATING, PodState.NODE_LOST):
             return None
         if self.pod.leader_label == LEADS:
             return "leader"
@@ -159,6 +167,15 @@ class RingStatus:
     findings: tuple[Finding, ...]
     budgets_unchecked: bool = False
     """Whether the ring has a leader group, and PodDisruptionBudgets could not be listed."""
+
+    groups: Mapping[str, Record] = field(default_factory=dict)
+    """The controller's record of each leader group that has pods."""
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether the ring has several members, and all of them know each other."""
+        is_lost = any(pod.state is PodState.NODE_LOST for pod in self.pods)
+        return self.health is not None and self.health.whole and self.health.members > 1 and not is_lost
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,6 +11,7 @@ from webhook.diagnosis.rings.report import Scope
 from webhook.rings import service
 from webhook.rings.healing import service_state
 from webhook.rings.healing.health import RingHealth, from_text
+from webhook.rings.leadership import record
 from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.pods import RingPod, short_name
 
@@ -22,17 +23,22 @@ def read_service_state(ring_service: RingService | None) -> service_state.Servic
     return service_state.from_text(service.annotation(ring_service, service.SERVICE_STATE)) if ring_service else {}
 
 
-def current_health(
-    ring: Ring, ring_service: RingService | None, active_pods: Sequence[RingPod], scope: Scope
-) -> RingHealth | None:
+def read_records(ring_service: RingService | None) -> dict[str, record.Record]:
+    """Return the controller's records of the leader groups of a ring."""
+    return record.from_text(service.annotation(ring_service, service.LEADER_RECORDS)) if ring_service else {}
+
+
+def read_health(ring_service: RingService | None) -> RingHealth | None:
+    """Return what the Supervisors of a ring have reported, or None if there is no report."""
+    return from_text(service.ring_state(ring_service)) if ring_service else None
+
+
+def current_health(ring: Ring, health: RingHealth, active_pods: Sequence[RingPod], scope: Scope) -> RingHealth:
     """Return what the Supervisors have reported, with its leaders corrected by the current pods.
 
     The report is a few seconds old, and is not updated while the controller is down. So the leader label takes
-    precedence, and leaders whose pods no longer exist are dropped.
+    precedence, and leaders that are not among the `active_pods` are dropped.
     """
-    health = from_text(service.ring_state(ring_service)) if ring_service and active_pods else None
-    if health is None:
-        return None
     names = {short_name(pod, ring.namespace) for pod in active_pods}
     groups = {pod.service_group for pod in active_pods}
     labeled = {pod.service_group: short_name(pod, ring.namespace) for pod in active_pods if pod.leader_label == LEADS}
@@ -50,10 +56,7 @@ def current_health(
 
 def crashing_and_unmonitored(pods: Iterable[RingPod], services: Iterable[RingService]) -> tuple[set[str], set[str]]:
     """Return the uids of the pods that the controller reports in a crash loop, and of those that it cannot monitor."""
-    reports = {
-        service.ring_of(raw): (read_service_state(raw), from_text(service.ring_state(raw)) or RingHealth())
-        for raw in services
-    }
+    reports = {service.ring_of(raw): (read_service_state(raw), read_health(raw) or RingHealth()) for raw in services}
     crashing, unmonitored = set(), set()
     for pod in pods:
         state, health = reports.get(pod.ring) or ({}, RingHealth())

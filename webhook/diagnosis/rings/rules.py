@@ -3,7 +3,8 @@
 To add a finding:
 
 1. Declare its code, meaning and advice in webhook/rings/finding_codes.py.
-2. Write a rule here, and add it to `_RULES`. A note about one service group belongs in services.py instead.
+2. Write a rule here, and add it to `_RULES`. A note about one service group belongs in services.py instead,
+   and a finding about a leader group in leaders.py.
 3. Add a test to tests/diagnosis/rings/test_rules.py.
 4. Add its row to docs/troubleshooting.md. tests/diagnosis/test_findings_documented.py prints the row that it expects.
 
@@ -11,29 +12,46 @@ The text and JSON output and the dashboard show every finding. So does `doctor`,
 STATUS_ONLY.
 
 The rules also report what a running controller repairs within seconds, because the controller may be down.
+While pods start or terminate, such a finding is only the note RingChanging, so that no planned operation is an error.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from webhook.controller.rings.keyless import runs_without_key
 from webhook.diagnosis.rings.causes import Cause
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
+from webhook.diagnosis.rings.leaders import check_leaders, check_placement, open_elections
 from webhook.diagnosis.rings.report import Presence
 from webhook.diagnosis.rings.reported import read_service_state
 from webhook.diagnosis.rings.services import ServiceExaminer
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health_findings import health_findings
+from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.pods import RingPod, full_name, stranded_pods
 from webhook.runtime.findings import Finding, join_clauses, join_names
 
 
 def ring_findings(facts: RingFacts) -> Iterator[Finding]:
     """Yield the findings of all rules about one ring."""
+    expected = set(_expected_codes(facts))
     for rule in _RULES:
-        yield from rule(facts)
+        for finding in rule(facts):
+            yield Finding(RingCode.CHANGING, finding.message, finding.pods) if finding.kind in expected else finding
+
+
+def _expected_codes(facts: RingFacts) -> Iterator[RingCode]:
+    """Yield the findings that a healthy ring has for a moment, because its pods are new."""
+    pods, cluster = facts.active_pods, facts.cluster
+    if any(map(cluster.is_new, pods)):
+        yield from (RingCode.NO_PEER, RingCode.ISLANDS, RingCode.NOT_JOINED)
+    if all(cluster.is_recent(pod.created) and not pod.ready for pod in pods):
+        yield RingCode.NOTHING_TO_JOIN
+        if not any(pod.has_started for pod in pods):
+            yield from (RingCode.SERVICE_MISSING, RingCode.KEY_MISSING, RingCode.WAITS_FOR_KEY)
 
 
 def _finding(code: RingCode, message: str, pods: Iterable[RingPod] = ()) -> Finding:
@@ -44,6 +62,17 @@ def _finding_about(facts: RingFacts, pods: Sequence[RingPod], code: RingCode, me
     """Yield one finding that begins with the names of these pods, or nothing if there are no pods."""
     if pods:
         yield _finding(code, f"{facts.names(pods)}: {message}", pods)
+
+
+# Nodes
+
+
+def _check_nodes(facts: RingFacts) -> Iterator[Finding]:
+    for node in sorted(facts.failed_nodes):
+        yield describe_node(node, facts.pods, facts.ring.namespace, facts.lost_nodes)
+    reported = facts.health.lost_nodes if facts.health else None
+    if reported and reported.count > max(len(reported.first), len(facts.lost_nodes)):
+        yield _finding(RingCode.NODE_LOST, f"{reported.count} nodes of this ring do not answer: kubectl get nodes")
 
 
 # The ring's Service and keys
@@ -95,7 +124,8 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
     stranded = stranded_pods(facts.ring, facts.active_pods) if in_scope else []
     message = "discovery is dns, but no pod with discovery managed is ready"
     yield from _finding_about(facts, stranded, RingCode.NOTHING_TO_JOIN, message)
-    others = [pod for pod in facts.active_pods if pod not in stranded and not facts.waits_for_key(pod)]
+    working = (pod for pod in facts.active_pods if pod.node not in facts.failed_nodes)
+    others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
     yield from ServiceExaminer(others, read_service_state(facts.service), facts.cluster.evidence, facts.name).findings()
 
 
@@ -114,7 +144,10 @@ def _check_pods_without_peers(facts: RingFacts) -> Iterator[Finding]:
     isolated = [
         pod
         for pod in graph.nodes
-        if not graph.peers[pod.uid] and not (facts.partial and pod.uid in graph.unknown_addresses)
+        if not graph.peers[pod.uid]
+        and not (facts.partial and pod.uid in graph.unknown_addresses)
+        and pod.node not in facts.lost_nodes
+        and facts.terminating_addresses.keys().isdisjoint(pod.peers or ())
     ]
     message = f"no live peer in the list, though the ring has {len(graph.nodes)} live pods"
     yield from _finding_about(facts, isolated, RingCode.NO_PEER, message)
@@ -128,7 +161,7 @@ def _check_own_addresses(facts: RingFacts) -> Iterator[Finding]:
 def _check_unknown_peers(facts: RingFacts) -> Iterator[Finding]:
     """Report the addresses in peer lists that belong to no live pod of this ring."""
     listed_by: dict[str, list[RingPod]] = defaultdict(list)
-    for pod in facts.graph.nodes:
+    for pod in (pod for pod in facts.graph.nodes if pod.node not in facts.lost_nodes):
         for address in facts.graph.unknown_addresses.get(pod.uid, ()):
             listed_by[address].append(pod)
 
@@ -138,22 +171,26 @@ def _check_unknown_peers(facts: RingFacts) -> Iterator[Finding]:
         ]
         return _finding(code, join_clauses(clauses), dict.fromkeys(p for address in owners for p in listed_by[address]))
 
-    foreign, dead = {}, {}
+    foreign, dead, terminating = {}, {}, {}
     for address in listed_by:
         if owner := facts.cluster.live_pods.get(address):
             foreign[address] = f"{full_name(owner)} of the ring {owner.ring}"
+        elif pod_name := facts.terminating_addresses.get(address):
+            terminating[address] = f"{pod_name}, which is terminating"
         else:
             dead[address] = _describe_dead_address(facts, address)
     if foreign:
         yield summarize(RingCode.FOREIGN_PEER, foreign)
     if dead and not facts.partial:
         yield summarize(RingCode.DEAD_PEER, dead)
+    if terminating:
+        yield summarize(RingCode.CHANGING, terminating)
 
 
 def _describe_dead_address(facts: RingFacts, address: str) -> str:
     for pod in facts.pods:
-        if pod.address == address and not pod.live:
-            return f"{facts.name(pod)}, which is terminating"
+        if pod.address == address and pod.finished:
+            return f"{facts.name(pod)}, which has finished"
         if pod.address == address and not has_managed_peers(pod):
             return f"{facts.name(pod)}, which is not a member"
     return "no live pod of the ring"
@@ -170,14 +207,14 @@ def _check_islands(facts: RingFacts) -> Iterator[Finding]:
 
 
 def _check_gossip(facts: RingFacts) -> Iterator[Finding]:
-    """Pass on what the controller has observed, except about pods that have terminated or run no Supervisor."""
+    """Pass on what the controller has observed, except about pods that are gone, lost, or run no Supervisor."""
     if facts.health is None:
         return
     without_habitat = {
         uid for uid, reason in facts.cluster.evidence.reasons.items() if reason.cause is Cause.NO_HABITAT
     }
-    supervised = {full_name(pod) for pod in facts.active_pods if pod.uid not in without_habitat}
-    for finding in health_findings(facts.ring, facts.health):
+    supervised = {full_name(pod) for pod in facts.surviving_pods if pod.uid not in without_habitat}
+    for finding in health_findings(facts.ring, replace(facts.health, leaders=open_elections(facts))):
         if facts.partial or not finding.pods or not supervised.isdisjoint(finding.pods):
             yield finding
 
@@ -210,6 +247,8 @@ def _check_coverage(facts: RingFacts) -> Iterator[Finding]:
 
 
 _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
+    _check_nodes,
+    check_leaders,
     _check_service,
     _check_key_secrets,
     _check_keyless_pods,
@@ -221,6 +260,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_unknown_peers,
     _check_islands,
     _check_gossip,
+    check_placement,
     _check_config_rollouts,
     _check_coverage,
 )
@@ -230,6 +270,8 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
 def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> Iterator[Finding]:
     """Yield the findings about pods that are in no ring, whether by choice or by mistake."""
     current = [pod for pod in pods if not pod.terminating_or_finished]
+    for node in sorted({pod.node for pod in pods if not pod.finished} & cluster.marked_nodes):
+        yield describe_node(node, pods, None, cluster.marked_nodes)
     if unshared := [pod for pod in current if cluster.scope.names_unshared_ring(pod)]:
         clauses = [f"{full_name(pod)} names the ring {pod.ring_label}" for pod in unshared]
         yield _finding(RingCode.NOT_SHARED, f"not shared: {join_clauses(clauses)}", unshared)
@@ -240,4 +282,5 @@ def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> It
         names = join_names([full_name(pod) for pod in unlabeled])
         message = f"{names}: injected as a member of a ring, but the label habitat.sh/ring is missing"
         yield _finding(RingCode.LABEL_REMOVED, message, unlabeled)
-    yield from ServiceExaminer([pod for pod in current if pod.injected], {}, cluster.evidence, full_name).findings()
+    working = [pod for pod in current if pod.injected and pod.node not in cluster.marked_nodes]
+    yield from ServiceExaminer(working, {}, cluster.evidence, full_name).findings()

@@ -41,6 +41,9 @@ class Evidence:
     budgets: Budgets | None = None
     """The disruption budgets, or None if they were not listed."""
 
+    nodes: frozenset[str] | None = None
+    """Some of the nodes that accept new pods, or None if they were not listed."""
+
     now: float = 0.0
     """The API server's time, in seconds since the epoch."""
 

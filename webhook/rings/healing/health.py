@@ -10,7 +10,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import orjson
@@ -20,6 +20,7 @@ from webhook.objects.raw import mapping, sequence
 from webhook.rings.gossip.message import Health
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.healing.healer import HealResult
+from webhook.rings.healing.health_nodes import NodeHealth
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.registry import ProbeError
 from webhook.rings.observation.supervisors import LiveSupervisor, by_group
@@ -32,7 +33,15 @@ JOINED_SECONDS = 10.0
 _STARTUP_SECONDS = 30.0
 """A Supervisor that does not answer is reported once its pod is Ready or its container has run this long."""
 
-_JSON_KEYS = {"lost": "lost", "never_joined": "unmet", "merged": "merged", "external": "outside"}
+_JSON_KEYS = {
+    "lost": "lost",
+    "never_joined": "unmet",
+    "merged": "merged",
+    "external": "outside",
+    "lost_nodes": "lostNodes",
+    "hanging_nodes": "hangingNodes",
+    "stopped": "stopped",
+}
 """The stored format has these keys for the fields of `RingHealth`."""
 _MAX_NAMES = 3
 _SAFE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/ -]{0,399}")
@@ -66,12 +75,18 @@ class RingHealth:
     external: NameSample = NameSample()
     """The addresses of all other members that are not pods of the ring, such as a Supervisor on a virtual machine."""
     unreachable: Mapping[ProbeError, NameSample] = field(default_factory=dict)
-    """The pods that the controller cannot reach."""
+    """The pods that the controller cannot reach, although their nodes work."""
+    lost_nodes: NameSample = NameSample()
+    """The nodes that do not answer. Their pods are in none of the other lists."""
+    hanging_nodes: NameSample = NameSample()
+    """The nodes whose kubelet no longer reports, while their Supervisors run."""
+    stopped: NameSample = NameSample()
+    """The pods that have just stopped answering, for a reason that is not known yet."""
 
     @property
     def whole(self) -> bool:
         """Whether all live pods know each other."""
-        return self.members > 0 and not self.lost and not self.never_joined
+        return self.members > 0 and not (self.lost or self.never_joined or self.lost_nodes or self.stopped)
 
 
 MemberAddress = tuple[str, str]
@@ -84,6 +99,7 @@ def assess_health(
     result: HealResult,
     in_other_rings: Callable[[AbstractSet[MemberAddress]], AbstractSet[MemberAddress]],
     now: float,
+    nodes: NodeHealth,
     lost_before: Collection[str] = (),
 ) -> RingHealth:
     """Summarize one round of healing. `now` is in seconds since the epoch.
@@ -95,33 +111,40 @@ def assess_health(
     depend only on the pods of this ring, and on member ids, which cannot be guessed.
     """
     pods = list(pods)
-    unreachable = _unreachable_pods(pods, result.unreachable, now)
-    unreachable_names = {error: pod_names(affected, ring) for error, affected in unreachable.items()}
+    unexplained = [pod for pod in pods if not nodes.explains(pod)]
+    unreachable = _unreachable_pods(unexplained, result.unreachable, now)
+    probed = RingHealth(
+        unreachable={error: pod_names(affected, ring) for error, affected in unreachable.items()},
+        lost_nodes=_sample(nodes.lost),
+        hanging_nodes=_sample(nodes.hanging),
+        stopped=pod_names((pod for pod in pods if pod.uid in nodes.stopped), ring),
+    )
     reports = [(s, s.reported) for s in result.supervisors if s.reported]
     if not reports:
         # The only pod of a ring is not probed.
         alone = len(result.supervisors) == 1 and all(error is ProbeError.KEY for error in result.unreachable.values())
-        return RingHealth(int(alone), unreachable=unreachable_names)
+        return replace(probed, members=int(alone))
     links = BrokenLinks(result.supervisors)
     reference, reported = min(reports, key=lambda pair: links.best_connected_first(pair[0]))
     # A Supervisor need not have itself in its list.
     alive = {reference.member_id: reference.pod.address} | {
         i: k.address for i, k in reported.members.items() if k.is_alive
     }
-    missing = list(_missing_pods(alive, pods, result.supervisors, unreachable, now))
+    missing = list(_missing_pods(alive, unexplained, result.supervisors, unreachable, now))
     listed_uids = {s.pod.uid for s in result.supervisors if s.member_id in reported.members}
     suspected = {s.member_id for s in result.supervisors if short_name(s.pod, ring.namespace) in lost_before}
-    cut_off = [s.pod for s in links.cut_off_from(reference, suspected) if _uptime(s.pod, now) > JOINED_SECONDS]
+    far_side = (s.pod for s in links.cut_off_from(reference, suspected))
+    cut_off = [pod for pod in far_side if _uptime(pod, now) > JOINED_SECONDS and not nodes.explains(pod)]
     unknown = _unknown_members(reported, pods, result.supervisors)
     merged = dict(in_other_rings(unknown))
-    return RingHealth(
+    return replace(
+        probed,
         members=len(alive),
         leaders=_agreed_leaders(ring, result.supervisors, [state for _, state in reports], merged, now),
         lost=pod_names({*cut_off, *(pod for pod in missing if pod.uid in listed_uids)}, ring),
         never_joined=pod_names((pod for pod in missing if pod.uid not in listed_uids), ring),
         merged=_sample(set(merged.values())),
         external=_sample({address for _, address in unknown} - set(merged.values())),
-        unreachable=unreachable_names,
     )
 
 
@@ -220,10 +243,9 @@ def _to_json(health: RingHealth, max_names: int) -> str:
     fields = {
         "members": health.members,
         "leaders": dict(open_first[: 2 * max_names]),
-        "lost": names_to_json(health.lost, max_names) if health.lost else None,
-        "unmet": names_to_json(health.never_joined, max_names) if health.never_joined else None,
-        "merged": names_to_json(health.merged, max_names) if health.merged else None,
-        "outside": names_to_json(health.external, max_names) if health.external else None,
+        **{
+            key: names_to_json(names, max_names) for name, key in _JSON_KEYS.items() if (names := getattr(health, name))
+        },
         "silent": {error.value: names_to_json(names, max_names) for error, names in health.unreachable.items()},
     }
     return orjson.dumps({name: value for name, value in fields.items() if value}).decode()

@@ -22,6 +22,8 @@ _PROBE_ERRORS = {
 
 def health_findings(ring: Ring, health: RingHealth) -> Iterator[Finding]:
     """Yield what is wrong with a ring's membership and leaders, and what keeps the controller from reaching it."""
+    if health.stopped:
+        yield _finding_about(ring, health.stopped, RingCode.NO_ANSWER, "connections have just begun to time out")
     if health.lost:
         yield _finding_about(ring, health.lost, RingCode.SPLIT, "running, but lost by the rest of the ring")
     if health.never_joined:

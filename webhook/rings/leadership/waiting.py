@@ -19,8 +19,10 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
         message = f"{name} has no leader. It waits for its data, which is in {places}"
     else:
         kind = RingCode.WAITING_FOR_MAJORITY
-        message = f"{name} cannot finish an election, because half or more of its members do not reach the others"
-    if not reachable or any(pod.leader_label and pod.ready for pod in reachable):
+        message = f"{name} cannot elect a leader, because half or more of its members do not reach the others"
+    if serving := next((pod for pod in reachable if pod.leader_label and pod.ready), None):
+        return Finding(kind, f"{message}. {serving.name} still leads", affected)
+    if not reachable:
         return Finding(kind, message, affected)
     newest_first = [copy.claim or copy.uid for copy in (*record.in_sync, *record.behind)]
 

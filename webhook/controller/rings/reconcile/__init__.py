@@ -62,7 +62,7 @@ class Reconciler:
         self.leaders = LeaderReconciler(context, self.services, self.writer, probe)
         self.peers = PeerReconciler(context, self.writer)
         self.keys = KeyReconciler(context, self.services)
-        self.states = StateReconciler(context, self.services, self.keys.material)
+        self.states = StateReconciler(context, self.services, self.keys.material, probe)
         self.configs = ConfigReconciler(self.services, self.writer, versions)
         self._failed: dict[Ring, dict[str, Failure]] = {}  # Only one worker has a ring at a time.
 

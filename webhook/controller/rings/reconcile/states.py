@@ -20,6 +20,8 @@ from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.healing.health import MemberAddress, NameSample, RingHealth, assess_health, from_text, to_text
 from webhook.rings.healing.health_findings import crash_loops, health_findings
+from webhook.rings.healing.health_nodes import NodeHealth, assess_nodes
+from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.registry import ProbeError
 from webhook.rings.pods import RingPod
@@ -28,12 +30,12 @@ from webhook.runtime.findings import Finding, Severity
 DEBOUNCE_SECONDS = 5.0
 """A state is stored only if it has differed for this long, because rollouts and elections cause many changes."""
 
-_SELF_HEALING = {RingCode.SPLIT, RingCode.NOT_JOINED, RingCode.ELECTION_OPEN}
-"""The controller repairs these, so they cause no Event."""
+_WITHOUT_EVENT = {RingCode.SPLIT, RingCode.NOT_JOINED, RingCode.ELECTION_OPEN, RingCode.NO_ANSWER}
+"""These cause no Event, because the controller repairs them, or soon knows more."""
 
-_WHOLE_SECONDS = 15.0
-"""A split ring counts as whole when it has looked whole for this long. A member that was introduced across a broken
-network counts as alive there for 13 seconds (docs/notes/supervisor.md#membership)."""
+_WHOLE_SECONDS = 10.0
+"""A split ring counts as whole when no member has suspected another for this long. A member that was introduced across
+a broken network is suspected after its next probe (docs/notes/supervisor.md#membership)."""
 
 _NOTICE_SECONDS = 14.0
 """A split is found about this long after the network has failed, when a member first considers another one dead."""
@@ -57,6 +59,7 @@ class _RingRecord:
     text: str
     """The JSON of `health`."""
     split: _Split | None
+    nodes: NodeHealth
     keyless: frozenset[MemberAddress]
     """The Supervisors without a key, which other rings can merge with."""
     services: str
@@ -65,12 +68,20 @@ class _RingRecord:
 
 
 class StateReconciler:
-    """Publishes what the healer reports. `key` returns the ring key of a pod, or None if it is unknown."""
+    """Publishes what the healer reports.
+
+    `key` returns the ring key of a pod, or None if it is unknown. `probe` queues a ring for a round of healing.
+    """
 
     def __init__(
-        self, context: RingContext, services: ServiceReconciler, key: Callable[[RingPod], bytes | None]
+        self,
+        context: RingContext,
+        services: ServiceReconciler,
+        key: Callable[[RingPod], bytes | None],
+        probe: Callable[[Ring], None],
     ) -> None:
         self.context, self.metrics, self.services, self.key = context, context.metrics, services, key
+        self.probe = probe
         self.clear()
         self.metrics.split.set_function(lambda: sum(bool(health.lost) for health in self._all_health()))
         self.metrics.merged.set_function(lambda: sum(bool(health.merged) for health in self._all_health()))
@@ -119,15 +130,22 @@ class StateReconciler:
         before = self._records.get(ring)
         split = before.split if before else None
         in_other_rings, lost_before = partial(self._in_other_rings, ring), split.lost.first if split else ()
-        health = assess_health(ring, pods, replace(result, unreachable=unreachable), in_other_rings, now, lost_before)
+        was_blocked = (
+            before is None and ProbeError.UNREACHABLE in _stored_health(self.services.cached(ring)).unreachable
+        )
+        nodes = assess_nodes(pods, result, before.nodes if before else NodeHealth(), now, was_blocked=was_blocked)
+        result = replace(result, unreachable=unreachable)
+        health = assess_health(ring, pods, result, in_other_rings, now, nodes, lost_before)
         split = self._track_split(ring, pods, split, health, now, disturbed=bool(BrokenLinks(result.supervisors)))
         if split:
             health = replace(health, lost=split.lost)
         keyless = frozenset((s.member_id, s.pod.address) for s in result.supervisors if not s.pod.key.present)
         services = service_state.to_text(service_state.summarize_services(ring, result.supervisors))
         crash_looping = [s.pod for s in result.supervisors if s.crash_loop]
-        record = self._records[ring] = _RingRecord(health, to_text(health), split, keyless, services, crash_looping)
-        return before is None or (before.text, before.services) != (record.text, record.services)
+        record = self._records[ring] = _RingRecord(
+            health, to_text(health), split, nodes, keyless, services, crash_looping
+        )
+        return before is None or (before.text, before.services, before.split) != (record.text, record.services, split)
 
     def _in_other_rings(self, ring: Ring, unknown: AbstractSet[MemberAddress]) -> set[MemberAddress]:
         """Return which of these are Supervisors of other rings, as those have identified themselves."""
@@ -160,13 +178,28 @@ class StateReconciler:
         return None
 
     def reconcile(self, ring: Ring, pods: Sequence[RingPod]) -> float | None:
-        """Write the state if it has changed. Return the seconds until that is due."""
+        """Write the state if it has changed. Return the seconds until that is due, or until a split may be over."""
+        delays = self._write(ring, pods), self._confirm_whole(ring)
+        return min((delay for delay in delays if delay is not None), default=None)
+
+    def _confirm_whole(self, ring: Ring) -> float | None:
+        """Request the round that ends a split, because the next sweep can be late. Return the seconds until then."""
+        record = self._records.get(ring)
+        if record is None or record.split is None or record.split.whole_since is None:
+            return None
+        remaining = record.split.whole_since + _WHOLE_SECONDS - time.time()
+        if remaining > 0:
+            return remaining
+        self.probe(ring)
+        return None
+
+    def _write(self, ring: Ring, pods: Sequence[RingPod]) -> float | None:
         ring_service, desired = self.services.cached(ring), self._annotations(ring)
         if ring_service is None or _has_annotations(ring_service, desired):
             self.forget(ring)
             return None
         remaining = self._stale_since.setdefault(ring, time.monotonic()) + DEBOUNCE_SECONDS - time.monotonic()
-        if remaining > 0 and not _new_crash_loops(ring_service, desired):
+        if remaining > 0 and not _is_urgent(ring_service, desired):
             return remaining
         self.forget(ring)
         ring_service = self.services.read(ring)
@@ -176,9 +209,8 @@ class StateReconciler:
         for name, text in desired.items():
             changed = service.with_annotation(changed, name, text)
         if self.services.replace(ring, changed):
-            before, after = (
-                from_text(service.ring_state(version)) or RingHealth() for version in (ring_service, changed)
-            )
+            before, after = _stored_health(ring_service), _stored_health(changed)
+            self._report_nodes(ring, pods, before, after)
             self._report(ring, pods, before, after)
             self._report_crash_loops(ring, _new_crash_loops(ring_service, desired))
         return None
@@ -191,10 +223,16 @@ class StateReconciler:
         return {service.RING_STATE: state, service.SERVICE_STATE: record.services if record and state else ""}
 
     def _report(self, ring: Ring, pods: Sequence[RingPod], before: RingHealth, after: RingHealth) -> None:
-        reported = {finding.kind for finding in health_findings(ring, before)} | _SELF_HEALING
+        reported = {finding.kind for finding in health_findings(ring, before)} | _WITHOUT_EVENT
         for finding in health_findings(ring, after):
             if finding.kind not in reported:
                 self._event(ring, pods, finding)
+
+    def _report_nodes(self, ring: Ring, pods: Sequence[RingPod], before: RingHealth, after: RingHealth) -> None:
+        for reported, current in (before.lost_nodes, after.lost_nodes), (before.hanging_nodes, after.hanging_nodes):
+            for node in current.first:
+                if node not in reported.first and (affected := [pod for pod in pods if pod.node == node]):
+                    self._event(ring, affected, describe_node(node, pods, ring.namespace, after.lost_nodes.first))
 
     def _report_crash_loops(self, ring: Ring, groups: service_state.ServiceState) -> None:
         record = self._records.get(ring)
@@ -211,6 +249,17 @@ class StateReconciler:
 
 def _has_annotations(ring_service: Mapping[str, Any], desired: Mapping[str, str]) -> bool:
     return all(service.annotation(ring_service, name) == text for name, text in desired.items())
+
+
+def _stored_health(ring_service: Mapping[str, Any] | None) -> RingHealth:
+    return (from_text(service.ring_state(ring_service)) if ring_service else None) or RingHealth()
+
+
+def _is_urgent(ring_service: Mapping[str, Any], desired: Mapping[str, str]) -> bool:
+    """Return whether a failure has begun or ended that no planned operation causes, so that it needs no debouncing."""
+    before, after = _stored_health(ring_service), from_text(desired[service.RING_STATE]) or RingHealth()
+    nodes_changed = (before.lost_nodes, before.hanging_nodes) != (after.lost_nodes, after.hanging_nodes)
+    return nodes_changed or bool(before.lost) != bool(after.lost) or bool(_new_crash_loops(ring_service, desired))
 
 
 def _new_crash_loops(ring_service: Mapping[str, Any], desired: Mapping[str, str]) -> service_state.ServiceState:

@@ -1,0 +1,205 @@
+"""Test what `status` says while the simulated cluster goes through failures and planned operations."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.faults.actions import Actions
+from testbed.rings.model.apiserver import Volume, epoch
+from testbed.rings.model.cluster import WORKERS, Cluster, Setup
+from testbed.rings.model.workload import RING
+from testbed.supervisor.running.service import HEALTHY
+from tests.controller.rings.harness import Harness
+from webhook.cli.output.status_json import as_json
+from webhook.cli.output.status_text import Style, render
+from webhook.diagnosis.rings.examine import build_report
+from webhook.diagnosis.rings.report import RingReport, Scope
+from webhook.diagnosis.rings.services import Evidence
+from webhook.rings import service
+from webhook.rings.healing.healer import Healer
+from webhook.rings.pods import ring_pod
+from webhook.runtime.findings import Severity
+
+STATEFUL = Setup(stateful_set=True, volume=Volume.CLAIM)
+ABOUT_THE_NETWORK = {"ControllerBlocked", "NotJoined", "RingSplit", "DeadPeer"}
+
+
+class Watched:
+    """A simulated cluster whose rounds also go through the real code that stores the state and writes Events."""
+
+    def __init__(self, setup: Setup, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.cluster, self.harness = Cluster(setup, seed=1), Harness()
+        self.actions, self.states = Actions(self.cluster), self.harness.reconciler.states
+        self.states.key = lambda _: b"key"
+        self.harness.api.add_service(RING)
+        heal = Healer.heal
+
+        def heal_and_record(healer, pods, now, **options):
+            result = heal(healer, pods, now, **options)
+            if not options["standby"]:
+                self.states.record(RING, list(pods), result)
+            return result
+
+        monkeypatch.setattr(Healer, "heal", heal_and_record)
+        for name in ("time.monotonic", "time.time"):
+            monkeypatch.setattr(name, lambda: epoch(self.cluster.clock.now))
+
+    def report(self) -> RingReport:
+        server = self.cluster.server
+        pods = [ring_pod(pod.json()) for pod in server.pods.values()]
+        self.harness.watch()
+        self.states.reconcile(RING, [pod for pod in pods if not pod.terminating_or_finished])
+        [ring_service] = self.harness.api.objects["services"].values()
+        records = server.services.get(RING, (0, {}))[1].get(service.LEADER_RECORDS, "")
+        ring_service = service.with_annotation(ring_service, service.LEADER_RECORDS, records)
+        return build_report(pods, [ring_service], {}, Scope(), Evidence(now=epoch(self.cluster.clock.now)))
+
+    def run(self, seconds: float) -> dict[str, str]:
+        """Return the errors that `status` shows at any time, with their first message."""
+        errors, steps = {}, min(int(seconds * 2), 120)
+        for _ in range(steps):
+            self.cluster.run(seconds / steps)
+            findings = self.report().all_findings
+            errors = {f.kind.code: f.message for f in findings if f.kind.severity is Severity.ERROR} | errors
+        return errors
+
+    def lines(self) -> list[str]:
+        text = render(self.report(), Style(epoch(self.cluster.clock.now)))
+        print(text)
+        return text.split("\n")
+
+    def codes(self) -> list[str]:
+        return [finding.kind.code for finding in self.report().all_findings]
+
+
+@pytest.fixture
+def start(monkeypatch: pytest.MonkeyPatch) -> Iterator:
+    started = []
+
+    def start(setup: Setup = STATEFUL) -> Watched:
+        started.append(watched := Watched(setup, monkeypatch))
+        assert watched.run(45) == {}, "the first start shows an error"
+        return watched
+
+    yield start
+    for watched in started:
+        watched.cluster.close()
+
+
+@pytest.mark.parametrize("failure", ["power_off", "cut_off"])
+def test_lost_node_of_the_leader_is_named_until_it_is_back(start, failure):
+    watched = start()
+    leader = watched.cluster.labeled
+    name, node = leader.stored.name, leader.stored.node
+    getattr(watched.actions, failure)(leader, 400)
+    errors = watched.run(11)
+    heading, finding, advice, *rest = watched.lines()
+    assert not heading.endswith("3 ready")
+    assert f"error NodeLost: node {node} does not answer. Pods on it: {name} (leader of web.default)" in finding
+    assert "A follower that has the data takes over" in advice
+    assert "about 50 seconds" in advice
+    assert not any(f"{name} leads" in line or "all know each other" in line for line in rest)
+    errors |= watched.run(60)
+    assert "evicts its pods at about" in watched.lines()[2]
+    errors |= watched.run(300)
+    assert watched.codes() == ["NodeLost"]
+    assert watched.lines()[2].endswith(f"kubectl delete pod {name} -n apps --force")
+    assert errors.keys() <= {"NodeLost", "NoAnswer", "ElectionHeld", "NoLeader"}
+    [event] = watched.harness.service_events()
+    assert (event.reason, f"node {node} does not answer" in event.note) == ("NodeLost", True)
+    assert not watched.run(100).keys() & {"ControllerBlocked"}
+    assert watched.codes() == []
+
+
+def test_pod_on_a_lost_node_is_no_follower_and_only_a_note_once_it_is_replaced(start):
+    watched = start(Setup())
+    follower = next(pod for pod in watched.cluster.nodes.pods if pod is not watched.cluster.labeled)
+    watched.cluster.server.update(follower.stored, labels={"habitat.sh/follower": "true"})
+    watched.actions.power_off(follower, 1000)
+    errors = watched.run(12)
+    [ring] = as_json(watched.report(), 0)["rings"]
+    [pod] = [pod for pod in ring["pods"] if pod["name"] == follower.stored.name]
+    assert (pod["state"], pod["role"], ring["gossip"]["lostNodes"]["first"]) == ("node lost", None, [pod["node"]])
+    assert (errors | watched.run(400)).keys() <= {"NodeLost", "NoAnswer"}
+    assert watched.codes() == ["EvictedFromLostNode"]
+
+
+def test_hanging_kubelet_is_not_a_lost_node(start):
+    watched = start()
+    leader = watched.cluster.labeled
+    watched.actions.hang_kubelet(leader, 1000)
+    watched.run(53)
+    assert watched.run(30).keys() == {"KubeletHangs"}
+    assert f"the kubelet of node {leader.stored.node} does not report, but its pods still run" in watched.lines()[1]
+    assert [event.reason for event in watched.harness.service_events()] == ["KubeletHangs"]
+
+
+def test_group_of_two_waits_for_the_mark_and_says_so(start):
+    watched = start(replace(STATEFUL, placement=WORKERS[:2]))
+    watched.actions.power_off(watched.cluster.labeled, 1000)
+    errors = watched.run(35)
+    _, finding, advice, waiting, force, *_ = watched.lines()
+    [survivor] = [pod.stored.name for pod in watched.cluster.nodes.pods if pod.running]
+    assert "NodeLost" in finding
+    assert "a few seconds after Kubernetes marks the node" in advice
+    assert "WaitingForMajority" in waiting
+    assert force.endswith(f"switchover statefulset/web -n apps --to {survivor} --force")
+    assert not (errors | watched.run(40)).keys() & ABOUT_THE_NETWORK
+    assert watched.codes() == ["NodeLost"]
+
+
+def test_group_of_one_gets_no_advice_about_network_policies(start):
+    watched = start(replace(STATEFUL, placement=WORKERS[:1]))
+    watched.actions.power_off(watched.cluster.labeled, 1000)
+    errors = watched.run(20)
+    assert any("NoAnswer: web-0" in line for line in watched.lines()[:4])
+    assert not (errors | watched.run(70)).keys() & ABOUT_THE_NETWORK
+    advice = watched.lines()[2]
+    assert "web.default has no other member" in advice
+    assert advice.endswith("kubectl delete pod web-0 -n apps --force")
+
+
+def test_crash_loop_of_the_leader_comes_first(start):
+    watched = start()
+    watched.actions.crash_loop(watched.cluster.labeled, 1000)
+    watched.run(25)
+    assert "error ServiceCrashLoop" in watched.lines()[1]
+
+
+def test_split_is_reported_while_it_lasts_and_not_long_after(start):
+    watched = start()
+    restore = watched.cluster.nodes.cut(WORKERS[:1], WORKERS[1:])
+    watched.run(20)
+    for _ in range(60):
+        assert "RingSplit" in watched.run(1)
+    restore()
+    watched.run(19)
+    assert watched.run(20) == {}
+
+
+OPERATIONS = {
+    "rollout": lambda watched: watched.actions.roll_out(),
+    "drain": lambda watched: watched.actions.drain(watched.cluster.labeled, 0),
+    "scale up": lambda watched: watched.actions.scale(None, 5),
+    "scale down": lambda watched: watched.actions.scale(None, 1),
+    "switchover": lambda watched: watched.actions.switch_over(None, 0),
+}
+SETUPS = {
+    "StatefulSet": STATEFUL,
+    "Deployment": Setup(package=replace(HEALTHY, copy_seconds=8)),
+    "one pod": replace(STATEFUL, placement=WORKERS[:1]),
+}
+
+
+@pytest.mark.parametrize(
+    ("operation", "setup"),
+    [*((operation, "StatefulSet") for operation in OPERATIONS), ("rollout", "Deployment"), ("drain", "one pod")],
+)
+def test_planned_operation_shows_no_error(start, operation, setup):
+    watched = start(SETUPS[setup])
+    OPERATIONS[operation](watched)
+    assert watched.run(60) | watched.run(40) == {}
+    assert watched.cluster.workload.is_complete
