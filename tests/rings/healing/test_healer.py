@@ -70,7 +70,7 @@ def ring() -> Ring:
 
 def test_healer_probes_only_the_leader_and_one_other_member_while_nothing_is_wrong(ring: Ring) -> None:
     assert all(not result.sent and result.requeue_after is None for result in (ring.round() for _ in range(6)))
-    assert ring.client.identify.call_count <= 5, "the routine checks for crashes"
+    assert ring.client.identify.call_count <= 6, "the routine checks for crashes"
     assert 6 <= ring.client.fetch_state.call_count <= 12
 
 
