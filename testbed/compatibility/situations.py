@@ -97,7 +97,8 @@ class Surroundings:
         login = {"auths": {self.registry.host: {"username": USER, "password": PASSWORD}}}
         deployment = examples[situation.example] if situation.example else (INPUTS / "valid.yaml").read_text()
         files = {
-            **{name if "/" in name else f"manifests/{name}": text for name, text in examples.items()},
+            **examples,
+            **{f"manifests/{name}": text for name, text in examples.items() if "/" not in name},
             **dict.fromkeys(("policy.yaml", "my-cluster/policy.yaml"), examples["policies/small-team.yaml"]),
             **dict.fromkeys(("habitat.yaml", "habitats.yaml"), (INPUTS / "habitat.yaml").read_text()),
             "deployment.yaml": deployment,

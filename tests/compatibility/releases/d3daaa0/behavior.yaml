@@ -210,6 +210,8 @@ policy check policy.yaml:
   the exit code: '0'
 policy explain -f deployment.yaml --policy policy.yaml --namespace-labels habitat.sh/injection=enabled,tier=production:
   the exit code: '0'
+policy test policies/:
+  the exit code: '0'
 ring graph:
   the exit code: '0'
 ring graph -o dot:

@@ -378,6 +378,8 @@ policy check policy.yaml:
   the exit code: '0'
 policy explain -f deployment.yaml --policy policy.yaml --namespace-labels habitat.sh/injection=enabled,tier=production:
   the exit code: '0'
+policy test policies/:
+  the exit code: '0'
 status:
   the exit code: '1'
 status --namespace=shop:
