@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import itertools
+import tomllib
 from collections.abc import Mapping
+from importlib.metadata import version
 from typing import get_args
 
 import pytest
+from packaging.requirements import Requirement
+from packaging.version import Version
 
+from testbed import ROOT
 from tools.docs.metrics_page import roles
 from webhook.controller.certificates import metrics as certificates
 from webhook.controller.rings import metrics as ring
@@ -56,3 +61,12 @@ def test_series_exist_from_the_start_if_all_label_values_are_known() -> None:
     text = registry.text().decode()
     assert text.count("habitat_webhook_a_total{") == 4
     assert "habitat_webhook_b_total{" not in text
+
+
+def test_untested_releases_of_prometheus_client_are_excluded() -> None:
+    """Shared metrics replace a name that is not documented, so a release can change it without notice."""
+    dependencies = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
+    [allowed] = (r.specifier for r in map(Requirement, dependencies) if r.name == "prometheus-client")
+    tested = Version(version("prometheus-client"))
+    assert tested in allowed
+    assert f"{tested.major}.{tested.minor + 1}" not in allowed

@@ -34,7 +34,8 @@ class SharedMetricStorage:
     @contextlib.contextmanager
     def sharing(self) -> Iterator[None]:
         """Keep the values of all metrics that are created within this block in shared memory."""
-        # prometheus_client's own multiprocess mode replaces its storage through the same variable.
+        # prometheus_client's own multiprocess mode replaces its storage through the same variable. It is not
+        # documented, so pyproject.toml has an upper bound. tests/server/test_multiple_workers.py checks it.
         original = values.ValueClass
         values.ValueClass = lambda *_args, **_options: SharedValue(self, next(self._columns))
         try:
