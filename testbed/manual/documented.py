@@ -11,13 +11,16 @@ from testbed.installation.manifests import DEPLOY
 from testbed.manual.page import commands
 from testbed.processes import command_line
 
+EXAMPLE_REGISTRY = "registry.example.com"
 
-def run(cluster: Cluster, page: str, heading: str, *extra_arguments: str) -> None:
+
+def run(cluster: Cluster, page: str, heading: str, *extra_arguments: str, registry: str = EXAMPLE_REGISTRY) -> None:
     """Run the commands below a heading, with `extra_arguments` appended to each. Raises KubectlError or HelmError.
 
-    Commands that build an image are skipped, because the test cluster runs no containers.
+    Commands that build an image are skipped, because the test cluster runs no containers. `registry` replaces the
+    one in the manual.
     """
-    for line in commands(page)[heading]:
+    for line in (line.replace(EXAMPLE_REGISTRY, registry) for line in commands(page)[heading]):
         if line.startswith("habitat-webhook ") and " | kubectl " in line:
             _run_pipeline(cluster, line, extra_arguments)
             continue
