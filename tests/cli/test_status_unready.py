@@ -15,11 +15,13 @@ from click.testing import Result
 from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer
 from testbed.servers.scripted import Request
+from tests.support.kubelet_events import probe_event
 from webhook.cli.cluster.installation import connect
 from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.rings import startup
 from webhook.diagnosis.rings.causes import Cause
 from webhook.diagnosis.rings.safeguards import read_safeguards
+from webhook.inject.files import CONFIG_VOLUME
 from webhook.rings.pods import ring_pod
 
 UNKNOWN_BIND = (
@@ -108,3 +110,45 @@ def test_pod_logs_are_cached_until_the_pod_is_ready(api: FakeApiServer) -> None:
         for pods, reads in (([pod], 1), ([pod], 1), ([], 1), ([pod], 2)):
             causes = [reason.cause for reason in logs.examine(pods, time.time())[0].values()]
             assert (causes, len(api.requests)) == ([Cause.UNKNOWN_BIND] * len(pods), reads)
+
+
+def creating(**annotations: str) -> dict[str, Any]:
+    return stored(injected_pod("web-1", discovery="none", **annotations), running=False)
+
+
+@pytest.mark.parametrize(
+    ("annotation", "kind"), [("config_secret", "Secret"), ("config_map", "ConfigMap"), ("files_secret", "Secret")]
+)
+@pytest.mark.parametrize("may_get", [True, False])
+def test_mounted_object_that_is_missing_is_an_error(api: FakeApiServer, annotation, kind, may_get) -> None:
+    pod = creating(**{annotation: "gone"})
+    if not may_get:
+        message = f'MountVolume.SetUp failed for volume "x" : {kind.lower()} "gone" not found'
+        api.update({f"{kind.lower()}s/gone": 403, "events": [probe_event(pod, message)]})
+    result, _ = status(api, [pod], 404)
+    assert result.exit_code == 1
+    assert f"error ReferenceMissing: shop/web-1: there is no {kind} gone" in result.stdout
+
+
+@pytest.mark.parametrize(
+    ("cause", "expected"),
+    [
+        (
+            "references non-existent secret key: user.toml",
+            "ReferenceMissing: shop/web-1: the Secret web has no key user",
+        ),
+        ('secret "web" not found', "NotReady"),
+    ],
+    ids=["key", "created since"],
+)
+def test_event_about_a_mounted_object_that_exists_counts_only_for_a_key(api: FakeApiServer, cause, expected) -> None:
+    pod = creating(config_secret="web")
+    message = f'MountVolume.SetUp failed for volume "{CONFIG_VOLUME}" : {cause}'
+    api.update({"secrets/web": {"metadata": {}}, "events": [probe_event(pod, message)]})
+    assert expected in status(api, [pod], 404)[0].stdout
+
+
+def test_claim_that_is_missing_is_an_error(api: FakeApiServer) -> None:
+    pod, message = creating(), '0/3 nodes are available: persistentvolumeclaim "data" not found. preemption: 0/3 nodes'
+    pod["status"]["conditions"] = [{"type": "PodScheduled", "reason": "Unschedulable", "message": message}]
+    assert "ReferenceMissing: shop/web-1: there is no PersistentVolumeClaim data" in status(api, [pod], 404)[0].stdout

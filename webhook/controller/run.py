@@ -56,7 +56,7 @@ def run(settings: ControllerSettings) -> None:
         # Imported only here, so that the feature uses no memory when it is disabled.
         from webhook.controller.follow.controller import FollowController
 
-        runnables.append(FollowController(context, rings.crash_looping))
+        runnables.append(FollowController(context, rings.crash_looping, rings.not_listening))
     health = health_server(
         settings.metrics_listen,
         live=manager.liveness_error,

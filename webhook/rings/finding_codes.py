@@ -151,6 +151,24 @@ class RingCode(FindingKind, Enum):
             "kubectl rollout undo."
         ),
     )
+    PORTS_CLOSED = (
+        "PortsClosed",
+        Severity.ERROR,
+        "A Ready pod gets traffic, but listens on none of its ports. Earlier pods of its workload did.",
+        (
+            "Read its log: kubectl logs POD. If a new release is the cause, roll it back: kubectl rollout undo. Set "
+            "habitat.sh/ready-port, so that such a pod does not become Ready."
+        ),
+    )
+    PORTS_NOT_OPENED = (
+        "PortsNotOpened",
+        Severity.NOTE,
+        "A Ready pod listens on none of its ports. They may be optional, or the service may hang.",
+        (
+            "If clients need a port, read the log (kubectl logs POD), and name the port in habitat.sh/ready-port. "
+            "Otherwise, set that annotation to none."
+        ),
+    )
     NO_HEALTH_CHECK = (
         "NoHealthCheck",
         Severity.NOTE,

@@ -27,6 +27,7 @@ from webhook.inject.membership import (
     PEERS_VOLUME,
     UNHEALTHY_AFTER_LABEL,
 )
+from webhook.inject.startup import checked_ports
 from webhook.objects.raw import containers_of, controller_of, mapping, sequence
 from webhook.rings.data_volume import DataVolume, data_volume
 from webhook.rings.gossip.message import GOSSIP_PORT
@@ -54,6 +55,7 @@ _MAX_ANNOTATION_LENGTH = 1024
 _MAX_NAME_LENGTH = 253
 """The API server limits the names of objects, but not all references to them."""
 
+_MAX_OPTIONAL_PORTS = 8
 _MAX_PORT_DIGITS = 5
 _PORT_FALLBACKS = {
     "gossip_port": ("hab-gossip-udp", "HAB_LISTEN_GOSSIP", GOSSIP_PORT),
@@ -148,6 +150,8 @@ class RingPod:
     """Whether Kubernetes has marked it as not Ready because its kubelet no longer reports. It may still run."""
     terminating_or_finished: bool
     finished: bool = False
+    optional_ports: tuple[int, ...] = ()
+    """The ports for which its startup probe waits only for a while, if the controller may connect to them."""
 
     # Ring
     ring: Ring | None
@@ -248,6 +252,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         terminating_or_finished=metadata.get("deletionTimestamp") is not None
         or status.get("phase") in _FINISHED_PHASES,
         finished=status.get("phase") in _FINISHED_PHASES,
+        optional_ports=_optional_ports(spec, target),
         running_since=running,
         has_started=started,
         ready=ready,
@@ -366,6 +371,13 @@ def _port(field: str, injection: record.Record | None, container: Mapping[str, A
         int(configured) if configured.isascii() and configured.isdigit() and len(configured) <= _MAX_PORT_DIGITS else 0
     )
     return next(filter(record.is_port, (declared, listen_port)), default)
+
+
+def _optional_ports(spec: Mapping[str, Any], container: Mapping[str, Any]) -> tuple[int, ...]:
+    """Return none on the node's network, where a tenant could make the controller scan the ports of the node."""
+    ports = checked_ports(mapping(container, "startupProbe")) or ()
+    is_allowed = not spec.get("hostNetwork") and len(ports) <= _MAX_OPTIONAL_PORTS and all(map(record.is_port, ports))
+    return tuple(ports) if is_allowed else ()
 
 
 def _hostname(metadata: Mapping[str, Any], spec: Mapping[str, Any]) -> str:

@@ -55,6 +55,7 @@ class ScriptedClient:
         self.reports = reports
         self.blocked: set[str] = set()
         self.sent: list[Rumor] = []
+        self.refusing: set[str] = set()
 
     def identify(self, target: RingPod) -> SupervisorIdentity | ProbeError:
         return ProbeError.UNREACHABLE if target.uid in self.blocked else SupervisorIdentity(f"id{int(target.uid[1:])}")
@@ -65,6 +66,9 @@ class ScriptedClient:
     def fetch_census_leader(self, target: RingPod, group: str) -> str | ProbeError:
         state = self.fetch_state(target)
         return state if isinstance(state, ProbeError) else state.elections[group].leader or ""
+
+    def refuses_ports(self, target: RingPod) -> bool:
+        return target.uid in self.refusing
 
     def can_send(self, _: RingPod) -> bool:
         return True
@@ -102,6 +106,10 @@ class ModelClient:
     def fetch_census_leader(self, target: RingPod, group: str) -> str | ProbeError:
         process = self.connect(target)
         return process if isinstance(process, ProbeError) else parse_census_leader(process.census(), group)
+
+    def refuses_ports(self, _: RingPod) -> bool:
+        """Return False, because the pods of the model declare no ports."""
+        return False
 
     def can_send(self, _: RingPod) -> bool:
         return True

@@ -15,7 +15,7 @@ from tests.controller.follow.lab import NEW, OLD, stored
 from tests.controller.follow.test_controller import ROLLING
 from tests.controller.follow.test_planner import IMAGE, MONDAY_NOON, A, B, deployment
 from webhook.controller.follow.controller import FollowController
-from webhook.controller.follow.planner import PROBATION, Decision, FollowState, plan_update
+from webhook.controller.follow.planner import PROBATION, Decision, Failure, FollowState, plan_update
 from webhook.controller.follow.rollout import RolloutStage
 from webhook.controller.follow.workload import FollowRecord, parse_workload
 from webhook.controller.manager import ControllerContext
@@ -33,7 +33,8 @@ def plan(
 ) -> Decision:
     """Decide while the channel has release B. The record goes through its stored form."""
     latest = Release(*B.split("-"))
-    return plan_update(deployment(tag, record, stage), latest, MONDAY_NOON + after, lambda *_: "", crashing=crashing)
+    failure = Failure.CRASH_LOOP if crashing else None
+    return plan_update(deployment(tag, record, stage), latest, MONDAY_NOON + after, lambda *_: "", failure=failure)
 
 
 def completed() -> FollowRecord:
@@ -81,16 +82,18 @@ def pod(image: str, deployment: str = "web", namespace: str = "shop") -> RingPod
     ],
     ids=["new release", "rewritten image", "previous release", "other workload", "other namespace"],
 )
+@pytest.mark.parametrize("failure", Failure)
 def test_rollout_is_undone_only_for_its_own_new_pods(
-    crashing: RingPod, images: list[str], monkeypatch: pytest.MonkeyPatch
+    failure: Failure, crashing: RingPod, images: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     patches: list[Any] = []
     client: Any = SimpleNamespace(patch=lambda _path, patch, **_: patches.append(patch))
     context = ControllerContext(client, ControllerSettings(), "x", lambda: True, "me", MetricsRegistry(), Log("error"))
-    controller = FollowController(context, lambda: [crashing])
+    controller = FollowController(context, *((lambda: [crashing]) if kind is failure else list for kind in Failure))
     raw = stored(f"acme/web:{NEW}", FollowRecord(NEW, before=OLD, state="updating")) | {"status": ROLLING}
     monkeypatch.setattr(controller, "_workloads", {"web": parse_workload(raw, "Deployment")}.items)
     controller.on_started_leading()
     assert controller._reconcile() < context.settings.follow_interval
     written = [jsonpatch.apply_patch(raw, patch) for patch in patches]
     assert [manifest["spec"]["template"]["spec"]["containers"][0]["image"] for manifest in written] == images
+    assert all(failure.value in str(manifest["metadata"]) for manifest in written)

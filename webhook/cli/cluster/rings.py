@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import threading
 import time
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass, replace
+from functools import partial
+from itertools import islice
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -22,18 +25,20 @@ from webhook.cli.options.common import combine_options, connection_options, name
 from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
+from webhook.diagnosis.rings.causes import UnreadyReason
 from webhook.diagnosis.rings.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.rings.leaders import has_majority_on_one_node
+from webhook.diagnosis.rings.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.reported import crashing_and_unmonitored
 from webhook.diagnosis.rings.safeguards import read_safeguards
 from webhook.diagnosis.rings.services import Budgets, Evidence
-from webhook.diagnosis.rings.startup import unready_container
+from webhook.diagnosis.rings.startup import BLOCKED_GRACE_SECONDS, unready_container
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.informer import Informer
 from webhook.kube.paths import path_to
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import mapping, sequence, string
 from webhook.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.rings import service
 from webhook.rings.pods import SELECTOR, ring_pod
@@ -47,6 +52,7 @@ CACHE_SECONDS = 5.0
 _SYNC_TIMEOUT_SECONDS = 60
 _DEBOUNCE_SECONDS = 0.2
 _MAX_NODES = 50
+_MAX_MOUNT_CHECKS = 20
 _MAX_SINGLE_SECRET_READS = 3
 """Up to this many Secrets are read individually, which needs fewer permissions than a list."""
 
@@ -120,6 +126,7 @@ class RingReader:
     def _gather_evidence(self, objects: RingObjects) -> Evidence:
         now, pods = self.now, [pod.member for pod in objects.pods]
         reasons, logs = self._logs.examine(objects.pods, now, *crashing_and_unmonitored(pods, objects.services or ()))
+        reasons |= self._missing_mounts(objects.pods, now)
         safeguards = {pod.member.uid: pod.safeguards for pod in objects.pods if pod.safeguards}
         evidence = Evidence(reasons, logs, safeguards, now=now)
         if has_majority_on_one_node(pods):
@@ -127,6 +134,32 @@ class RingReader:
         if not any(map(evidence.may_keep_data, pods)):
             return evidence
         return replace(evidence, budgets=self._cached("budgets", self._list_budgets, None))
+
+    def _missing_mounts(self, pods: Iterable[ObservedPod], now: float) -> dict[str, UnreadyReason]:
+        """Return which Secret or ConfigMap keeps each pod from starting. Pods with the same mounts share the result."""
+        waiting: dict[tuple[str, tuple[Mount, ...]], list[str]] = defaultdict(list)
+        for pod, container, _ in pods:
+            if container and container.mounts and now - pod.created > BLOCKED_GRACE_SECONDS:
+                waiting[pod.namespace, container.mounts].append(pod.uid)
+        reasons = {}
+        for (namespace, mounts), uids in islice(waiting.items(), _MAX_MOUNT_CHECKS):
+            failures = self._cached(("mounts", namespace), partial(self._list_mount_failures, namespace), {})
+            messages = (message for uid in uids for message in failures.get(uid, ()))
+            if reason := reason_from_mounts(mounts, partial(self._mount_exists, namespace), messages):
+                reasons |= dict.fromkeys(uids, reason)
+        return reasons
+
+    def _mount_exists(self, namespace: str, mount: Mount) -> bool | None:
+        return self._exists(f"{mount.kind.lower()}s", namespace, mount.name)
+
+    def _list_mount_failures(self, namespace: str) -> dict[str, list[str]]:
+        """Return the messages of the kubelet's FailedMount Events, by the uid of their pod."""
+        messages = defaultdict(list)
+        path = path_to("/api/v1/namespaces", namespace, "events")
+        for page, _ in self.client.list(path, fields="reason=FailedMount,involvedObject.kind=Pod"):
+            for event in page:
+                messages[string(mapping(event, "involvedObject"), "uid")].append(string(event, "message"))
+        return messages
 
     def _list_nodes(self) -> frozenset[str] | None:
         """Return some of the nodes that accept any pod. One page has enough of them to spread a group."""
@@ -179,7 +212,7 @@ class RingReader:
         listed: frozenset[tuple[str, str]] = frozenset()
         if len(secrets) > _MAX_SINGLE_SECRET_READS:
             listed = self._cached("secrets", self._list_secrets, listed, {403: listed})
-        return {secret: secret in listed or self._secret_exists(*secret) for secret in secrets}
+        return {secret: secret in listed or self._exists("secrets", *secret) for secret in secrets}
 
     def _list_secrets(self) -> frozenset[tuple[str, str]]:
         labels = f"{service.MANAGED_BY[0]}={service.MANAGED_BY[1]}"
@@ -188,9 +221,12 @@ class RingReader:
         )
         return frozenset((metadata["namespace"], metadata["name"]) for metadata in listed)
 
-    def _secret_exists(self, namespace: str, name: str) -> bool | None:
-        """Return whether a Secret exists, or None if unknown. Only its metadata is read, never the key."""
-        path = path_to("/api/v1/namespaces", namespace, "secrets", name)
+    def _exists(self, resource: str, namespace: str, name: str) -> bool | None:
+        """Return whether an object exists, or None if unknown. Only its metadata is read, never its data."""
+        try:
+            path = path_to("/api/v1/namespaces", namespace, resource, name)
+        except ApiError:  # No object can have this name.
+            return False
         return self._cached(
             path, lambda: bool(self.client.get(path, metadata_only=True)), None, {404: False, 403: None}
         )

@@ -17,7 +17,14 @@ from webhook.controller.follow.channels import ChannelCache
 from webhook.controller.follow.clients import ClientCache
 from webhook.controller.follow.images import ImageCache, image_builder_client
 from webhook.controller.follow.metrics import FollowMetrics
-from webhook.controller.follow.planner import Decision, FollowState, ImageBuilding, plan_update, resume_instructions
+from webhook.controller.follow.planner import (
+    Decision,
+    Failure,
+    FollowState,
+    ImageBuilding,
+    plan_update,
+    resume_instructions,
+)
 from webhook.controller.follow.rollout import KINDS, RolloutStage
 from webhook.controller.follow.stalls import StallDetector
 from webhook.controller.follow.workload import Workload, parse_workload
@@ -37,7 +44,7 @@ FIELD_MANAGER = "habitat-webhook-follow"
 _DEBOUNCE_SECONDS = 0.5  # A rollout changes its workload many times.
 _WRITE_TIMEOUT_SECONDS = 10.0
 _CRASH_CHECK_SECONDS = 5.0
-"""How often to check for crash loops while a release can still be rolled back. They do not change the workload."""
+"""How often to check for failing pods while a release can still be rolled back. They do not change the workload."""
 
 _STATES_WITH_WARNING = frozenset(
     {
@@ -56,13 +63,18 @@ class FollowController:
     """A `Runnable` that compares workloads with their channels, after every change and once per interval.
 
     It watches every Deployment, StatefulSet and DaemonSet, and caches those with the annotation `habitat.sh/follow`.
-    `crash_looping` returns the pods whose service keeps restarting.
+    `crash_looping` returns the pods whose service keeps restarting, and `not_listening` those that refuse connections.
     """
 
-    def __init__(self, context: ControllerContext, crash_looping: Callable[[], Sequence[RingPod]]) -> None:
+    def __init__(
+        self,
+        context: ControllerContext,
+        crash_looping: Callable[[], Sequence[RingPod]],
+        not_listening: Callable[[], Sequence[RingPod]] = list,
+    ) -> None:
         client, settings, log = context.client, context.settings, context.log
         self._client = client
-        self._crash_looping = crash_looping
+        self._failing_pods = {Failure.CRASH_LOOP: crash_looping, Failure.NOT_LISTENING: not_listening}
         self._interval = settings.follow_interval
         self._check_images = not settings.follow_unchecked
         self._is_leader = context.leading
@@ -137,27 +149,31 @@ class FollowController:
         states: Counter[FollowState] = Counter()
         workloads = dict(self._workloads())
         stalled = self._stalls.observe(workloads.items())
-        crash_looping: dict[str, list[RingPod]] = defaultdict(list)
-        for pod in self._crash_looping():
-            crash_looping[pod.namespace].append(pod)
+        failing: dict[str, list[tuple[Failure, RingPod]]] = defaultdict(list)
+        for kind, list_pods in self._failing_pods.items():
+            for pod in list_pods():
+                failing[pod.namespace].append((kind, pod))
         for key, workload in workloads.items():
             if not self._may_write():
                 return
             try:
-                crashing = any(map(workload.runs_current_release, crash_looping.get(workload.namespace, ())))
-                states[self._reconcile_workload(key, workload, stalled=key in stalled, crashing=crashing)] += 1
+                candidates = failing.get(workload.namespace, ())
+                failure = next((kind for kind, pod in candidates if workload.runs_current_release(pod)), None)
+                states[self._reconcile_workload(key, workload, stalled=key in stalled, failure=failure)] += 1
             except Exception as error:  # noqa: BLE001 -- one workload must not affect the others
                 self._log("error", "workload cannot follow its channel", workload=key, exception=format_stack(error))
         self._metrics.set_workload_states(states)
 
-    def _reconcile_workload(self, key: str, workload: Workload, *, stalled: bool, crashing: bool) -> FollowState:
+    def _reconcile_workload(
+        self, key: str, workload: Workload, *, stalled: bool, failure: Failure | None
+    ) -> FollowState:
         query = _release_query(workload)
         latest = self._channels.latest(query) if query else None
         observed = workload
         if stalled:
             observed = replace(workload, rollout=replace(workload.rollout, stage=RolloutStage.STALLED))
         image_problem = partial(self._image_problem, workload.namespace)
-        decision = plan_update(observed, latest, datetime.now(UTC), image_problem, crashing=crashing)
+        decision = plan_update(observed, latest, datetime.now(UTC), image_problem, failure=failure)
         needs_write = decision.image or decision.record != workload.record
         if needs_write and self._written.get(key) is not workload and self._may_write():
             self._write(key, workload, decision)

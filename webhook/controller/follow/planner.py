@@ -18,7 +18,14 @@ from webhook.images.habitat.release import Release
 from webhook.images.oci.reference import ImageReference
 
 PROBATION = timedelta(minutes=10)
-"""A crash loop within this time after a rollout has completed is blamed on the new release."""
+"""A `Failure` within this time after a rollout has completed is blamed on the new release."""
+
+
+class Failure(Enum):
+    """How a service can fail in a pod that stays Ready. The value completes "the service …"."""
+
+    CRASH_LOOP = "keeps restarting"
+    NOT_LISTENING = "refuses connections on every port"
 
 
 class FollowState(Enum):
@@ -92,12 +99,12 @@ def plan_update(
     now: datetime,
     image_problem: ImageProblem,
     *,
-    crashing: bool = False,
+    failure: Failure | None = None,
 ) -> Decision:
     """Return the next step for a workload.
 
     `latest` is None until Builder has been queried. `image_problem` is called only if nothing else prevents a rollout.
-    `crashing` says whether the service of a pod with the current release is in a crash loop.
+    `failure` says how the service of a pod with the current release fails.
     """
     follower, stored = workload.follows, workload.record
     latest_tag = latest.tag if isinstance(latest, Release) else ""
@@ -122,10 +129,10 @@ def plan_update(
     # Roll back if the last rollout has failed, or if its release was demoted in the meantime.
     stage = workload.rollout.stage
     fallback = record.before or (record.previous if _on_probation(record, now) else "")
-    if fallback and (crashing or (record.before and stage is RolloutStage.STALLED)):
+    if fallback and (failure or (record.before and stage is RolloutStage.STALLED)):
         message = (
-            f"the service of {current_tag} keeps restarting"
-            if crashing
+            f"the service of {current_tag} {failure.value}"
+            if failure
             else f"the rollout of {current_tag} did not complete"
         )
         return _roll_out(follower, fallback, FollowRecord(failed=current_tag, latest=record.latest, message=message))

@@ -100,6 +100,10 @@ class RingController:
         """Return the pods whose service keeps restarting. Call it from any thread."""
         return self._reconciler.states.crash_looping()
 
+    def not_listening(self) -> list[RingPod]:
+        """Return the Ready pods whose service has stopped listening. Call it from any thread."""
+        return self._reconciler.states.not_listening()
+
     def start(self) -> None:
         for informer in self._informers:
             informer.start()

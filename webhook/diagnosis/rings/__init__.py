@@ -3,7 +3,7 @@
 `build_report` groups the pods by ring. For each ring, `facts` derives what is known about it, and the functions in
 `rules` and `leaders` turn those facts into findings. The result is a `report.RingReport`.
 
-Why a pod is not ready is worked out beforehand, from its container status (`startup`) and its log (`causes`,
-`service_log`). `services` turns that evidence into findings, and also reports risks that a manifest leaves open
-(`safeguards`). `reported` reads what the controller has published on the ring's Service.
+Why a pod is not ready is worked out beforehand, from its container status (`startup`), its volumes (`mounts`) and its
+log (`causes`, `service_log`). `services` turns that evidence into findings, and also reports risks that a manifest
+leaves open (`safeguards`). `reported` reads what the controller has published on the ring's Service.
 """

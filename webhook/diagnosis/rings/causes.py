@@ -157,7 +157,7 @@ class Cause(FindingKind, Enum):
     REFERENCE = (
         "ReferenceMissing",
         Severity.ERROR,
-        "A Secret or ConfigMap that the pod refers to is missing, or lacks a key. The pod starts once it exists.",
+        "A Secret, ConfigMap or claim that the pod needs is missing, or lacks a key. The pod starts once it exists.",
         "Create it, or correct the annotation that names it. " + _DESCRIBE,
     )
     IMAGE = (
@@ -243,5 +243,5 @@ def reason_from_runtime_error(message: str) -> UnreadyReason | None:
 
 
 def missing_reference(kind: str, name: str) -> UnreadyReason:
-    """Return the reason for a pod that refers to a Secret or ConfigMap that does not exist."""
+    """Return the reason for a pod that refers to an object that does not exist."""
     return UnreadyReason(Cause.REFERENCE, f"there is no {kind} {name}")

@@ -29,7 +29,7 @@ from webhook.diagnosis.rings.report import Presence
 from webhook.diagnosis.rings.reported import read_service_state
 from webhook.diagnosis.rings.services import ServiceExaminer
 from webhook.rings.finding_codes import RingCode
-from webhook.rings.healing.health_findings import health_findings
+from webhook.rings.healing.health_findings import closed_ports, health_findings
 from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.pods import RingPod, full_name, stranded_pods
 from webhook.runtime.findings import Finding, join_clauses, join_names
@@ -127,6 +127,14 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
     working = (pod for pod in facts.active_pods if pod.node not in facts.failed_nodes)
     others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
     yield from ServiceExaminer(others, read_service_state(facts.service), facts.cluster.evidence, facts.name).findings()
+
+
+def _check_ports(facts: RingFacts) -> Iterator[Finding]:
+    """Pass on the controller's findings about closed ports, unless the pods that they name are no longer Ready."""
+    ready = {full_name(pod) for pod in facts.surviving_pods if pod.ready}
+    for finding in closed_ports(facts.ring, read_service_state(facts.service)):
+        if not ready.isdisjoint(finding.pods):
+            yield finding
 
 
 def _check_addresses(facts: RingFacts) -> Iterator[Finding]:
@@ -254,6 +262,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_keyless_pods,
     _check_labels,
     _check_supervised_services,
+    _check_ports,
     _check_addresses,
     _check_pods_without_peers,
     _check_own_addresses,

@@ -2,20 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
+from itertools import islice
 from typing import Any
 
 from webhook.controller import missing_shell
 from webhook.diagnosis.rings.causes import (
+    MAX_LINE_LENGTH,
     Cause,
     UnreadyReason,
+    missing_reference,
     reason_from_exit_code,
     reason_from_runtime_error,
     reason_from_waiting_state,
 )
 from webhook.diagnosis.rings.log_patterns import reason_from_log
+from webhook.diagnosis.rings.mounts import Mount, required_mounts
 from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog
 from webhook.inject import record
@@ -46,6 +51,11 @@ _NO_SUPERVISOR = UnreadyReason(
 )
 
 NO_SHELL = UnreadyReason(Cause.STARTUP_PROBE, f"{missing_shell.CAUSE} for habitat.sh/ready-port: auto")
+
+_MAX_MOUNTS = 16
+
+_CLAIM_NOT_FOUND = re.compile(r'persistentvolumeclaim "([\w.-]{1,253})" not found', re.ASCII)
+"""The scheduler's message (kubernetes/kubernetes, pkg/scheduler/framework/plugins/volumebinding)."""
 
 ContainerStatus = Mapping[str, Any]
 
@@ -98,6 +108,8 @@ class UnreadyContainer:
     """Whether the container has been or will be restarted, so that its last run is in the previous log."""
 
     startup_probe_pending: bool = False
+    mounts: tuple[Mount, ...] = ()
+    """The objects that the kubelet may still wait for. There are none once a container of the pod has started."""
 
     def stage(self, now: float) -> Stage:
         """Return how far the pod has progressed."""
@@ -142,7 +154,14 @@ def unready_container(raw: Mapping[str, Any], pod: RingPod) -> UnreadyContainer 
         termination_reason=str(terminated.get("reason") or ""),
         restarts="terminated" not in state,
         startup_probe_pending=own.get("started") is False,
+        mounts=()
+        if pod.has_started or _any_started(others)
+        else tuple(islice(required_mounts(mapping(raw, "spec")), _MAX_MOUNTS)),
     )
+
+
+def _any_started(statuses: Iterable[ContainerStatus]) -> bool:
+    return any(mapping(status, "state").keys() - {"waiting"} or status.get("restartCount") for status in statuses)
 
 
 def _waiting_reason(status: ContainerStatus) -> UnreadyReason | None:
@@ -151,8 +170,11 @@ def _waiting_reason(status: ContainerStatus) -> UnreadyReason | None:
 
 
 def _unschedulable_reason(pod_status: Mapping[str, Any]) -> UnreadyReason | None:
-    if any(condition.get("reason") == "Unschedulable" for condition in sequence(pod_status, "conditions")):
-        return UnreadyReason(Cause.NOT_READY, "the scheduler finds no node that can run it")
+    for condition in sequence(pod_status, "conditions"):
+        if condition.get("reason") == "Unschedulable":
+            if match := _CLAIM_NOT_FOUND.search(str(condition.get("message"))[:MAX_LINE_LENGTH]):
+                return missing_reference("PersistentVolumeClaim", match[1])
+            return UnreadyReason(Cause.NOT_READY, "the scheduler finds no node that can run it")
     return None
 
 

@@ -16,6 +16,7 @@ from webhook.rings.leadership.handover import HANDOVER_DELAY
 from webhook.rings.leadership.state import Leadership
 from webhook.rings.leadership.tracker import Cluster, LeaderTracker
 from webhook.rings.observation.containers import ContainerHistory
+from webhook.rings.observation.ports import PortChecker
 from webhook.rings.observation.registry import MapPods, ProbeError, SupervisorClient, SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group
 from webhook.rings.pods import RingPod
@@ -38,6 +39,8 @@ class HealResult:
     """The seconds until the next round, or None if the ring is quiet and can wait for the next sweep."""
     watched: Sequence[RingPod] = ()
     """The pods of leader groups whose failure must be noticed at once, the leaders first."""
+    closed_ports: Mapping[str, bool] = field(default_factory=dict)
+    """The uids of the Ready pods that refuse every connection, and whether earlier pods of their workload listened."""
 
 
 class Healer:
@@ -55,6 +58,7 @@ class Healer:
         # These parts remember Kubernetes' reports, the Supervisors' identities, and our messages between rounds.
         containers = ContainerHistory()
         self._registry = SupervisorRegistry(client, map_pods)
+        self._ports = PortChecker(client, map_pods)
         self._history = RepairHistory()
         self._leaders = LeaderTracker(self._registry, cluster or Cluster(), handover_delay)
         # These parts take the steps of a round.
@@ -90,7 +94,12 @@ class Healer:
         unreachable = self._registry.unreachable | errors
         is_idle = standby and all(group.settled for group in leadership.values())
         requeue_after = None if is_idle else min(delays, default=None)
-        return HealResult(observed.supervisors, sent, unreachable, leadership, requeue_after, _watched(observed))
+        # A connection can take a second, which is too long while clients may be waiting for a new leader.
+        answering = [] if standby or self._schedule.is_hurried else [s.pod for s in observed.supervisors]
+        closed_ports = self._ports.check(observed.pods, answering, now)
+        return HealResult(
+            observed.supervisors, sent, unreachable, leadership, requeue_after, _watched(observed), closed_ports
+        )
 
     def forget_leaders(self) -> None:
         """Forget all decisions about leaders, because the Lease has moved. What was observed stays."""

@@ -44,6 +44,14 @@ def crash_loops(ring: Ring, state: ServiceState) -> Iterator[Finding]:
             yield _finding_about(ring, crashing.pods, RingCode.CRASH_LOOP, message)
 
 
+def closed_ports(ring: Ring, state: ServiceState) -> Iterator[Finding]:
+    """Yield a finding for each service group with Ready pods that do not listen."""
+    for name, group in state.items():
+        for pods, code in (group.closed, RingCode.PORTS_CLOSED), (group.never_open, RingCode.PORTS_NOT_OPENED):
+            if pods:
+                yield _finding_about(ring, pods, code, f"Ready, but {name} refuses connections on every declared port")
+
+
 def describe_crash_loop(group: str, hook: str, crashes: int) -> str:
     """Return the description of a crash loop that Events and `status` share."""
     return f"the {hook} hook of {group} has exited at least {crashes} times in a row"

@@ -1,4 +1,4 @@
-"""Summarize the services of a ring: which hooks their packages have, and which of them keep restarting.
+"""Summarize the services of a ring: which hooks they have, and which of them keep restarting or do not listen.
 
 The controller writes the summary into the annotation habitat.sh/service-state of the ring's Service, where `status` and
 `doctor` read it. This module does no I/O.
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import orjson
@@ -41,20 +41,31 @@ class GroupState:
     hooks: frozenset[str] = frozenset()
     """The `OPTIONAL_HOOKS` that all of its pods have."""
     crashing: CrashingPods | None = None
+    closed: NameSample = field(default_factory=NameSample)
+    """The Ready pods that refuse connections on every port, although earlier pods of their workload listened."""
+    never_open: NameSample = field(default_factory=NameSample)
+    """The other Ready pods that refuse connections on every port."""
 
 
 ServiceState = Mapping[str, GroupState]
 """The state of each service group, such as "redis.default", about which a Supervisor has reported."""
 
 
-def summarize_services(ring: Ring, supervisors: Iterable[LiveSupervisor]) -> ServiceState:
-    """Summarize what the Supervisors of a ring report about their services."""
+def summarize_services(
+    ring: Ring, supervisors: Iterable[LiveSupervisor], closed_ports: Mapping[str, bool]
+) -> ServiceState:
+    """Summarize what the Supervisors of a ring report about their services, and `HealResult.closed_ports`."""
     groups: dict[str, list[LiveSupervisor]] = defaultdict(list)
     for supervisor in supervisors:
         if supervisor.hooks is not None:
             groups[supervisor.pod.service_group].append(supervisor)
     return {
-        name: GroupState(frozenset.intersection(*(s.hooks or frozenset() for s in members)), _crashing(ring, members))
+        name: GroupState(
+            frozenset.intersection(*(s.hooks or frozenset() for s in members)),
+            _crashing(ring, members),
+            closed=pod_names((s.pod for s in members if closed_ports.get(s.pod.uid)), ring),
+            never_open=pod_names((s.pod for s in members if closed_ports.get(s.pod.uid) is False), ring),
+        )
         for name, members in groups.items()
     }
 
@@ -69,9 +80,9 @@ def _crashing(ring: Ring, members: Sequence[LiveSupervisor]) -> CrashingPods | N
 
 
 def to_text(state: ServiceState) -> str:
-    """Return JSON of at most SERVICE_STATE_LENGTH characters, or "". If not all groups fit, crash loops come first."""
+    """Return JSON of at most SERVICE_STATE_LENGTH characters, or "". If not all groups fit, failures come first."""
     groups, length = {}, len("{}")
-    for name, group in sorted(state.items(), key=lambda item: (item[1].crashing is None, item[0])):
+    for name, group in sorted(state.items(), key=lambda item: (not (item[1].crashing or item[1].closed), item[0])):
         fields: dict[str, Any] = {"hooks": sorted(group.hooks)}
         if crashing := group.crashing:
             fields["crashing"] = {
@@ -79,6 +90,9 @@ def to_text(state: ServiceState) -> str:
                 "hook": crashing.hook,
                 "crashes": crashing.crashes,
             }
+        for key, pods in ("closed", group.closed), ("neverOpen", group.never_open):
+            if pods:
+                fields[key] = names_to_json(pods)
         length += len(orjson.dumps({name: fields}))
         if length > SERVICE_STATE_LENGTH:
             break
@@ -101,6 +115,10 @@ def _read_group(fields: Mapping[str, Any]) -> GroupState:
     hooks = frozenset(hook for hook in OPTIONAL_HOOKS if hook in sequence(fields, "hooks"))
     crashing = mapping(fields, "crashing")
     pods, hook = read_names(crashing, "pods"), read_name(crashing.get("hook"))
-    if not pods or hook not in FAILED_HOOKS.values():
-        return GroupState(hooks)
-    return GroupState(hooks, CrashingPods(pods, hook, read_count(crashing.get("crashes"))))
+    is_valid = pods and hook in FAILED_HOOKS.values()
+    return GroupState(
+        hooks,
+        CrashingPods(pods, hook, read_count(crashing.get("crashes"))) if is_valid else None,
+        closed=read_names(fields, "closed"),
+        never_open=read_names(fields, "neverOpen"),
+    )

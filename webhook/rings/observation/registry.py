@@ -68,6 +68,9 @@ class SupervisorClient(Protocol):
     def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
         """Return the leader that the pod's service follows, or "" if it has none."""
 
+    def refuses_ports(self, pod: RingPod) -> bool:
+        """Return whether the pod refuses connections on all of its optional ports. A timeout is no refusal."""
+
     def can_send(self, pod: RingPod) -> bool:
         """Return whether the pod's ring has no key, or one that the controller knows."""
 

@@ -102,6 +102,9 @@ class HttpGossipClient:
         self._on_probe(response)
         return response
 
+    def refuses_ports(self, pod: RingPod) -> bool:
+        return all(_refuses(pod.address.partition(":")[0], port) for port in pod.optional_ports)
+
     def can_send(self, pod: RingPod) -> bool:
         return not pod.key.present or self._key_of(pod) is not None
 
@@ -165,6 +168,14 @@ class HttpGossipClient:
                     raise ValueError("the response is larger than that of any ring")
                 connection.settimeout(remaining)
         return received
+
+
+def _refuses(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host, port), CONNECT_SECONDS).close()
+    except OSError as error:
+        return isinstance(error, ConnectionRefusedError)
+    return False
 
 
 def push(address: tuple[str, int], *frames: bytes, timeout: float) -> None:

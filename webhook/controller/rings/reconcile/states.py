@@ -19,7 +19,7 @@ from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.healing.health import MemberAddress, NameSample, RingHealth, assess_health, from_text, to_text
-from webhook.rings.healing.health_findings import crash_loops, health_findings
+from webhook.rings.healing.health_findings import closed_ports, crash_loops, health_findings
 from webhook.rings.healing.health_nodes import NodeHealth, assess_nodes
 from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.observation.links import BrokenLinks
@@ -65,6 +65,7 @@ class _RingRecord:
     services: str
     """The JSON of the ring's `ServiceState`."""
     crash_looping: Sequence[RingPod]
+    not_listening: Sequence[RingPod]
 
 
 class StateReconciler:
@@ -105,6 +106,10 @@ class StateReconciler:
         """Return the pods of all rings whose service keeps restarting. Call it from any thread."""
         return [pod for record in list(self._records.values()) for pod in record.crash_looping]
 
+    def not_listening(self) -> list[RingPod]:
+        """Return the Ready pods that refuse connections, unlike earlier pods of their workload. Any thread may call."""
+        return [pod for record in list(self._records.values()) for pod in record.not_listening]
+
     def state(self, ring: Ring) -> str | None:
         """Return the JSON of the ring's health, None while it is unknown, or "" with --gossip=none."""
         if self.context.settings.gossip != "managed":
@@ -140,10 +145,13 @@ class StateReconciler:
         if split:
             health = replace(health, lost=split.lost)
         keyless = frozenset((s.member_id, s.pod.address) for s in result.supervisors if not s.pod.key.present)
-        services = service_state.to_text(service_state.summarize_services(ring, result.supervisors))
+        services = service_state.to_text(
+            service_state.summarize_services(ring, result.supervisors, result.closed_ports)
+        )
         crash_looping = [s.pod for s in result.supervisors if s.crash_loop]
+        not_listening = [pod for pod in pods if result.closed_ports.get(pod.uid)]
         record = self._records[ring] = _RingRecord(
-            health, to_text(health), split, nodes, keyless, services, crash_looping
+            health, to_text(health), split, nodes, keyless, services, crash_looping, not_listening
         )
         return before is None or (before.text, before.services, before.split) != (record.text, record.services, split)
 
@@ -213,6 +221,7 @@ class StateReconciler:
             self._report_nodes(ring, pods, before, after)
             self._report(ring, pods, before, after)
             self._report_crash_loops(ring, _new_crash_loops(ring_service, desired))
+            self._report_closed_ports(ring, ring_service, changed)
         return None
 
     def _annotations(self, ring: Ring) -> dict[str, str]:
@@ -240,6 +249,14 @@ class StateReconciler:
             pods = [pod for pod in record.crash_looping if pod.service_group == name] if record else []
             for finding in crash_loops(ring, {name: group}):
                 self._event(ring, pods, finding)
+
+    def _report_closed_ports(self, ring: Ring, *versions: Mapping[str, Any]) -> None:
+        before, after = (service_state.from_text(service.annotation(v, service.SERVICE_STATE)) for v in versions)
+        record = self._records.get(ring)
+        for name, group in after.items():
+            if record and not (name in before and before[name].closed):
+                for finding in closed_ports(ring, {name: service_state.GroupState(closed=group.closed)}):
+                    self._event(ring, [pod for pod in record.not_listening if pod.service_group == name], finding)
 
     def _event(self, ring: Ring, pods: Sequence[RingPod], finding: Finding) -> None:
         kind: EventType = "Warning" if finding.kind.severity is Severity.ERROR else "Normal"

@@ -1,0 +1,103 @@
+"""Test how a Ready pod that listens on none of its ports is noticed and reported."""
+
+from __future__ import annotations
+
+import socket
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.client import ScriptedClient, pod, reported
+from testbed.rings.model.pods import NOW, RING
+from testbed.samples.ring_pods import injected_pod, stored
+from webhook.controller.rings.gossip.client import HttpGossipClient
+from webhook.diagnosis.rings.examine import build_report
+from webhook.diagnosis.rings.report import Scope
+from webhook.inject.startup import script
+from webhook.rings.healing.healer import Healer
+from webhook.rings.observation.ports import PortChecker
+from webhook.rings.pods import ring_pod
+
+
+def ready_after(seconds, number, **fields):
+    fields = {"has_leader_topology": False, "optional_ports": (80,), "has_peers_file": False} | fields
+    return pod(number, running_since=NOW - 100, ready=True, ready_since=NOW - 100 + seconds, **fields)
+
+
+class Client(ScriptedClient):
+    def __init__(self, *refusing):
+        super().__init__(reported(1, 2, 3))
+        self.refusing, self.connections = {member.uid for member in refusing}, 0
+
+    def identify(self, target):
+        return replace(super().identify(target), hooks=frozenset())
+
+    def refuses_ports(self, target):
+        self.connections += 1
+        return super().refuses_ports(target)
+
+
+def check(checker, pods, *times):
+    return [checker.check(pods, pods, NOW + seconds) for seconds in times]
+
+
+def test_release_that_stops_listening_is_an_error_an_event_and_a_reason_to_roll_back(harness, clock):
+    old, new = ready_after(2, 1), ready_after(31, 2)
+    healer = Healer(Client(new))
+    harness.api.add_service(RING)
+    for pods in [old], [old, new], [new], [new], [new]:
+        harness.watch(*pods)
+        harness.controller._on_healed(RING, healer.heal(pods, clock.now))
+        harness.reconcile(*pods)
+        clock.now += 15
+    assert harness.controller.not_listening() == [new]
+    assert [event.reason for event in harness.service_events()].count("PortsClosed") == 1
+    report = build_report([new], harness.api.objects["services"].values(), {}, Scope())
+    assert ("PortsClosed", ("shop/web-2",)) in [(finding.kind.code, finding.pods) for finding in report.all_findings]
+
+
+def test_pod_is_contacted_only_if_it_became_ready_late_and_only_until_it_listens():
+    client = Client()
+    assert check(PortChecker(client, map), [ready_after(2, 1), ready_after(31, 2)], 0, 100, 1000) == [{}] * 3
+    assert client.connections == 1
+
+
+def test_ports_that_may_be_optional_are_reported_after_a_grace_period_until_one_opens():
+    late = ready_after(31, 1)
+    checker = PortChecker(client := Client(late), map)
+    assert check(checker, [late], 0, 10, 20) == [{}, {}, {late.uid: False}]
+    client.refusing.clear()
+    assert check(checker, [late], 40) == [{}]
+
+
+def test_standby_of_a_leader_that_listens_is_not_reported():
+    leader = ready_after(2, 1, has_leader_topology=True, leader_label="true")
+    standby = ready_after(31, 2, has_leader_topology=True)
+    checker = PortChecker(Client(standby), map)
+    assert check(checker, [leader], 0) + check(checker, [leader, standby], 1, 20, 40) == [{}] * 4
+
+
+@pytest.mark.parametrize(
+    ("ports", "spec", "expected"),
+    [([80, 81], {}, (80, 81)), ([80], {"hostNetwork": True}, ()), (range(80, 89), {}, ()), ([99999], {}, ())],
+)
+def test_tenant_can_name_only_a_few_ports_of_its_own_pod(ports, spec, expected):
+    raw = stored(injected_pod("web"))
+    raw["spec"] |= spec
+    raw["spec"]["containers"][0]["startupProbe"] = {"exec": {"command": ["/bin/sh", "-c", script("web", ports)]}}
+    assert ring_pod(raw).optional_ports == expected
+
+
+def test_only_a_refusal_on_every_port_counts(monkeypatch):
+    def refuses(*sockets):
+        ports = tuple(bound.getsockname()[1] for bound in sockets)
+        return HttpGossipClient(lambda _: None).refuses_ports(pod(1, address="127.0.0.1", optional_ports=ports))
+
+    def time_out(*_):
+        raise TimeoutError
+
+    with socket.socket() as closed, socket.create_server(("127.0.0.1", 0)) as listening:
+        closed.bind(("127.0.0.1", 0))
+        assert (refuses(closed), refuses(closed, listening)) == (True, False)
+        monkeypatch.setattr(socket, "create_connection", time_out)
+        assert not refuses(closed)
