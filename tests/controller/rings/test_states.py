@@ -94,6 +94,39 @@ def test_state_of_a_single_pod_is_known_once_it_answers_and_until_it_ends(harnes
     assert harness.reconciler.states.state(RING) is None
 
 
+def test_node_is_lost_in_a_ring_without_leaders_unless_its_pods_stay_ready(harness: Harness, clock: Clock) -> None:
+    pods = [pod(n, has_leader_topology=False, ready=True, node="ab"[n > 3]) for n in range(1, 6)]
+    failed = dict.fromkeys((4, 5), ProbeError.UNREACHABLE)
+    assert observe(harness, WHOLE, pods=pods, failed=failed) == RingHealth(5, stopped=LOST)
+    assert observe(harness, SPLIT, pods=pods, failed=failed) == RingHealth(3, lost_nodes=NameSample(1, ("b",)))
+    clock.now += 70
+    blocked = RingHealth(3, never_joined=LOST, unreachable={ProbeError.UNREACHABLE: LOST})
+    assert observe(harness, SPLIT, pods=pods, failed=failed) == blocked
+
+
+def test_node_is_not_lost_while_one_of_its_pods_answers(harness: Harness) -> None:
+    pods, state = [replace(member, node="a") for member in PODS], reported(1, 2, 3, 4, dead={5: Health.CONFIRMED})
+    health = observe(harness, state, pods=pods, failed={5: ProbeError.UNREACHABLE})
+    assert (health.lost_nodes, health.stopped) == (NameSample(), LAST)
+
+
+@pytest.mark.parametrize("is_new_pod", [True, False], ids=["never answered", "controller restarted"])
+def test_controller_that_is_known_to_be_blocked_says_so_at_once(harness: Harness, is_new_pod: bool) -> None:
+    blocked = RingHealth(unreachable={ProbeError.UNREACHABLE: LAST})
+    harness.api.add_service(RING, {} if is_new_pod else {service.RING_STATE: to_text(blocked)})
+    pods = [pod(5, ready=True, node="a", running_since=NOW - (2 if is_new_pod else 1000))]
+    assert observe(harness, pods=pods, failed={5: ProbeError.UNREACHABLE}) == blocked
+
+
+def test_round_is_requested_when_a_split_may_be_over(harness: Harness, clock: Clock) -> None:
+    states, requested = harness.reconciler.states, []
+    states.probe = requested.append
+    for state in SPLIT, WHOLE:
+        observe(harness, state)
+    clock.now += states.reconcile(RING, PODS)
+    assert (states.reconcile(RING, PODS), requested) == (None, [RING])
+
+
 def test_split_is_counted_once_and_ends_when_the_ring_stays_whole(harness: Harness, clock: Clock) -> None:
     """Members that are introduced across a broken network count as alive until they have missed some pings."""
     harness.api.add_service(RING)

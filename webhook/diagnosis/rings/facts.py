@@ -22,7 +22,7 @@ Secrets = Mapping[tuple[str, str], bool | None]
 """Whether a Secret exists, by namespace and name. None means that this is unknown."""
 
 START_SECONDS = 30.0
-"""A pod gets this long to receive its peers, join its ring, and learn who leads, until the controller reports that."""
+"""A pod gets this long to join its ring and learn who leads, until the controller reports that."""
 
 _PRESENCE = {True: Presence.PRESENT, False: Presence.MISSING, None: Presence.UNCHECKED}
 
@@ -64,9 +64,9 @@ class ClusterFacts:
         """Return whether something has just happened. The clock of a node or of the controller may be ahead."""
         return time > 0 and abs(self.evidence.now - time) < seconds
 
-    def is_new(self, pod: RingPod) -> bool:
+    def is_new(self, pod: RingPod, seconds: float = START_SECONDS) -> bool:
         """Return whether a pod has just been created, or its container has just started."""
-        return self.is_recent(pod.created) or self.is_recent(pod.running_since or 0.0)
+        return self.is_recent(pod.created, seconds) or self.is_recent(pod.running_since or 0.0, seconds)
 
 
 class RingFacts:

@@ -34,6 +34,9 @@ from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.pods import RingPod, full_name, stranded_pods
 from webhook.runtime.findings import Finding, join_clauses, join_names
 
+_PEER_LIST_SECONDS = 5.0
+"""The controller writes the peer list of a new pod within this time."""
+
 
 def ring_findings(facts: RingFacts) -> Iterator[Finding]:
     """Yield the findings of all rules about one ring."""
@@ -47,7 +50,9 @@ def _expected_codes(facts: RingFacts) -> Iterator[RingCode]:
     """Yield the findings that a healthy ring has for a moment, because its pods are new."""
     pods, cluster = facts.active_pods, facts.cluster
     if any(map(cluster.is_new, pods)):
-        yield from (RingCode.NO_PEER, RingCode.ISLANDS, RingCode.NOT_JOINED)
+        yield RingCode.NOT_JOINED
+    if any(cluster.is_new(pod, _PEER_LIST_SECONDS) for pod in pods):
+        yield from (RingCode.NO_PEER, RingCode.ISLANDS)
     if all(cluster.is_recent(pod.created) and not pod.ready for pod in pods):
         yield RingCode.NOTHING_TO_JOIN
         if not any(pod.has_started for pod in pods):
