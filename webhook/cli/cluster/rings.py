@@ -141,9 +141,10 @@ class RingReader:
         for pod, container, _ in pods:
             if container and container.mounts and now - pod.created > BLOCKED_GRACE_SECONDS:
                 waiting[pod.namespace, container.mounts].append(pod.uid)
-        reasons = {}
+        reasons: dict[str, UnreadyReason] = {}
         for (namespace, mounts), uids in islice(waiting.items(), _MAX_MOUNT_CHECKS):
-            failures = self._cached(("mounts", namespace), partial(self._list_mount_failures, namespace), {})
+            list_failures = partial(self._list_mount_failures, namespace)
+            failures: dict[str, list[str]] = self._cached(("mounts", namespace), list_failures, {})
             messages = (message for uid in uids for message in failures.get(uid, ()))
             if reason := reason_from_mounts(mounts, partial(self._mount_exists, namespace), messages):
                 reasons |= dict.fromkeys(uids, reason)

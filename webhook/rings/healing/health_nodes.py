@@ -73,7 +73,7 @@ def assess_nodes(
     for pod in pods:
         if pod.node in suspect_nodes and pod.address and pod.running_since is not None:
             by_node[pod.node].append(pod)
-    lost, hanging = set(), set()
+    lost, hanging = set[str](), set[str]()
     for node, running in by_node.items():
         responds = any(pod.uid in reporting for pod in running)
         if any(pod.node_lost for pod in running):
