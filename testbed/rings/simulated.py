@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from testbed.installation.manifests import as_text
-from testbed.installation.rights import FENCE, FOLLOW, shipped, with_loopback
+from testbed.installation.rights import FENCE, FOLLOW, WATCH_SECRETS, shipped, with_loopback
 from testbed.kubelet.api import KubeletClient
 from testbed.rings.installation import Installation, installed
 from testbed.simulation.nodes import SupervisorNodes
@@ -21,5 +21,8 @@ def simulated(directory: Path) -> Iterator[Simulated]:
     with installed(directory, nodes=0) as rings:
         rings.cluster.apply(as_text(with_loopback(shipped(FENCE))))
         rings.cluster.apply(as_text(shipped(FOLLOW)))
+        # As by default, the controller may read only the Secrets that it is granted.
+        for document in shipped(WATCH_SECRETS):
+            rings.cluster.kubectl("delete", document["kind"], document["metadata"]["name"])
         with SupervisorNodes(KubeletClient.of(rings.cluster.access), 3) as nodes:
             yield rings, nodes

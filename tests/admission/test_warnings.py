@@ -51,6 +51,7 @@ def already_injected(manifest: dict[str, Any]) -> dict[str, Any]:
         ("LeaderCanLoseData", stateful(DATA, pod={"volumes": [{"name": "data", "emptyDir": {}}]})),
         ("LeaderCanLoseData", already_injected(stateful())),
         ("LeaderWithGatewayToken", CASES["a leader with a gateway token"]),
+        ("LeaderWithOwnKey", CASES["a leader with its own key"]),
         ("JobNeverCompletes", CASES["a job"]),
         ("OtherPackage", CASES["an image of another package"]),
         ("GraceTooShort", CASES["too little time to stop"]),

@@ -84,6 +84,7 @@ CASES: dict[str, dict[str, Any]] = {
     "a leader with a custom key": workload("StatefulSet", LEADER | {"habitat.sh/ring-key": "ours"}, replicas=3),
     "a leader that can lose data": workload(annotations=STATEFUL_LEADER, replicas=3),
     "a leader with a gateway token": workload(annotations=LEADER | {"habitat.sh/gateway-auth-secret": "t"}, replicas=3),
+    "a leader with its own key": workload(annotations=LEADER | {"habitat.sh/ring-key": "ours"}, replicas=3),
     "a job": workload("Job"),
     "too little time to stop": workload("StatefulSet", pod={"terminationGracePeriodSeconds": 5}),
     "an image of another package": workload(

@@ -205,7 +205,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
         ),
         Panel(
             "Rings that are split, merged or unreachable",
-            "All should be 0. A ring with its own key, or whose gateway needs a token, is unreachable by choice.",
+            "All should be 0. A ring whose gateway needs a token, or whose key is withheld, is unreachable by choice.",
             {
                 "split": f"max({PREFIX}split_rings)",
                 "merged": f"max({PREFIX}merged_rings)",

@@ -171,12 +171,20 @@ def _can_become_leader(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool
     """Return whether a single pod has peers elsewhere, or the controller can appoint it."""
     if spec.options.discovery != "managed":
         return _has_external_peers(reviewed, spec.options)
+    return not (_has_own_key(reviewed, spec) or _has_gateway_token(reviewed, spec.options))
+
+
+def _has_own_key(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
+    if spec.options.ring_key != "none":
+        return spec.options.ring_key != "managed"
     flags_and_variables = {*spec.command.flags, *(v.get("name") for v in sequence(reviewed.container, "env"))}
-    key = spec.options.ring_key
-    has_custom_key = (
-        key != "managed" if key != "none" else not flags_and_variables.isdisjoint((*OWN_KEY_FLAGS, *OWN_KEY_VARIABLES))
-    )
-    return not (has_custom_key or _has_gateway_token(reviewed, spec.options))
+    return not flags_and_variables.isdisjoint((*OWN_KEY_FLAGS, *OWN_KEY_VARIABLES))
+
+
+def _check_own_key(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    spec = reviewed.outcome.spec
+    if spec and reviewed.has_leader_topology and spec.in_ring and _has_own_key(reviewed, spec):
+        yield {}
 
 
 def _has_gateway_token(reviewed: ReviewedWorkload, options: Options) -> bool:
@@ -265,8 +273,9 @@ CHECKS: tuple[WorkloadCheck, ...] = (
         "FirstPodWaits",
         "topology leader: a single pod cannot become the leader here: {advice}",
         "Kubernetes creates the second pod of a StatefulSet when the first is ready. The controller therefore appoints "
-        "a single pod as the leader. It cannot do so if you set your own ring key, gateway token or peers. Remove "
-        "them, or follow the advice. Kubernetes does not allow changes to `podManagementPolicy`, so delete an "
+        "a single pod as the leader. It cannot do so if you set a gateway token, peers, or a ring key that it "
+        "[may not read](rings.md#use-your-own-key). Change that, or follow the advice. "
+        "Kubernetes does not allow changes to `podManagementPolicy`, so delete an "
         "existing StatefulSet with `kubectl delete --cascade=orphan`, which keeps its pods, and apply it again. "
         "`Parallel` [changes rollouts, too](what-is-injected.md#leader-groups-in-a-statefulset).",
         _check_first_pod_can_lead,
@@ -289,6 +298,15 @@ CHECKS: tuple[WorkloadCheck, ...] = (
         "need these, remove the token, and protect port 9631 with a "
         "[NetworkPolicy that admits the controller](rings.md#let-the-controller-reach-the-supervisors).",
         _check_gateway_token,
+    ),
+    WorkloadCheck(
+        "LeaderWithOwnKey",
+        "own ring key: no healing, held elections, failover by data or switchover unless the controller may read it",
+        "The controller needs the key to send messages to the Supervisors. Without it, the members elect at random, "
+        "and may choose one that has no data. [Let the controller read the Secret](rings.md#use-your-own-key): "
+        "`habitat-webhook status` prints the commands. The webhook cannot see permissions, so the warning also appears "
+        "after you have done that.",
+        _check_own_key,
     ),
     WorkloadCheck(
         "JobNeverCompletes",

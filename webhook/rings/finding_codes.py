@@ -11,6 +11,9 @@ from webhook.annotations.context import DOCS_URL
 from webhook.runtime.findings import STATUS_ONLY, FindingKind, Severity
 
 BY_CONTROLLER = "The controller repairs this within seconds: check that it runs."
+WITHOUT_KEY = (
+    "Without the key, there is no healing, and a leader group has no held elections, failover by data, or switchover."
+)
 _NETWORK_POLICY = f"{DOCS_URL}/rings.md#let-the-controller-reach-the-supervisors"
 _KEEP_DATA = f"{DOCS_URL}/leaders.md#run-a-group-that-keeps-data"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true".'
@@ -231,14 +234,11 @@ class RingCode(FindingKind, Enum):
     KEY_UNKNOWN = (
         "RingKeyUnknown",
         Severity.NOTE,
+        "The controller does not have the ring's key, so it cannot send messages to the Supervisors.",
         (
-            "The controller does not have the ring's key, so it cannot send messages to the Supervisors. New pods "
-            "still join, but a split ring stays split."
-        ),
-        (
-            "To have the controller repair the ring, use a managed key (habitat.sh/ring-key: managed). If the key is "
-            "already managed, add the ring's name to the chart value rings.adoptKeys, so that the controller can read "
-            "its Secret."
+            f"{WITHOUT_KEY} For a managed key, add the ring's name to the chart value rings.adoptKeys. For your own "
+            "key, name its Secret in habitat.sh/ring-key, and let the controller read it. See "
+            f"{DOCS_URL}/rings.md#use-your-own-key"
         ),
         STATUS_ONLY,
     )

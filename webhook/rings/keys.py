@@ -26,7 +26,7 @@ from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
 from webhook.annotations.rings import Ring
 from webhook.inject.env import RING_KEY
-from webhook.objects.raw import mapping
+from webhook.objects.raw import mapping, sequence
 from webhook.rings.service import KEY_REVISION, MANAGED_BY, Object, managed_labels
 
 VERSION = "SYM-SEC-1"
@@ -141,15 +141,31 @@ def dry_run_secret(ring: Ring, namespace: str) -> Object:
     }
 
 
-def read_ring_key(stored: Mapping[str, Any]) -> RingKey | None:
+def read_ring_key(stored: Mapping[str, Any], entry: str = DATA_KEY) -> RingKey | None:
     """Return the key in a ring's Secret, or None if it has none that a Supervisor can use."""
     try:
-        text = base64.b64decode(mapping(stored, "data").get(DATA_KEY) or "", validate=True).decode("ascii")
-        version, revision, _, encoded = text.split("\n")[:4]
+        text = base64.b64decode(mapping(stored, "data").get(entry) or "", validate=True).decode("ascii")
+        version, revision, _, encoded = text.replace("\r\n", "\n").split("\n")[:4]
         material = base64.b64decode(encoded.strip(), validate=True)
     except ValueError:
         return None
     return RingKey(revision, material) if version == VERSION and len(material) == KEY_BYTES else None
+
+
+def stored_at(stored: Mapping[str, Any], entry: str, *, has_changed: bool) -> float:
+    """Return a time since which an entry of a Secret has had its value, in seconds since the epoch.
+
+    managedFields has the time of each manager's last change to any of its fields, so the value may be older. An
+    immutable Secret counts from its creation, unless it is known that the value `has_changed`.
+    """
+    metadata = mapping(stored, "metadata")
+    times = [metadata["creationTimestamp"]]
+    if has_changed or not stored.get("immutable"):
+        for manager in sequence(metadata, "managedFields"):
+            owned = mapping(manager, "fieldsV1")
+            if manager.get("time") and any(f"f:{entry}" in mapping(owned, part) for part in ("f:data", "f:stringData")):
+                times.append(manager["time"])
+    return max(datetime.fromisoformat(text).timestamp() for text in times)
 
 
 def unknown_revision(ring: Ring) -> str:

@@ -96,6 +96,8 @@ class KeyUse:
     """Whether the Supervisor has a key, from that Secret or from the user's own settings."""
     declined: bool = False
     """Whether the pod's own annotation opts out of a key."""
+    entry: str = RING_KEY[1]
+    """The entry of that Secret which has the key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -271,6 +273,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
             secret=_bounded_name(key.get("name")),
             present=_has_ring_key(target),
             declined=annotations.get(PREFIX + "ring-key") == "none",
+            entry=sys.intern(_bounded_name(key.get("key")) or RING_KEY[1]),
         ),
         owner=pod_owner(metadata),
         gateway=Gateway(

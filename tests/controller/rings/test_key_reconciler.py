@@ -42,7 +42,7 @@ class KeyHarness(Harness):
 
 
 def test_key_is_the_same_in_every_namespace_and_only_the_master_key_is_read() -> None:
-    harness, with_its_own = KeyHarness(), keyed_pod(key_secret="my-key")
+    harness, with_its_own = KeyHarness(), keyed_pod(key_secret="")
     assert harness.material(keyed_pod()) is None
     harness.reconcile(keyed_pod(), keyed_pod("shop"), with_its_own)
     key = read(harness.secrets[OWN])

@@ -22,10 +22,10 @@ from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.rings.reconcile import Reconciler
 from webhook.controller.rings.reconcile.configs import ObjectVersion
 from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import WORKERS
 from webhook.controller.rings.staleness import claim_created, healing_fields, match_api_server
 from webhook.kube.election import NotLeadingError
-from webhook.kube.errors import ApiError
 from webhook.kube.informer import Informer
 from webhook.kube.queue import WorkQueue
 from webhook.rings import service
@@ -203,6 +203,7 @@ class RingController:
 
     def _on_healed(self, ring: Ring, result: HealResult) -> None:
         pods = self._index.pods(ring)
+        self._reconciler.keys.own.record(ring, pods, result)
         changed = self._reconciler.states.record(ring, pods, result)
         changed |= self._reconciler.records.record(ring, result.leadership)
         if self._reconciler.leaders.record(ring, result.leadership, pods) or changed:
@@ -226,12 +227,21 @@ class RingController:
     def _stand_by(self, ring: Ring) -> None:
         """Have the key of a ring with leaders at hand, in order to hold its elections without the API server."""
         pods = [pod for pod in self._index.pods(ring) if pod.has_leader_topology]
-        try:
+        steps = Steps()
+
+        def load_managed_key() -> None:
             if self._reconciler.keys.load(ring, pods):
                 self._enqueue_healing(ring)
-        except ApiError as error:
-            self._log("debug", "ring key not loaded", ring=str(ring), error=str(error))
+
+        if ring.name:
+            steps.run("key", load_managed_key)
+            self._reconciler.keys.own.load(ring, pods, steps)
+        if steps.errors:
+            self._log("debug", "ring key not loaded", ring=str(ring), error=str(steps.errors[0]))
             self._queue.retry(ring)
+        elif steps.requeue_delays:
+            self._queue.forget(ring)
+            self._queue.add_after(ring, min(steps.requeue_delays))
 
     def _reconcile(self, ring: Ring) -> None:
         try:

@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field, replace
+from enum import StrEnum
 from typing import Any
 
 import orjson
@@ -44,6 +45,8 @@ _JSON_KEYS = {
 }
 """The stored format has these keys for the fields of `RingHealth`."""
 _MAX_NAMES = 3
+_OBJECT_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{0,252}")
+_USER_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9.:@_-]{0,399}")
 _SAFE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/ -]{0,399}")
 
 
@@ -56,6 +59,26 @@ class NameSample:
 
     def __bool__(self) -> bool:
         return self.count > 0
+
+
+class KeyProblem(StrEnum):
+    """Why the controller does not know the key in a user's Secret. The values are stored."""
+
+    FORBIDDEN = "forbidden"
+    INVALID = "invalid"
+    CHANGED = "changed"
+
+
+@dataclass(frozen=True, slots=True)
+class UnknownKey:
+    """A Secret of a user whose key the controller does not know, and the pods that have it."""
+
+    namespace: str
+    secret: str
+    problem: KeyProblem
+    pods: NameSample
+    user: str = ""
+    """The controller's user name, if it needs a permission."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,6 +105,8 @@ class RingHealth:
     """The nodes whose kubelet no longer reports, while their Supervisors run."""
     stopped: NameSample = NameSample()
     """The pods that have just stopped answering, for a reason that is not known yet."""
+    keys: tuple[UnknownKey, ...] = ()
+    """The first few of the users' Secrets that are the reason for ProbeError.KEY."""
 
     @property
     def whole(self) -> bool:
@@ -218,6 +243,17 @@ def _uptime(pod: RingPod, now: float) -> float:
     return 0.0 if pod.running_since is None else now - pod.running_since
 
 
+def unknown_keys(ring: Ring, problems: Mapping[RingPod, KeyProblem], user: str) -> tuple[UnknownKey, ...]:
+    """Return the first few Secrets of these pods, starting in the ring's own namespace."""
+    by_secret: dict[tuple[str, str, KeyProblem], list[RingPod]] = defaultdict(list)
+    for pod, problem in problems.items():
+        by_secret[pod.namespace, pod.key.secret, problem].append(pod)
+    return tuple(
+        UnknownKey(*key, pod_names(by_secret[key], ring), user if key[2] is KeyProblem.FORBIDDEN else "")
+        for key in sorted(by_secret, key=lambda key: (key[0] != ring.namespace, key))[:_MAX_NAMES]
+    )
+
+
 def pod_names(pods: Iterable[RingPod], ring: Ring) -> NameSample:
     return _sample(short_name(pod, ring.namespace) for pod in pods)
 
@@ -247,8 +283,25 @@ def _to_json(health: RingHealth, max_names: int) -> str:
             key: names_to_json(names, max_names) for name, key in _JSON_KEYS.items() if (names := getattr(health, name))
         },
         "silent": {error.value: names_to_json(names, max_names) for error, names in health.unreachable.items()},
+        "keys": [_key_to_json(key, max_names) for key in health.keys[:max_names]],
     }
     return orjson.dumps({name: value for name, value in fields.items() if value}).decode()
+
+
+def _key_to_json(key: UnknownKey, max_names: int) -> dict[str, Any]:
+    fields = {"namespace": key.namespace, "secret": key.secret, "problem": key.problem, "user": key.user}
+    return fields | {"pods": names_to_json(key.pods, max_names)}
+
+
+def _read_key(stored: object) -> UnknownKey | None:
+    """Return a stored Secret, or None unless its names are safe to print in a command."""
+    if not isinstance(stored, dict) or stored.get("problem") not in list(KeyProblem):
+        return None
+    namespace, secret, user = (read_name(stored.get(name)) for name in ("namespace", "secret", "user"))
+    if not (_OBJECT_NAME.fullmatch(namespace) and _OBJECT_NAME.fullmatch(secret)):
+        return None
+    user = user if _USER_NAME.fullmatch(user) else ""
+    return UnknownKey(namespace, secret, KeyProblem(stored["problem"]), read_names(stored, "pods"), user)
 
 
 def from_text(text: str) -> RingHealth | None:
@@ -263,7 +316,9 @@ def from_text(text: str) -> RingHealth | None:
     stored_errors = mapping(fields, "silent")
     unreachable = {error: read_names(stored_errors, error) for error in ProbeError if error in stored_errors}
     names = {name: read_names(fields, key) for name, key in _JSON_KEYS.items()}
-    return RingHealth(members=read_count(fields.get("members")), leaders=leaders, unreachable=unreachable, **names)
+    keys = tuple(filter(None, map(_read_key, sequence(fields, "keys")[:_MAX_NAMES])))
+    members = read_count(fields.get("members"))
+    return RingHealth(members=members, leaders=leaders, unreachable=unreachable, keys=keys, **names)
 
 
 def read_names(parent: Mapping[str, Any], name: str) -> NameSample:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from webhook.annotations.rings import Ring
-from webhook.rings.finding_codes import RingCode
-from webhook.rings.healing.health import NameSample, RingHealth
+from webhook.rings.finding_codes import WITHOUT_KEY, RingCode
+from webhook.rings.healing.health import KeyProblem, NameSample, RingHealth, UnknownKey
 from webhook.rings.healing.service_state import ServiceState
 from webhook.rings.observation.registry import ProbeError
 from webhook.runtime.findings import Finding, join_names
@@ -33,7 +34,42 @@ def health_findings(ring: Ring, health: RingHealth) -> Iterator[Finding]:
     if leaderless := [group for group, leader in health.leaders.items() if not leader]:
         yield Finding(RingCode.ELECTION_OPEN, f"no leader yet: {join_names(leaderless)}")
     for error, pods in health.unreachable.items():
-        yield _finding_about(ring, pods, *_PROBE_ERRORS[error])
+        if error is not ProbeError.KEY or pods.count > sum(key.pods.count for key in health.keys):
+            yield _finding_about(ring, pods, *_PROBE_ERRORS[error])
+    for key in health.keys:
+        message, advice = _explain_unknown_key(key)
+        yield replace(_finding_about(ring, key.pods, RingCode.KEY_UNKNOWN, message), advice=advice)
+
+
+def _explain_unknown_key(key: UnknownKey) -> tuple[str, str]:
+    """Return the message and the advice about a user's Secret."""
+    secret = f"the Secret {key.namespace}/{key.secret}"
+    if key.problem is KeyProblem.FORBIDDEN:
+        message = f"the controller is not allowed to read the ring key in {secret}"
+        if not key.user:
+            return message, RingCode.KEY_UNKNOWN.advice
+        advice = f"To let the controller read the Secret, run: {_grant_commands(key)}"
+    elif key.problem is KeyProblem.INVALID:
+        message = f"{secret} is missing, or has no valid ring key"
+        advice = "Store the key of the running pods in it again. It is their variable HAB_RING_KEY."
+    else:
+        message = f"started before the last change of {secret}, so the controller does not know the ring key"
+        advice = (
+            "If the key is still the same, replace these pods one at a time. If it is a new one, replace all pods of "
+            "the ring at once, because pods with different keys cannot connect."
+        )
+    return message, f"{WITHOUT_KEY} {advice}"
+
+
+def _grant_commands(key: UnknownKey) -> str:
+    """Return the commands that let the controller read one Secret."""
+    account = key.user.removeprefix("system:serviceaccount:")
+    subject = f"--user={key.user}" if account == key.user else f"--serviceaccount={account}"
+    create, role = f"kubectl -n {key.namespace} create", f"habitat-webhook-{key.secret}"
+    return (
+        f"{create} role {role} --verb=get --resource=secrets --resource-name={key.secret} && "
+        f"{create} rolebinding {role} --role={role} {subject}"
+    )
 
 
 def crash_loops(ring: Ring, state: ServiceState) -> Iterator[Finding]:

@@ -1,7 +1,8 @@
 """Reconcile one ring with the API server.
 
 `Reconciler` calls one part for each thing that it writes: `records`, `leaders`, `peers`, `keys`, `services`,
-`states`, and `configs`. `steps` retries each of them on its own, and `writes` patches pods in parallel.
+`states`, and `configs`. `own_keys` reads the keys of users. `steps` retries each of them on its own, and `writes`
+patches pods in parallel.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from webhook.controller.rings.reconcile.configs import ConfigReconciler, ObjectV
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
 from webhook.controller.rings.reconcile.leaders import LeaderReconciler
+from webhook.controller.rings.reconcile.own_keys import OwnKeys
 from webhook.controller.rings.reconcile.peers import PeerReconciler
 from webhook.controller.rings.reconcile.records import RecordReconciler
 from webhook.controller.rings.reconcile.services import ServiceReconciler
@@ -61,8 +63,8 @@ class Reconciler:
         self.records = RecordReconciler(context, self.services)
         self.leaders = LeaderReconciler(context, self.services, self.writer, probe)
         self.peers = PeerReconciler(context, self.writer)
-        self.keys = KeyReconciler(context, self.services)
-        self.states = StateReconciler(context, self.services, self.keys.material, probe)
+        self.keys = KeyReconciler(context, self.services, OwnKeys(context, probe))
+        self.states = StateReconciler(context, self.services, self.keys, probe)
         self.configs = ConfigReconciler(self.services, self.writer, versions)
         self._failed: dict[Ring, dict[str, Failure]] = {}  # Only one worker has a ring at a time.
 
@@ -79,6 +81,7 @@ class Reconciler:
         if ring.name:
             steps.run("records", lambda: self.records.reconcile(ring))
             self.leaders.reconcile(ring, pods, steps)
+            self.keys.own.load(ring, pods, steps)
         generations: dict[str, str] = {}
         generations_known = steps.run(
             "configurations", lambda: generations.update(self.configs.desired_generations(active))

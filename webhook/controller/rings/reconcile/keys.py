@@ -20,6 +20,7 @@ from typing import Any
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.metrics import Result
 from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.own_keys import OwnKeys
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.kube.client import ApiError
@@ -61,10 +62,10 @@ class _Attempt:
 
 
 class KeyReconciler:
-    """Maintains the managed keys of all rings. Only one worker has a ring at a time."""
+    """Maintains the managed keys of all rings, and `own` has those of users. Only one worker has a ring at a time."""
 
-    def __init__(self, context: RingContext, services: ServiceReconciler) -> None:
-        self.context, self.services = context, services
+    def __init__(self, context: RingContext, services: ServiceReconciler, own: OwnKeys) -> None:
+        self.context, self.services, self.own = context, services, own
         self._lock = threading.Lock()  # Only one worker reads or creates the master key.
         self._master: MasterKey | None = None
         self._rings: dict[Ring, _KeyState] = {}
@@ -80,18 +81,18 @@ class KeyReconciler:
         self._rings.pop(ring, None)
 
     def material(self, pod: RingPod) -> bytes | None:
-        """Return the 32 bytes of a pod's managed ring key, None if it is unknown.
+        """Return the 32 bytes of a pod's ring key, or None if it is unknown.
 
         This is fast, and can be called from any thread. If another program created the Secret before the ring started,
         its key may differ from this one, and Supervisors ignore the messages.
         """
         if pod.ring is None or pod.key.secret != pod.ring.key_secret_in(pod.namespace):
-            return None
+            return self.own.material(pod)
         state = self._rings.get(pod.ring)
         return state.key.material if state and state.key else None
 
     def load(self, ring: Ring, pods: Sequence[RingPod]) -> bool:
-        """Get the key that these pods use, without writing anything. Return whether it is new. Raise ApiError."""
+        """Get the managed key of these pods, without writing anything. Return whether it is new. Raise ApiError."""
         revision, known = self.services.key_revision(ring), self._rings.get(ring)
         if not pods:
             self.forget(ring)

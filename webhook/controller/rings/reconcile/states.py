@@ -12,13 +12,22 @@ from typing import Any
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.keys import KeyReconciler
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.kube.events import EventType
 from webhook.rings import service
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import HealResult
-from webhook.rings.healing.health import MemberAddress, NameSample, RingHealth, assess_health, from_text, to_text
+from webhook.rings.healing.health import (
+    MemberAddress,
+    NameSample,
+    RingHealth,
+    assess_health,
+    from_text,
+    to_text,
+    unknown_keys,
+)
 from webhook.rings.healing.health_findings import closed_ports, crash_loops, health_findings
 from webhook.rings.healing.health_nodes import NodeHealth, assess_nodes
 from webhook.rings.healing.node_findings import describe_node
@@ -71,17 +80,17 @@ class _RingRecord:
 class StateReconciler:
     """Publishes what the healer reports.
 
-    `key` returns the ring key of a pod, or None if it is unknown. `probe` queues a ring for a round of healing.
+    `probe` queues a ring for a round of healing.
     """
 
     def __init__(
         self,
         context: RingContext,
         services: ServiceReconciler,
-        key: Callable[[RingPod], bytes | None],
+        keys: KeyReconciler,
         probe: Callable[[Ring], None],
     ) -> None:
-        self.context, self.metrics, self.services, self.key = context, context.metrics, services, key
+        self.context, self.metrics, self.services, self.keys = context, context.metrics, services, keys
         self.probe = probe
         self.clear()
         self.metrics.split.set_function(lambda: sum(bool(health.lost) for health in self._all_health()))
@@ -129,7 +138,9 @@ class StateReconciler:
             return False
         now = time.time()
         key_unknown = {
-            s.pod.uid: ProbeError.KEY for s in result.supervisors if s.pod.key.present and self.key(s.pod) is None
+            s.pod.uid: ProbeError.KEY
+            for s in result.supervisors
+            if s.pod.key.present and self.keys.material(s.pod) is None
         }
         unreachable = key_unknown | dict(result.unreachable)
         before = self._records.get(ring)
@@ -144,6 +155,10 @@ class StateReconciler:
         split = self._track_split(ring, pods, split, health, now, disturbed=bool(BrokenLinks(result.supervisors)))
         if split:
             health = replace(health, lost=split.lost)
+        if ProbeError.KEY in health.unreachable:
+            own = self.keys.own
+            problems = {pod: problem for pod in pods if pod.uid in key_unknown and (problem := own.problem(pod))}
+            health = replace(health, keys=unknown_keys(ring, problems, own.user))
         keyless = frozenset((s.member_id, s.pod.address) for s in result.supervisors if not s.pod.key.present)
         services = service_state.to_text(
             service_state.summarize_services(ring, result.supervisors, result.closed_ports)
