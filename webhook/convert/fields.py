@@ -100,7 +100,8 @@ FIELDS: tuple[Field, ...] = (
     _annotation_field(
         "spec.service.ringSecretName",
         "ring-key",
-        ", and `habitat.sh/ring` with the same name; the Secret is reused, with its key ring-key",
+        ", and `habitat.sh/ring` with the same name; the Secret is reused, with its key ring-key; let the "
+        "controller read it, or the ring is not healed",
     ),
     Field("spec.persistentStorage.size", str, "the storage request of the volumeClaimTemplate `persistent`"),
     Field(
