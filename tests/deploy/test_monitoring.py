@@ -29,7 +29,8 @@ PROCESS_METRICS = {"process_resident_memory_bytes", "process_cpu_seconds_total"}
 MINUTES = 120
 REJECTED = 'apiserver_admission_webhook_rejection_count{name="inject.habitat.sh",error_type="calling_webhook_error"}'
 FAILED_OPEN = 'apiserver_admission_webhook_fail_open_count{name="inject.habitat.sh"}'
-ALERTS: Mapping[str, tuple[str, str, str | None]] = {
+GROUP = 'namespace="shop",ring="default",group="redis.default"'
+ALERTS: Mapping[str, tuple[str, str | None, str | None]] = {
     "Absent": ("connections", "3", None),
     "CallsFail": (REJECTED, "0", "0+1"),
     "FailsOpen": (FAILED_OPEN, "0", "0+1"),
@@ -64,6 +65,12 @@ ALERTS: Mapping[str, tuple[str, str, str | None]] = {
     "ReleaseFailed": ('following_workloads{state="held"}', "0", "1"),
     "BuilderSilent": ("builder_unanswered", "0", "3"),
     "EventsDropped": ("events_dropped_total", "20", "0+2"),
+    "GroupNoLeader": (f"group_leader{{{GROUP}}}", "1", "0"),
+    "GroupWaitsForData": (f'group_state{{{GROUP},state="Waiting",reason="NoMemberHasData"}}', None, "1"),
+    "GroupOneCopyLeft": (f"group_members_with_data{{{GROUP}}}", "2", "1"),
+    "GroupMajorityOnOneNode": (f"group_majority_on_one_node{{{GROUP}}}", "0", "1"),
+    "WorkloadCrashLoop": ('workload_crash_looping_pods{namespace="shop",kind="Deployment",workload="web"}', None, "2"),
+    "GroupsOmitted": ('omitted_groups_and_workloads{namespace="shop"}', None, "5"),
 }
 """For each alert a series, its values by minute as promtool writes them, and those at which the alert fires.
 
@@ -83,6 +90,11 @@ HEALTHY = {series: values for series, values, _ in ALERTS.values()} | {
     'silent_rings{reason="token"}': "3",
     'peers_written_seconds_bucket{le="60"}': "0+10",
     'peers_written_seconds_bucket{le="+Inf"}': "0+10",
+    f"group_members{{{GROUP}}}": "3",
+    f'group_state{{{GROUP},state="Waiting",reason="NoMajority"}}': "1",
+    'group_members{namespace="shop",ring="default",group="single.default"}': "1",
+    'group_members_with_data{namespace="shop",ring="default",group="single.default"}': "1",
+    'group_members{namespace="shop",ring="default",group="stateless.default"}': "3",
 }
 
 ALSO_FIRING = {"CertificateExpires": {"CertificateNotRenewed"}}
@@ -176,11 +188,25 @@ def case(changed: Mapping[str, str | None], firing: set[str]) -> dict[str, objec
     return {"interval": "1m", "input_series": series, "promql_expr_test": [query | {"exp_samples": samples}]}
 
 
+def case_of_a_team(scraped: str) -> dict[str, object]:
+    """Return a promtool test in which all alerts for teams must have their namespace, however it was scraped."""
+    alerts = {series: bad for series, _, bad in ALERTS.values() if 'namespace="shop"' in series}
+    test = json.loads(json.dumps(case(alerts, set())))
+    for series in test["input_series"]:
+        series["series"] = series["series"].replace('namespace="shop"', scraped)
+    test["promql_expr_test"][0] |= {
+        "expr": 'count by (namespace, exported_namespace) (ALERTS{alertstate="firing"})',
+        "exp_samples": [{"labels": '{namespace="shop"}', "value": len(alerts)}],
+    }
+    return dict(test)
+
+
 @pytest.mark.usefixtures("go")
 def test_alert_fires_at_what_it_names_and_at_nothing_else(tmp_path: Path) -> None:
     assert [f"HabitatWebhook{name}" for name in ALERTS] == [rule["alert"] for rule in rules()]
     tests = [case({}, set())]
     tests += [case({series: bad}, {name, *ALSO_FIRING.get(name, ())}) for name, (series, _, bad) in ALERTS.items()]
+    tests += [case_of_a_team(scraped) for scraped in ('namespace="shop"', 'namespace="ours",exported_namespace="shop"')]
     suite = {"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": tests}
     (tmp_path / "tests.yaml").write_text(yaml.safe_dump(suite))
     promtool("test", "rules", str(tmp_path / "tests.yaml"))

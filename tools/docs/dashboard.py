@@ -29,6 +29,8 @@ class Panel:
     """Whether to show the last value in large type instead of a graph."""
     red_from: float | None = None
     """The value from which the panel is red."""
+    is_table: bool = False
+    """Whether to show a row for each set of labels. Each legend is then the heading of a column, or "" to hide it."""
 
 
 def rate(metric: str, by: str) -> str:
@@ -37,6 +39,12 @@ def rate(metric: str, by: str) -> str:
 
 def quantile(share: float, metric: str) -> str:
     return f"histogram_quantile({share}, sum by (le) (rate({metric}_bucket[$__rate_interval])))"
+
+
+def by_namespace(series: str, by: str, operator: str = "max") -> str:
+    """Aggregate by the namespace of the pods, which is exported_namespace unless the scrape honors labels."""
+    restored = f'label_replace({series}, "namespace", "$1", "exported_namespace", "(.+)")'
+    return f"{operator} by ({', '.join(filter(None, ('namespace', by)))}) ({restored})"
 
 
 PREFIX = "habitat_webhook_"
@@ -282,6 +290,43 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             },
         ),
     ),
+    "Leader groups": (
+        Panel(
+            "Groups",
+            "Members with data is empty for a stateless group, and for one with standbys.",
+            {
+                "": by_namespace(PREFIX + "group_state", "ring, group, state, reason"),
+                "has a leader": by_namespace(PREFIX + "group_leader", "ring, group, leader"),
+                "members": by_namespace(PREFIX + "group_members", "ring, group"),
+                "members with data": by_namespace(PREFIX + "group_members_with_data", "ring, group"),
+                "majority on one node": by_namespace(PREFIX + "group_majority_on_one_node", "ring, group"),
+            },
+            is_table=True,
+        ),
+        Panel(
+            "Changes of the leader per hour",
+            "By group and reason.",
+            {
+                "{{namespace}} {{ring}} {{group}}: {{reason}}": by_namespace(
+                    f"increase({PREFIX}group_leader_changes_total[1h]) > 0", "ring, group, reason", "sum"
+                )
+            },
+        ),
+        Panel(
+            "Workloads in a crash loop",
+            "Pods whose service keeps restarting.",
+            {
+                "{{namespace}} {{kind}}/{{workload}}": by_namespace(
+                    PREFIX + "workload_crash_looping_pods", "kind, workload"
+                )
+            },
+        ),
+        Panel(
+            "Groups and workloads without series",
+            "Empty unless the limit on the number of series is reached.",
+            {"{{namespace}}": by_namespace(PREFIX + "omitted_groups_and_workloads", "")},
+        ),
+    ),
     "Builder channels": (
         Panel(
             "Workloads that follow a channel",
@@ -357,9 +402,11 @@ def dashboard() -> dict[str, Any]:
 
 
 def _lines(content: tuple[Panel, ...]) -> list[tuple[Panel, ...]]:
-    """Put three panels in a line, or four if that fills all lines."""
-    per_line = 4 if len(content) % 4 == 0 else 3
-    return [content[index : index + per_line] for index in range(0, len(content), per_line)]
+    """Give each table a line. Put three other panels in a line, or four if that fills all lines."""
+    tables: list[tuple[Panel, ...]] = [(panel,) for panel in content if panel.is_table]
+    others = tuple(panel for panel in content if not panel.is_table)
+    per_line = 4 if len(others) % 4 == 0 else 3
+    return tables + [others[index : index + per_line] for index in range(0, len(others), per_line)]
 
 
 def _panel(panel: Panel, x: int, y: int, width: int) -> dict[str, Any]:
@@ -371,7 +418,7 @@ def _panel(panel: Panel, x: int, y: int, width: int) -> dict[str, Any]:
         for index, (legend, query) in enumerate(panel.queries.items())
     ]
     defaults = {"unit": panel.unit, "min": 0, "thresholds": {"mode": "absolute", "steps": steps}}
-    return {
+    model = {
         "type": "stat" if panel.is_stat else "timeseries",
         "title": panel.title,
         "description": panel.description,
@@ -379,6 +426,23 @@ def _panel(panel: Panel, x: int, y: int, width: int) -> dict[str, Any]:
         "gridPos": {"x": x, "y": y, "w": width, "h": HEIGHT},
         "fieldConfig": {"defaults": defaults, "overrides": []},
         "targets": targets,
+    }
+    return model | _table(targets) if panel.is_table else model
+
+
+def _table(targets: list[dict[str, Any]]) -> dict[str, Any]:
+    """Return the fields of a table. Grafana merges the rows whose common labels are equal."""
+    headings = {f"Value #{target['refId']}": target["legendFormat"] for target in targets}
+    columns = ("namespace", "ring", "group", "state", "reason", "leader", *headings)
+    options = {
+        "excludeByName": {"Time": True} | {name: True for name, heading in headings.items() if not heading},
+        "indexByName": {name: index for index, name in enumerate(columns)},
+        "renameByName": {name: heading for name, heading in headings.items() if heading},
+    }
+    return {
+        "type": "table",
+        "targets": [target | {"format": "table", "instant": True, "legendFormat": ""} for target in targets],
+        "transformations": [{"id": "merge", "options": {}}, {"id": "organize", "options": options}],
     }
 
 

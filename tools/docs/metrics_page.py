@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +14,7 @@ import yaml
 
 from webhook.controller.certificates.metrics import CertificateMetrics
 from webhook.controller.follow.metrics import FollowMetrics
+from webhook.controller.rings import group_metrics
 from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.uninjected import UninjectedMetrics
 from webhook.images.service.metrics import ImageBuilderMetrics
@@ -29,8 +30,25 @@ INTRODUCTION = """\
 All roles serve their metrics at `/metrics` on port 8080 of each pod.
 [Monitor habitat-webhook](operating.md) says how to set up Prometheus and Grafana.
 
-The number of series does not grow with the cluster: no label contains a namespace, a pod or a ring. Series whose label
-values are listed below exist from the start, with the value 0.
+Only the [series of groups and workloads](#series-of-groups-and-workloads) name a namespace, a pod or a ring. The number
+of all others does not grow with the cluster, and those whose label values are listed exist from the start, with the
+value 0.
+"""
+GROUPS = f"""
+## Series of groups and workloads
+
+The active controller reports these, unless `rings.gossip` is `none`. They disappear with their group or crash loop.
+
+- **Labels.** Each `group_` metric has the labels `namespace`, `ring` and `group`, such as `shop`, `default` and
+  `redis.default`. A group in a shared ring has its series in each namespace where it has pods.
+- **Namespace.** The chart's monitors set `honorLabels`. Without it, Prometheus renames `namespace` to
+  `exported_namespace`. The alerts and the dashboard work either way.
+- **Limit.** There are at most {group_metrics.MAX_SERIES:,} series: {group_metrics.SERIES_PER_GROUP} for each of \
+{group_metrics.MAX_GROUPS:,} groups, one for each of {group_metrics.MAX_WORKLOADS:,} workloads, and one for
+  each of the {group_metrics.MAX_NAMESPACES_OVER_LIMIT} namespaces with the most omissions. Namespaces get their \
+series in turn, so those with the most groups
+  lose theirs first.
+
 """
 _EXPLAINED_ELSEWHERE = {
     ("reviews_total", "reason"): "the [reason code](troubleshooting.md#the-pod-was-not-injected)",
@@ -66,21 +84,23 @@ def rules() -> list[dict[str, Any]]:
 def page() -> str:
     """Return the page."""
     by_role, common = roles(), MetricsRegistry().declared
+    listed_apart = {*common, *(metric.name for metric in group_metrics.METRICS)}
     parts = [INTRODUCTION]
     for role, metrics in by_role.items():
         parts.append(f"\n## habitat-webhook {role}\n\n")
-        parts.extend(_table([metric for name, metric in metrics.items() if name not in common]))
+        parts.extend(_table([metric for name, metric in metrics.items() if name not in listed_apart]))
+    parts.extend([GROUPS, *_table(group_metrics.METRICS, omit=("namespace", "ring", "group"))])
     parts.append("\n## All roles\n\n")
     parts.extend(_table(common.values()))
     parts.append("\n`process_*` and `python_info` are standard metrics of Python processes.\n")
     return "".join([*parts, ENDING])
 
 
-def _table(metrics: Iterable[Metric]) -> Iterator[str]:
+def _table(metrics: Iterable[Metric], omit: Collection[str] = ()) -> Iterator[str]:
     yield "| metric | type | meaning, and labels |\n|---|---|---|\n"
     for metric in metrics:
         buckets = f" Buckets: {', '.join(f'{bound:g}' for bound in metric.buckets)}." if metric.buckets else ""
-        labels = "".join(f"<br>**{label}**:{_values(metric, label)}" for label in metric.labels)
+        labels = "".join(f"<br>**{label}**:{_values(metric, label)}" for label in metric.labels if label not in omit)
         yield f"| `{metric.name}` | {metric.kind} | {metric.doc}{buckets}{labels} |\n"
 
 

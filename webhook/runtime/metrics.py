@@ -7,7 +7,7 @@ dashboard are checked against these declarations.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeAlias, TypeVar
 
@@ -21,6 +21,8 @@ from prometheus_client import (
     disable_created_metrics,
     generate_latest,
 )
+from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
+from prometheus_client.registry import Collector
 
 from webhook import __version__
 from webhook.runtime.build import commit
@@ -49,6 +51,27 @@ class Metric:
     labels: Mapping[str, LabelValues]
     buckets: tuple[float, ...] = ()
     """The upper bounds of a histogram's buckets."""
+
+
+Sample: TypeAlias = tuple[Metric, Sequence[str], float]
+"""A metric, the values of its labels in the declared order, and a value."""
+
+
+class ComputedMetrics(Collector):
+    """Counters and gauges whose series are computed for each scrape. Set `samples` to the function that does so."""
+
+    def __init__(self, metrics: Sequence[Metric]) -> None:
+        self._metrics = metrics
+        self.samples: Callable[[], Iterable[Sample]] = tuple
+
+    def collect(self) -> Iterable[CounterMetricFamily | GaugeMetricFamily]:
+        families: dict[str, CounterMetricFamily | GaugeMetricFamily] = {}
+        for metric in self._metrics:
+            family = CounterMetricFamily if metric.kind == "counter" else GaugeMetricFamily
+            families[metric.name] = family(metric.name, metric.doc, labels=list(metric.labels))
+        for metric, labels, value in self.samples():
+            families[metric.name].add_metric(labels, value)
+        return families.values()
 
 
 class MetricsRegistry:
@@ -94,6 +117,12 @@ class MetricsRegistry:
         """Declare a histogram. The buckets do not include +Inf."""
         with self.storage.sharing():
             return self._declare(Histogram, Metric(PREFIX + name, "histogram", doc, labels, buckets), buckets=buckets)
+
+    def computed(self, metrics: Sequence[Metric]) -> ComputedMetrics:
+        """Declare metrics whose series come and go."""
+        self.declared |= {metric.name: metric for metric in metrics}
+        self.registry.register(collector := ComputedMetrics(metrics))
+        return collector
 
     def text(self) -> bytes:
         """Return the metrics in Prometheus' text format."""

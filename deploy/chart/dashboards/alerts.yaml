@@ -401,3 +401,94 @@ groups:
             {{ $value | humanize }} occurrences in an hour were not written as Events, so kubectl describe
             does not show them.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookeventsdropped
+
+  # These alerts have the namespace of the affected pods, so Alertmanager can route them to a team. Unless a scrape honors
+  # labels, Prometheus renames that label to exported_namespace, and label_replace restores it.
+  - name: habitat-webhook.groups
+    rules:
+      - alert: HabitatWebhookGroupNoLeader
+        expr: |-
+          max by (namespace, ring, group) (
+            label_replace(habitat_webhook_group_leader, "namespace", "$1", "exported_namespace", "(.+)")
+          ) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A leader group has no leader.
+          description: >-
+            No pod leads {{ $labels.group }} in namespace {{ $labels.namespace }}, so it accepts no writes.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupnoleader
+
+      - alert: HabitatWebhookGroupWaitsForData
+        expr: |-
+          max by (namespace, ring, group) (
+            label_replace(habitat_webhook_group_state{state="Waiting", reason="NoMemberHasData"}, "namespace", "$1", "exported_namespace", "(.+)")
+          ) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A leader group waits for a member that has its data.
+          description: >-
+            No member of {{ $labels.group }} in namespace {{ $labels.namespace }} that answers has the data, so the
+            controller appoints no leader.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupwaitsfordata
+
+      - alert: HabitatWebhookGroupOneCopyLeft
+        expr: |-
+          max by (namespace, ring, group) (
+            label_replace(habitat_webhook_group_members_with_data, "namespace", "$1", "exported_namespace", "(.+)")
+          ) == 1
+          and
+          max by (namespace, ring, group) (
+            label_replace(habitat_webhook_group_members, "namespace", "$1", "exported_namespace", "(.+)")
+          ) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Only one member of a leader group has its data.
+          description: >-
+            Only one Ready member of {{ $labels.group }} in namespace {{ $labels.namespace }} has the data. If it fails,
+            the group waits for it or loses data.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgrouponecopyleft
+
+      - alert: HabitatWebhookGroupMajorityOnOneNode
+        expr: |-
+          max by (namespace, ring, group, node) (
+            label_replace(habitat_webhook_group_majority_on_one_node, "namespace", "$1", "exported_namespace", "(.+)")
+          ) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: One node runs most pods of a leader group.
+          description: >-
+            If the node {{ $labels.node }} fails, {{ $labels.group }} in namespace {{ $labels.namespace }} loses its
+            majority.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupmajorityononenode
+
+      - alert: HabitatWebhookWorkloadCrashLoop
+        expr: |-
+          max by (namespace, kind, workload) (
+            label_replace(habitat_webhook_workload_crash_looping_pods, "namespace", "$1", "exported_namespace", "(.+)")
+          ) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The service of a workload keeps restarting.
+          description: >-
+            In {{ $value | humanize }} pods of {{ $labels.kind }} {{ $labels.workload }} in namespace
+            {{ $labels.namespace }}, the Supervisor restarts the service again and again.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookworkloadcrashloop
+
+      - alert: HabitatWebhookGroupsOmitted
+        expr: |-
+          max by (namespace) (
+            label_replace(habitat_webhook_omitted_groups_and_workloads, "namespace", "$1", "exported_namespace", "(.+)")
+          ) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Leader groups or workloads have no metrics.
+          description: >-
+            {{ $value | humanize }} groups or workloads in namespace {{ $labels.namespace }} have no series and no
+            alerts of their own, because the limit is reached.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupsomitted

@@ -14,7 +14,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: habitat-webhook
   podMetricsEndpoints:
-    - {port: health, path: /metrics, interval: {{ .interval }}}
+    - {port: health, path: /metrics, interval: {{ .interval }}, honorLabels: true}
 {{- else if eq .kind "ServiceMonitor" }}
 # Selects the pods of both roles. The webhook's own Service has no metrics port.
 apiVersion: v1
@@ -41,7 +41,7 @@ spec:
     matchLabels:
       {{- include "habitat-webhook.selector" $scope | nindent 6 }}
   endpoints:
-    - {port: health, path: /metrics, interval: {{ .interval }}}
+    - {port: health, path: /metrics, interval: {{ .interval }}, honorLabels: true}
 {{- end }}
 {{- if .alerts.enabled }}
 ---

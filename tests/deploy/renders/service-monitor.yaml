@@ -935,7 +935,7 @@ spec:
       app.kubernetes.io/name: habitat-webhook
       app.kubernetes.io/component: monitoring
   endpoints:
-    - {port: health, path: /metrics, interval: 30s}
+    - {port: health, path: /metrics, interval: 30s, honorLabels: true}
 
 ---
 # Source: habitat-webhook/templates/fence-events.yaml

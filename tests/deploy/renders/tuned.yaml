@@ -953,7 +953,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: habitat-webhook
   podMetricsEndpoints:
-    - {port: health, path: /metrics, interval: 15s}
+    - {port: health, path: /metrics, interval: 15s, honorLabels: true}
 
 ---
 # Source: habitat-webhook/templates/fence-events.yaml

@@ -16,6 +16,7 @@ from webhook.annotations.rings import Ring
 from webhook.controller.manager import ControllerContext
 from webhook.controller.rings.gossip.client import HttpGossipClient
 from webhook.controller.rings.gossip.loop import HealingLoop
+from webhook.controller.rings.group_metrics import GroupMetrics
 from webhook.controller.rings.index import PodIndex
 from webhook.controller.rings.keyless import KeylessRings, runs_without_key
 from webhook.controller.rings.metrics import ControllerMetrics
@@ -93,6 +94,8 @@ class RingController:
         self._threads = [threading.Thread(target=self._work, name=f"ring-{n}", daemon=True) for n in range(WORKERS)]
         self._threads.append(threading.Thread(target=self._update_gauges, name="ring-gauges", daemon=True))
         self._threads.append(threading.Thread(target=self._keyless.run, name="keyless rings", daemon=True))
+        self._groups = GroupMetrics(self._index, self.crash_looping, allowed)
+        metrics.groups.samples = self._groups.samples
         metrics.depth.set_function(lambda: len(self._queue))
         metrics.informer_silence.set_function(lambda: time.monotonic() - min(i.last_contact for i in self._informers))
 
@@ -129,6 +132,7 @@ class RingController:
         return [i.name for i in self._informers if not i.synced]
 
     def on_started_leading(self) -> None:
+        self._groups.clear()
         self._reconciler.clear()
         self._healing.forget_leaders()
         self._leading.set()
@@ -203,6 +207,7 @@ class RingController:
 
     def _on_healed(self, ring: Ring, result: HealResult) -> None:
         pods = self._index.pods(ring)
+        self._groups.record(ring, result.leadership)
         self._reconciler.keys.own.record(ring, pods, result)
         changed = self._reconciler.states.record(ring, pods, result)
         changed |= self._reconciler.records.record(ring, result.leadership)
@@ -285,6 +290,7 @@ class RingController:
                 self._reconciler.states.clear()  # A round of healing may have finished after leadership ended.
                 self._reconciler.leaders.clear()
                 self._reconciler.records.clear()
+                self._groups.clear()
 
 
 def _project_pod(raw: dict[str, Any]) -> RingPod | None:

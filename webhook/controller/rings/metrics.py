@@ -1,9 +1,10 @@
-"""Declare the metrics of the ring controller. No label names a namespace, ring, or pod, so all are bounded."""
+"""Declare the metrics of the ring controller. Only those of `group_metrics` name a namespace, ring, or pod."""
 
 from __future__ import annotations
 
 from typing import Literal
 
+from webhook.controller.rings import group_metrics
 from webhook.rings.observation.registry import ProbeError
 from webhook.rings.repairs import RepairKind
 from webhook.runtime.metrics import MetricsRegistry
@@ -106,6 +107,7 @@ class ControllerMetrics:
         self.informer_silence = registry.gauge(
             "informer_silence_seconds", "Seconds since the API server last sent anything on the quietest watch."
         )
+        self.groups = registry.computed(group_metrics.METRICS)
 
     def called(self, verb: str, resource: str, status: int) -> None:
         self.calls.labels(verb, resource, str(status)).inc()

@@ -48,3 +48,8 @@ def test_switchover_reports_a_refusal_and_then_moves_the_leader(
         moved = switch_over("--to", target)
         assert (moved.exit_code, labeled_pods(ring)) == (0, [target]), moved.stderr
         assert re.fullmatch(rf"{target} now leads redis.default. .* no Ready leader for \d+\.\d s.\n", moved.stdout)
+        metrics, group = healer.get("/metrics")[1], f'namespace="{namespace}"'
+        series = [line for line in metrics.splitlines() if group in line and not line.endswith(" 0.0")]
+        assert any(f'leader="{target}"' in line for line in series)
+        [changes] = [line for line in series if "group_leader_changes_total" in line]
+        assert changes.endswith('reason="Switchover",ring="default"} 1.0')
