@@ -29,8 +29,16 @@ def finding_lines(finding: Finding, width: int | None = None) -> list[str]:
     prefix = f"{kind.severity.value:<5} {kind.code}:"
     first, *rest = wrap_text(f"{prefix} {escape_controls(finding.sentence)}", width)
     first = click.style(prefix, fg=_SEVERITY_COLORS[kind.severity]) + first.removeprefix(prefix)
-    advice = wrap_text(escape_controls(finding.advice), width and width - 2) if finding.advice else []
+    advice = _advice_lines(escape_controls(finding.advice), width and width - 2) if finding.advice else []
     return [first, *rest, *(f"  {line}" for line in (*_log_lines(finding.log), *advice))]
+
+
+def _advice_lines(advice: str, width: int | None) -> list[str]:
+    """Wrap advice, except for commands at its end. Each of them gets one line, so that it can be copied."""
+    text, separator, commands = advice.partition(", run: ")
+    if width is None or not separator or ". " in f"{commands} ":
+        return wrap_text(advice, width)
+    return [*wrap_text(f"{text}, run:", width), *(f"  {command}" for command in commands.split(" && "))]
 
 
 def _log_lines(log: LogExcerpt | None) -> list[str]:

@@ -14,6 +14,7 @@ from tests.controller.rings.harness import Api, Harness, Object
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.reconcile import own_keys
 from webhook.controller.rings.reconcile.steps import Steps
+from webhook.diagnosis.formatting import finding_lines
 from webhook.kube.client import ApiError
 from webhook.rings.gossip.message import ElectionRumor
 from webhook.rings.gossip.reported import Election, ReportedState
@@ -214,6 +215,8 @@ def test_finding_has_the_commands_for_each_namespace_unless_a_name_is_forged() -
         "--serviceaccount=platform:rings"
         for namespace in ("bank", "shop")
     ]
+    finding = list(health_findings(SHARED, from_text(state)))[-1]
+    assert " && ".join(line.strip() for line in finding_lines(finding, 60)[-2:]) == finding.advice.partition("run: ")[2]
     for name in ("ours", "platform:rings"):
         forged = advice(state.replace(name, f"{name} --verb list"))
         assert forged
