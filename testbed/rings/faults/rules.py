@@ -53,6 +53,7 @@ class Rule(StrEnum):
 class Excuse(StrEnum):
     UNREACHABLE = "the members elected while no controller could reach the winner"
     LOSSES = "the members elected while many probes and messages were lost"
+    UNREPORTED = "the members elected with a container that its kubelet could not report"
     UNSUPERVISED = "the winner of such an election lacked data"
     NEVER_READY = "the only copy was in a pod that no controller had seen Ready"
     RESTARTED = "a leader without persistence restarted while no controller could replace it"
@@ -113,9 +114,9 @@ class Judge:
         self._note(f"excused: {excuse}")
 
     def declare_old(self) -> None:
-        """Count all writes so far as old, because every member has had the time to copy them."""
+        """Count the writes so far as old, because every member has had the time to copy all but the last one."""
         if self.cluster.setup.has_data:
-            self.old.update(self.client.acknowledged)
+            self.old.update(self.client.acknowledged[:-1])
 
     @property
     def awaits_warning(self) -> bool:
@@ -242,6 +243,11 @@ class Judge:
             excuse = Excuse.UNREACHABLE
         elif self.clock.now - self._lossy_at < HOLD_SECONDS:
             excuse = Excuse.LOSSES
+        elif any(
+            p.running and p.stored.running_since is None and not self.nodes.kubelet_syncs(p.stored.node)
+            for p in self.nodes.pods
+        ):
+            excuse = Excuse.UNREPORTED
         else:
             excuse = None
         if excuse:
