@@ -51,9 +51,9 @@ class Repair:
 
     @property
     def topic(self) -> Topic:
-        """The key for backoff. It includes the candidate and the term, so that one failover does not delay the next."""
-        rumor = self.rumor
-        subject = f"{rumor.candidate} {rumor.term}" if isinstance(rumor, ElectionRumor) else rumor.member
+        """The key for backoff. It has the candidate and the terms, so that one failover does not delay the next."""
+        rumors = (*self.preceded_by, self.rumor)
+        subject = " ".join(f"{r.candidate} {r.term}" if isinstance(r, ElectionRumor) else r.member for r in rumors)
         return self.recipient.member_id, self.kind, subject
 
 

@@ -271,7 +271,7 @@ def test_departures_wait_while_a_new_leader_is_not_confirmed() -> None:
     """Confirming that a pod has ended can take a second, during which clients would wait for the label."""
     client = ScriptedClient(reported(1, 2, 3, 4, 5, leader=5))
     healer, departed = Healer(client), []
-    for seconds, running in ((0, 5), (1, 4), (1.1, 3), (4.1, 3), (4.2, 3)):
+    for seconds, running in ((0, 5), (1, 4), (1.1, 3), (16.1, 3), (16.2, 3)):
         client.blocked = {pod(n).uid for n in range(running + 1, 6)}
         sent = healer.heal([pod(n) for n in range(1, running + 1)], NOW + seconds).sent
         departed.append(any(repair.topic[1:] == (RepairKind.DEPARTURE, "id4") for repair in sent))
@@ -335,3 +335,14 @@ def test_failover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ri
     for process in others:
         ring.lab.tell(process, old_result)
     assert {process.elections[process.group].leader for process in others} == {sent[0].subject.member_id}
+
+
+def test_member_that_has_lost_the_rumor_about_its_leaders_service_gets_it_again(ring: Ring) -> None:
+    """That happens when the launcher restarts a Supervisor, which keeps its id."""
+    leading = ring.processes[ring.leader_address()]
+    restarted = next(process for process in ring.processes.values() if process is not leading)
+    ring.lab.wait(30)
+    del restarted.groups[leading.identity]
+    restarted.start_election(restarted.group, term=0)
+    ring.sent(10)
+    assert (leading.identity in restarted.groups, leader(*ring.processes.values())) == (True, leading.identity)

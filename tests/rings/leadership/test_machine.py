@@ -149,6 +149,17 @@ def test_crashed_leader_is_told_first_and_replaced_by_a_follower_that_is_no_long
     assert (names(decision.state.record.in_sync), decision.notices) == ([2, 3], ())
 
 
+def test_crashed_leader_is_not_taken_back_while_slow_members_still_report_it() -> None:
+    members = leading(crashed_at=NOW - 2), member(2), member(3)
+    later = decide(group(*members, after=14), decide(group(*members), state()).state)
+    assert (leader_of(later), names(later.state.record.in_sync), later.notices) == (2, [2, 3], ())
+
+
+def test_group_that_is_scaled_to_zero_does_not_wait() -> None:
+    decision = after_waiting(*(ended(n, terminating_or_finished=True) for n in (1, 2, 3)), before=state())
+    assert (phase(decision)[0], decision.notices) == (Phase.HELD, ())
+
+
 def test_crashed_leader_with_the_only_volume_leads_again() -> None:
     members = leading(crashed_at=NOW - 2, ready=False, **on_claim(1)), new(2, **on_claim(2)), new(3, **on_claim(3))
     decision = decide(group(*members), state(1, claims=True))

@@ -76,8 +76,12 @@ class Member:
         entry = self.report.members.get(other.member_id) if self.report else None
         return entry.health if entry else None
 
+    def reaches(self, other: Member) -> bool:
+        """Return whether it regards another member as alive, and does not even suspect it."""
+        return other is self or self.health_of(other) is Health.ALIVE
+
     def sees(self, other: Member) -> bool:
-        """Return whether it regards another as a live member of its group, and does not even suspect it."""
+        """Return whether it reaches another member and knows its service. Only then can it follow that member."""
         return other is self or self.voters.get(other.member_id) is Health.ALIVE
 
     @cached_property
@@ -238,4 +242,4 @@ class Group:
     def most_doubt(self, member: Member) -> bool:
         """Return whether most of the other members that have reported suspect this one, or consider it dead."""
         others = [other for other in self.reporting if other is not member]
-        return 2 * sum(not other.sees(member) for other in others) > len(others)
+        return 2 * sum(not other.reaches(member) for other in others) > len(others)

@@ -215,7 +215,7 @@ def lagging(group: Group, record: Record, leader: Member, before: Mapping[Copy, 
         member = group.holder(copy)
         if member is None or not member.may_run or not member.runs_container_of(copy):
             result[copy] = before.get(copy, group.now) - (0 if member is leader else LAG_SECONDS)
-        elif not member.pod.ready or not member.supervisor or not leader.sees(member):
+        elif not member.pod.ready or not member.supervisor or not leader.reaches(member):
             result[copy] = before.get(copy, min(group.now, member.unreachable_since or group.now))
     return {copy: since for copy, since in result.items() if group.holder(copy) is not leader}
 

@@ -108,6 +108,8 @@ def _hold(group: Group, state: GroupState, obstacle: Obstacle) -> Decision:
     lasts = obstacle in (Obstacle.NO_DATA, Obstacle.NO_MAJORITY) and group.now - held_since >= _HELD_SECONDS
     is_starting = any(member.is_starting(group.now) and not member.report for member in group.members)
     waits = (lasts and not is_starting) or (record.phase, record.obstacle) == (Phase.WAITING, obstacle)
+    if all(member.pod.terminating_or_finished and not member.pod.node_lost for member in group.members):
+        waits, held_since = False, group.now  # The group is being scaled to zero.
     state = replace(state, term=term, held_since=held_since, handover=None)
     leader = group.running(record.leader)
     return Decision(
@@ -194,7 +196,11 @@ def _lead(group: Group, state: GroupState, leader: Member) -> Decision:
     is_labeled = bool(leader.pod.leader_label)
     leads = (leader.claims_to_lead or group.votes.leader == leader.pod.uid) and (is_labeled or not rivals)
     is_quiet = not state.lagging_since and state.doubted_since is None
-    needs_reports = (not has_term and group.is_partly_probed) or in_sync.has_unrecorded_followers(group, state.record)
+    needs_reports = (
+        (not has_term or state.is_changing(group.now)) and group.is_partly_probed
+    ) or in_sync.has_unrecorded_followers(group, state.record)
+    if change and not change.confirmed and leads and is_labeled and group.followed <= {leader.member_id}:
+        state = replace(state, change=replace(change, confirmed=not group.is_partly_probed))
     recheck_after = None if is_quiet or not leader.report else _WATCH_SECONDS
     predecessor = f" after {change.former.pod}, {change.reason.clause}" if change and change.former else ""
     return Decision(

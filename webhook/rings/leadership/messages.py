@@ -56,9 +56,8 @@ def result(
     if election is None or supervisor is None or (member.follows(leader) and election.term >= term):
         return
     rumor = ElectionRumor(leader.member_id, election.group, max(term, election.term))
-    # A report is up to a second old. Since then, the member or the standby controller may have opened the next term.
-    earlier_terms = range(election.term + member.follows(leader), min(election.term + 2, rumor.term))
-    preceded_by = tuple(ElectionRumor(leader.member_id, election.group, earlier) for earlier in earlier_terms)
+    in_own_term = ElectionRumor(leader.member_id, election.group, election.term)
+    preceded_by = () if in_own_term == rumor or member.follows(leader) else (in_own_term,)
     yield Repair(kind, supervisor, rumor, leader.supervisor, grace_period, preceded_by)
 
 

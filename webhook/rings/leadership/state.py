@@ -16,7 +16,8 @@ from webhook.rings.repairs import Repair
 POLL_SECONDS = 0.1
 """Rounds follow this quickly while the leader changes. Members confirm a message within a second, and clients wait."""
 
-_STALE_REPORT_SECONDS = 3.0
+_CHANGE_SECONDS = 15.0
+"""A change that the members have not confirmed after this time has failed, for example because no message arrives."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,6 +29,8 @@ class Change:
     decided_at: float
     unreachable_since: float | None = None
     """When the former leader stopped answering, if that was the reason."""
+    confirmed: bool = False
+    """Whether the new leader has had the label, and no member has followed another one."""
     request: tuple[str, str] | None = None
     """The uid and the request for a switchover of the former leader, until the controller has responded to it."""
 
@@ -53,7 +56,8 @@ class GroupState:
 
     def is_changing(self, now: float) -> bool:
         """Return whether the members' reports may be older than the controller's own decision."""
-        return bool(self.handover or (self.change and now - self.change.decided_at < _STALE_REPORT_SECONDS))
+        change = self.change
+        return bool(self.handover or (change and not change.confirmed and now - change.decided_at < _CHANGE_SECONDS))
 
     def in_phase(self, phase: Phase, obstacle: Obstacle = Obstacle.NONE) -> GroupState:
         if (self.record.phase, self.record.obstacle) == (phase, obstacle):

@@ -49,7 +49,7 @@ class Term:
                 minimums.append(term + (not member.follows(leader) or member.census is Census.STALE))
         # An unreachable member starts the next term by itself, and spreads that when it is back.
         unreachable = (member for member in group.members if member.member_id and member.unreachable_since is not None)
-        absent = frozenset(member.pod.uid for member in unreachable if not leader.sees(member))
+        absent = frozenset(member.pod.uid for member in unreachable if not leader.reaches(member))
         if not absent <= self.absent:
             minimums.append(self.number + 1)
         return Term(_at_least(self.number, record, minimums), absent)

@@ -63,11 +63,13 @@ def _with_result_of_members(group: Group, state: GroupState) -> GroupState:
         return state
     has_data = rules.only_a_member_with_the_data_leads(group, record, elected)
     # Another pod than the recorded one has the label if an earlier version of the controller has run meanwhile.
-    if not (elected.pod.leader_label or group.members_elect or (has_data and elected.election.term >= record.term)):
+    is_labeled = elected.pod.leader_label and elected.pod.ready
+    if not (is_labeled or group.members_elect or (has_data and elected.election.term >= record.term)):
         return state
     if not has_data:  # The record is out of date.
         record = replace(record, in_sync=in_sync.from_pods(group, elected).in_sync, behind=())
-    return with_leader(group, replace(state, record=record), elected, _what_became_of_leader(group, record))
+    state = with_leader(group, replace(state, record=record), elected, _what_became_of_leader(group, record))
+    return replace(state, change=state.change and replace(state.change, confirmed=True))
 
 
 def _after_unnoticed_crash(group: Group, record: Record, leader: Member) -> Record:
