@@ -181,7 +181,7 @@ rings:
   # split.
   gossip: managed
   # Names of rings whose keys the controller may read, in all namespaces. It needs this only to repair rings whose managed key
-  # is not derived from the master key. See docs/upgrade-notes.md.
+  # is not derived from the master key. See docs/upgrade-uninstall.md.
   adoptKeys: [default]
   # Deliver changed Secrets to running Supervisors within seconds instead of about a minute. This lets the controller read
   # EVERY Secret of the cluster.

@@ -5,27 +5,27 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: database
+  name: sessions
 spec:
   selector:
-    matchLabels: {app: database}
+    matchLabels: {app: sessions}
   template:
     metadata:
-      labels: {app: database}
+      labels: {app: sessions}
       annotations:
-        habitat.sh/service: postgresql
+        habitat.sh/service: memcached
         habitat.sh/group: production
         habitat.sh/ring: shop
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
     spec:
       containers:
-        - name: postgresql
-          # Built by `habitat-webhook image core/postgresql`, which prints its
+        - name: memcached
+          # Built by `habitat-webhook image core/memcached`, which prints its
           # tag.
-          image: registry.example.com/core/postgresql:9.6.24-20260101000000
+          image: registry.example.com/core/memcached:1.6.9-20260101000000
           ports:
-            - {name: postgresql, containerPort: 5432}
+            - {name: memcached, containerPort: 11211}
           resources:
             requests: {cpu: 250m, memory: 256Mi}
             limits: {memory: 512Mi}
@@ -48,9 +48,8 @@ spec:
         # name:service.group. The package's plan declares the name in pkg_binds.
         # With an unknown name, the Supervisor exits.
         # Separate several binds by commas.
-        habitat.sh/bind: database:postgresql.production
-        # strict: the shop starts when the database runs. relaxed: it starts at
-        # once.
+        habitat.sh/bind: sessions:memcached.production
+        # strict: the shop starts when memcached runs. relaxed: it starts at once.
         habitat.sh/binding-mode: strict
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist

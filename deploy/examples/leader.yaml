@@ -24,6 +24,13 @@ spec:
         # Another pod takes over before a crashed leader restarts. Needs
         # Supervisor 1.6.491 or newer.
         habitat.sh/restart-delay: "10"
+        # The time to save the data when a new leader restarts the service.
+        habitat.sh/shutdown-timeout: "60"
+        # Other pods may connect without a password. A leader without a follower
+        # refuses writes, so that it stops when it is cut off.
+        habitat.sh/config: |
+          protected-mode = "no"
+          min-slaves-to-write = 1
         habitat.sh/group: production
         # Without this line, the pods join the ring `default` of their
         # namespace.

@@ -1,12 +1,10 @@
 # A ring with a key of your own. All members need the same key: pods with
-# another one never join, and their Supervisors do not report it. The controller
-# does not know this key, so it cannot repair the ring.
+# another one never join, and their Supervisors do not report it.
 #
 # Create your own key. Never use this one:
 #   hab ring key generate vault
 #   kubectl create secret generic vault-ring --from-file=ring-key=<the file that was written>
-# To change the key, give the ring a new name. Otherwise it splits while its
-# pods are replaced.
+# To change the key, all pods of the ring must stop: docs/rings.md#rotate-a-key.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -17,6 +15,31 @@ stringData:
     vault-20260101000000
 
     YW4gZXhhbXBsZSBrZXksIG5vdCBmb3IgcmVhbCB1c2U=
+---
+# Lets the controller read this one Secret. Otherwise it cannot repair the ring,
+# or appoint its leaders.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: habitat-webhook-vault-ring
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [vault-ring]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: habitat-webhook-vault-ring
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: habitat-webhook-vault-ring
+subjects:
+  - kind: ServiceAccount
+    name: habitat-webhook-controller
+    namespace: habitat-webhook
 ---
 apiVersion: apps/v1
 kind: Deployment

@@ -1,5 +1,8 @@
 # The smallest example: a Deployment with two annotations, which belong on the
 # pod template.
+#
+# By default, this Redis answers only clients in its own pod. To admit others,
+# see config-secret.yaml.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -11,12 +11,13 @@ from pathlib import Path
 from testbed import ROOT
 from testbed.compatibility.behavior import runner_for
 from testbed.compatibility.facts import RELEASES, chart_values, collect_facts
+from testbed.compatibility.links import write_links
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.cluster import ControlPlane
 
 
 def record(commit: str, cluster: Cluster) -> Path:
-    """Record the facts, the behavior, and the default chart values of a commit, and return their folder."""
+    """Record the facts, the behavior, the links, and the default Helm values of a commit, and return their folder."""
     folder = RELEASES / commit
     with tempfile.TemporaryDirectory() as directory:
         archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
@@ -25,7 +26,8 @@ def record(commit: str, cluster: Cluster) -> Path:
         facts, values = collect_facts(tree), chart_values(tree)
         with runner_for(tree, cluster) as runner:
             behavior = runner.record()
-    folder.mkdir(exist_ok=True)
+        folder.mkdir(exist_ok=True)
+        write_links(tree, folder)
     behavior.write(folder)
     (folder / "facts.txt").write_text("".join(f"{fact}\n" for fact in sorted(facts)))
     (folder / "values.json").write_text(json.dumps(values, indent=1) + "\n")

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import ast
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable
 
 import pytest
 
+from testbed.compatibility.facts import RELEASES
+from testbed.compatibility.links import LINKS_FILE, printed_links, string_literals
 from testbed.manual.page import DOCS, anchors
 from webhook import REPOSITORY
 from webhook.annotations.context import DOCS_URL
@@ -22,15 +23,6 @@ FILES_WITH_LINKS = [
 ]
 
 
-def string_literals(source: str) -> Iterator[str]:
-    """Yield the string literals of a module, except docstrings. The parts of an f-string are yielded separately."""
-    tree = ast.parse(source)
-    docstrings = {id(node.value) for node in ast.walk(tree) if isinstance(node, ast.Expr)}
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Constant) and isinstance(node.value, str) and id(node) not in docstrings:
-            yield node.value
-
-
 def test_messages_do_not_refer_to_pages_by_their_path() -> None:
     """An installed program has no docs/ folder."""
     literals = [(path.name, text) for path in SOURCES for text in string_literals(path.read_text())]
@@ -43,21 +35,22 @@ def test_every_address_of_the_project_is_the_published_one() -> None:
     assert {match.replace("raw.githubusercontent", "github") for match in addresses} == {REPOSITORY}
 
 
+def broken(links: Iterable[str]) -> list[str]:
+    """Return the links whose page or anchor the manual lacks."""
+    parts = ((link, *link.partition("#")[::2]) for link in sorted(links))
+    return [link for link, page, anchor in parts if not (DOCS / page).exists() or anchor not in {"", *anchors(page)}]
+
+
 def test_every_linked_page_and_section_exists() -> None:
-    address = re.compile(rf"{re.escape(DOCS_URL)}/([\w-]+\.md)(?:#([\w-]+))?")
+    """`printed_links` omits names that are not pages, so full addresses are searched, too."""
+    address = re.compile(rf"(?:{re.escape(DOCS_URL)}|DOCS_URL}})/([\w-]+\.md(?:#[\w-]+)?)")
     linked = {match for path in FILES_WITH_LINKS for match in address.findall(path.read_text())}
     assert linked
-    for page, section in linked:
-        assert not section or section in anchors(page)
+    assert broken(linked | printed_links(ROOT)) == []
 
 
-@pytest.mark.parametrize(
-    "link",
-    [
-        *("check.md", "doctor.md", "ring-status.md", "troubleshooting.md#invalid"),
-        *("upgrade-uninstall.md#from-010-rings-get-keys", "what-is-injected.md#precedence"),
-    ],
-)
-def test_links_that_earlier_versions_print_still_work(link: str) -> None:
-    page, _, section = link.partition("#")
-    assert section in {"", *anchors(page)}
+@pytest.mark.parametrize("release", sorted(folder.name for folder in RELEASES.iterdir()))
+def test_links_that_a_release_prints_still_work(release: str) -> None:
+    links = (RELEASES / release / LINKS_FILE).read_text().splitlines()
+    assert {"annotations.md#group", "troubleshooting.md#invalid", "runbook.md#habitatwebhookabsent"} <= set(links)
+    assert broken(links) == []

@@ -42,7 +42,7 @@ def test_playground_names_a_port_that_is_in_use(address: str) -> None:
 
 
 def test_permissions_of_the_dashboard_are_documented() -> None:
-    page = (DOCS / "dashboard.md").read_text()
+    page = (DOCS / "diagnose.md").read_text()
     assert [row for row in PERMISSIONS.values() if f"| {' | '.join(row)} |" not in page] == []
 
 

@@ -176,10 +176,7 @@ class RingCode(FindingKind, Enum):
         "NoHealthCheck",
         Severity.NOTE,
         "Nothing checks that a service works, so a rollout can replace working pods with broken ones.",
-        (
-            "Declare the service's port in the container, or add a readiness probe or a health-check hook. Pods that "
-            "an older version injected check their ports after a restart."
-        ),
+        "Declare the service's port in the container, or add a readiness probe or a health-check hook.",
     )
     DATA_AT_RISK = (
         "DataAtRisk",
@@ -236,7 +233,7 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "The controller does not have the ring's key, so it cannot send messages to the Supervisors.",
         (
-            f"{WITHOUT_KEY} For a managed key, add the ring's name to the chart value rings.adoptKeys. For your own "
+            f"{WITHOUT_KEY} For a managed key, add the ring's name to the Helm value rings.adoptKeys. For your own "
             "key, name its Secret in habitat.sh/ring-key, and let the controller read it. See "
             f"{DOCS_URL}/rings.md#use-your-own-key"
         ),
@@ -277,7 +274,7 @@ class RingCode(FindingKind, Enum):
         Severity.ERROR,
         "A pod names a ring of another namespace that is not shared, so it gets no peers.",
         (
-            "Name a ring of the pod's own namespace, or ask the platform team to add the ring to the chart value "
+            "Name a ring of the pod's own namespace, or ask the platform team to add the ring to the Helm value "
             "rings.shared."
         ),
     )

@@ -5,33 +5,33 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: database
+  name: sessions
 spec:
   selector:
-    matchLabels: {app: database}
+    matchLabels: {app: sessions}
   template:
     metadata:
       labels:
-        app: database
+        app: sessions
         habitat.sh/ring: shop
-        habitat.sh/service: postgresql
+        habitat.sh/service: memcached
         habitat.sh/group: production
         habitat.sh/topology: standalone
       annotations:
-        habitat.sh/service: postgresql
+        habitat.sh/service: memcached
         habitat.sh/group: production
         habitat.sh/ring: shop
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"postgresql","digest":"f8548fd544e0a0a9","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1610947163,1563110872],"startupProbe":[967932302,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,3650986170,1138987844,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"memcached","digest":"267f32797855994d","added":{"args":["--group=production","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[377306834,1563110872],"startupProbe":[1473139811,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,258983873,1138987844,2511422538]}}'
     spec:
       containers:
-        - name: postgresql
-          # Built by `habitat-webhook image core/postgresql`, which prints its
+        - name: memcached
+          # Built by `habitat-webhook image core/memcached`, which prints its
           # tag.
-          image: registry.example.com/core/postgresql:9.6.24-20260101000000
+          image: registry.example.com/core/memcached:1.6.9-20260101000000
           ports:
-            - {name: postgresql, containerPort: 5432}
+            - {name: memcached, containerPort: 11211}
             - name: hab-gossip-udp
               containerPort: 9638
               protocol: UDP
@@ -78,7 +78,7 @@ spec:
                   key: ring-key
           readinessProbe:
             httpGet:
-              path: /services/postgresql/production/health
+              path: /services/memcached/production/health
               port: 9631
               scheme: HTTP
             periodSeconds: 1
@@ -93,7 +93,7 @@ spec:
                   exec 2>/dev/null
                   fail() { echo "$1"; exit 1; }
                   started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
-                  read -r pid </hab/svc/postgresql/PID
+                  read -r pid </hab/svc/memcached/PID
                   started "${pid:-0}" || fail "the service is not running"
                   since=$ticks; started self; age=$((ticks - since))
                   [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
@@ -104,7 +104,7 @@ spec:
                     { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do open=$open$((0x${at##*:})),; done; } \
                       </proc/net/$table
                   done
-                  for port in 5432; do
+                  for port in 11211; do
                     case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
                   done
             periodSeconds: 1
@@ -157,13 +157,12 @@ spec:
         # name:service.group. The package's plan declares the name in pkg_binds.
         # With an unknown name, the Supervisor exits.
         # Separate several binds by commas.
-        habitat.sh/bind: database:postgresql.production
-        # strict: the shop starts when the database runs. relaxed: it starts at
-        # once.
+        habitat.sh/bind: sessions:memcached.production
+        # strict: the shop starts when memcached runs. relaxed: it starts at once.
         habitat.sh/binding-mode: strict
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"0421894abf2f967b","added":{"args":["--group=production","--bind=database:postgresql.production","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1839212078,1563110872],"startupProbe":[1000125058,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"33ee68d12780c993","added":{"args":["--group=production","--bind=sessions:memcached.production","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1839212078,1563110872],"startupProbe":[1000125058,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]}}'
     spec:
       containers:
         - name: shop
@@ -185,7 +184,7 @@ spec:
             limits: {memory: 256Mi}
           args:
             - --group=production
-            - --bind=database:postgresql.production
+            - --bind=sessions:memcached.production
             - --binding-mode=strict
             - --peer-watch-file=/habitat/peers
             - --sys-ip-address=$(POD_IP)

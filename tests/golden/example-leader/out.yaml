@@ -29,13 +29,20 @@ spec:
         # Another pod takes over before a crashed leader restarts. Needs
         # Supervisor 1.6.491 or newer.
         habitat.sh/restart-delay: "10"
+        # The time to save the data when a new leader restarts the service.
+        habitat.sh/shutdown-timeout: "60"
+        # Other pods may connect without a password. A leader without a follower
+        # refuses writes, so that it stops when it is cut off.
+        habitat.sh/config: |
+          protected-mode = "no"
+          min-slaves-to-write = 1
         habitat.sh/group: production
         # Without this line, the pods join the ring `default` of their
         # namespace.
         habitat.sh/ring: redis
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"b609994f41213ec0","added":{"args":["--group=production","--topology=leader","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,699249083,4273501543,2225209023,327342513],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"lifecycle":[1005402394],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[4031141910,4031141910,1138987844,1547530184]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ac30c6c0e36a3883","added":{"args":["--group=production","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_REDIS","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,699249083,4273501543,2225209023,4282999021,327342513],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"lifecycle":[1005402394],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[4031141910,4031141910,1138987844,1547530184]}}'
     spec:
       containers:
         - name: redis
@@ -69,6 +76,7 @@ spec:
           args:
             - --group=production
             - --topology=leader
+            - --shutdown-timeout=60
             - --service-min-backoff-period=10
             - --service-max-backoff-period=10
             - --peer-watch-file=/habitat/peers
@@ -96,6 +104,10 @@ spec:
               value: habitat-ring-redis.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
+            - name: HAB_REDIS
+              value: |
+                protected-mode = "no"
+                min-slaves-to-write = 1
             - name: HAB_RING_KEY
               valueFrom:
                 secretKeyRef:

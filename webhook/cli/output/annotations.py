@@ -44,7 +44,7 @@ Each name begins with `{PREFIX}`. All values are strings: quote numbers, `true` 
 An empty value means that the annotation is not set, and also turns off its default.
 
 The last column shows where else a value can come from: a [policy](policy.md), or a
-[namespace default](namespace-defaults.md) named `{DEFAULT_PREFIX}<name>`.
+[namespace default](policy.md#set-defaults-for-a-namespace) named `{DEFAULT_PREFIX}<name>`.
 """
 
 

@@ -267,7 +267,7 @@ def _check_ours(secret: SecretStore, content: SecretContent | None) -> None:
         raise _RefusedError(
             secret,
             "was not created by habitat-webhook: it has no label app.kubernetes.io/managed-by=habitat-webhook. "
-            "Delete it, or set other names with --ca-secret and --tls-secret in the chart value controller.extraArgs, "
+            "Delete it, or set other names with --ca-secret and --tls-secret in the Helm value controller.extraArgs, "
             "and allow the controller to use them. "
-            "To use your own certificates, set the chart value certificates.mode to certManager or none",
+            "To use your own certificates, set the Helm value certificates.mode to certManager or none",
         )

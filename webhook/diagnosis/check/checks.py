@@ -116,7 +116,7 @@ def replicas(snapshot: ClusterSnapshot) -> CheckResult:
 @check(
     "failure-policy",
     "What happens to pods while the webhook is down?",
-    f"Set the chart values admission.failurePolicy and serve.replicas. See {DOCS_URL}/failure-policy.md",
+    f"Set the Helm values admission.failurePolicy and serve.replicas. See {DOCS_URL}/failure-policy.md",
 )
 def failure_policy(snapshot: ClusterSnapshot) -> CheckResult:
     entries = [entry for entry in snapshot.entries if entry.mutating]

@@ -1,0 +1,155 @@
+"""Check that every workload in the README, the manual, and the examples is one that we would run.
+
+That includes the manifests that the documented `habitat-webhook new` commands print.
+"""
+
+from __future__ import annotations
+
+import functools
+import re
+import shlex
+import tomllib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from testbed.controlplane.client import Cluster
+from testbed.installation.manifests import DEPLOY, as_text, parse
+from testbed.manual.page import DOCS, commands, files
+from testbed.processes.command_line import inject, parse_yaml_stream, run
+from testbed.samples.ring_pods import stored
+from testbed.servers.apiserver import FakeApiServer, fake_api_server
+from testbed.servers.builder import fake_builder
+from testbed.services.replication import READY_COMMAND
+from tests.admission.workloads import warnings_at_apply
+from webhook.annotations.rings import Ring
+from webhook.rings import service
+from webhook.rings.finding_codes import RingCode
+from webhook.rings.healing import service_state
+
+README = DOCS.parent / "README.md"
+PAGES = [README, *sorted(DOCS.glob("*.md"))]
+WORKLOADS = ("Deployment", "StatefulSet")
+RISKS = {kind.code for kind in (RingCode.NO_HEALTH_CHECK, RingCode.DATA_AT_RISK, RingCode.NO_BUDGET)}
+REDIS_DEFAULTS = 'port = 6379\nprotected-mode = "yes"\nmin-slaves-to-write = false'
+"""These are from redis/default.toml in habitat-sh/core-plans. That plan has no hooks."""
+
+
+def sources() -> Iterator[tuple[str, str]]:
+    """Yield the name and the text of each manifest, and of each command that prints one for a package in Builder."""
+    for path in sorted((DEPLOY / "examples").glob("*.yaml")):
+        if re.search(rf"^kind: ({'|'.join(WORKLOADS)})$", path.read_text(), re.MULTILINE):
+            yield path.name, path.read_text()
+    for page in PAGES:
+        blocks = re.findall(r"^```yaml\n(.*?)^```", page.read_text(), re.MULTILINE | re.DOTALL)
+        lines = [line for section in commands(str(page)).values() for line in section]
+        printed = [line for line in lines if line.startswith("habitat-webhook new core/")]
+        for number, text in enumerate([*(block for block in blocks if "apiVersion: apps/v1" in block), *printed]):
+            yield f"{page.name}-{number}", text.replace('"$READY"', shlex.quote(READY_COMMAND))
+
+
+SOURCES = dict(sources())
+
+
+@pytest.fixture
+def api(tmp_path: Path) -> Iterator[FakeApiServer]:
+    with fake_api_server(tmp_path) as server:
+        yield server
+
+
+@functools.cache
+def manifest(name: str) -> str:
+    """Return the YAML of a source. A command is run with a stand-in for Builder."""
+    if not SOURCES[name].startswith("habitat-webhook "):
+        return SOURCES[name]
+    _, *words = shlex.split(SOURCES[name])
+    end = next((index for index, word in enumerate(words) if word in ("|", ">")), len(words))
+    with fake_builder() as builder:
+        builder.publish("core/redis/8.2.1/20261102120000", "pkg_exposes=(port)", REDIS_DEFAULTS, (6379,))
+        result = run(*words[:end], "--offline", HAB_BLDR_URL=builder.url)
+    assert (result.exit_code, "protected mode" in result.stderr) == (0, False), result.stderr
+    return result.stdout
+
+
+def in_shop(name: str) -> list[dict[str, Any]]:
+    """Return the namespaced objects of a source, moved to the namespace `shop`."""
+    documents = [document for document in parse(manifest(name)) if document["kind"] != "Namespace"]
+    return [document | {"metadata": document["metadata"] | {"namespace": "shop"}} for document in documents]
+
+
+def running_pods(workload: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield the Ready pods of an injected workload."""
+    owner, template = workload["metadata"]["name"], workload["spec"]["template"]
+    for number in range(workload["spec"].get("replicas", 1)):
+        metadata = template["metadata"] | {"name": f"{owner}-{number}", "namespace": "shop"}
+        claims = [claim["metadata"]["name"] for claim in workload["spec"].get("volumeClaimTemplates", ())]
+        volumes = [{"name": claim, "persistentVolumeClaim": {"claimName": f"{claim}-{number}"}} for claim in claims]
+        spec = template["spec"] | {"volumes": [*template["spec"].get("volumes", ()), *volumes]}
+        pod = stored({"metadata": metadata, "spec": spec}, f"10.0.0.{number + 1}", owner=owner, node=f"node-{number}")
+        [status] = pod["status"]["containerStatuses"]
+        pod["status"]["containerStatuses"] = [status | {"name": container["name"]} for container in spec["containers"]]
+        yield pod
+
+
+def risks(documents: list[dict[str, Any]], api: FakeApiServer) -> set[str]:
+    """Return the risks that `status` finds in the pods of these objects, if their packages have no hooks."""
+    injected = inject(as_text(documents), "--shared-rings=shared.habitat-infra")
+    assert (injected.exit_code, "warning" in injected.stderr) == (0, False), injected.stderr
+    budgets = [document for document in documents if document["kind"] == "PodDisruptionBudget"]
+    found = set()
+    for workload in (item for item in parse_yaml_stream(injected.stdout) if item["kind"] in WORKLOADS):
+        labels = workload["spec"]["template"]["metadata"]["labels"]
+        group = f"{labels['habitat.sh/service']}.{labels['habitat.sh/group']}"
+        ring = Ring.from_label(labels.get("habitat.sh/ring", "default"), "shop")
+        api[f"secrets/{ring.key_secret_in('shop')}"] = {"metadata": {}}
+        state = service_state.to_text({group: service_state.GroupState(frozenset())})
+        services = [service.with_annotation(service.desired_service(ring), service.SERVICE_STATE, state)]
+        api.update({"pods": list(running_pods(workload)), "services": services, "poddisruptionbudgets": budgets})
+        report = api.json("status")
+        pods = [*report["outside"], *(pod for part in report["rings"] for pod in part["pods"])]
+        assert {pod["state"] for pod in pods} == {"running"}
+        found |= {finding["code"] for part in (report, *report["rings"]) for finding in part["findings"]}
+    return found & RISKS
+
+
+@pytest.mark.parametrize("name", SOURCES)
+def test_manifest_gets_no_warning_and_has_no_risk(name: str, api: FakeApiServer) -> None:
+    assert warnings_at_apply(manifest(name)) == []
+    assert risks(in_shop(name), api) == set()
+
+
+def test_risks_of_an_unprotected_leader_group_are_found(api: FakeApiServer) -> None:
+    deployment, _budget = in_shop("leader.yaml")
+    [container] = deployment["spec"]["template"]["spec"]["containers"]
+    del container["readinessProbe"], container["ports"]
+    assert risks([deployment], api) == RISKS
+
+
+@pytest.mark.parametrize("name", [name for name in SOURCES if not name.endswith(".yaml")])
+def test_manifest_of_a_page_is_accepted_by_an_api_server(name: str, cluster: Cluster) -> None:
+    """tests/demo/test_deploy.py does the same for the examples."""
+    arguments = ("create", "--dry-run=server", "--validate=strict", "-f", "-")
+    result = cluster.run_kubectl(*arguments, input=as_text(in_shop(name)))
+    assert (result.returncode, result.stderr) == (0, "")
+
+
+@pytest.mark.parametrize(
+    "name", [name for name, text in SOURCES.items() if "core/redis" in text and re.search("topology:? leader", text)]
+)
+def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> None:
+    """The readiness command is the one with which `make test-services` measures."""
+    template = next(document["spec"]["template"] for document in in_shop(name) if document["kind"] in WORKLOADS)
+    config = tomllib.loads(template["metadata"]["annotations"]["habitat.sh/config"])
+    assert (config["protected-mode"], config["min-slaves-to-write"]) == ("no", 1)
+    assert template["spec"]["containers"][0]["readinessProbe"]["exec"]["command"][-1] == READY_COMMAND
+
+
+def test_sources_include_the_readme_and_the_quick_start() -> None:
+    assert {"README.md-0", "README.md-1", "quick-start.md-0"} <= SOURCES.keys()
+    assert f"READY='{READY_COMMAND}'" in (DOCS / "quick-start.md").read_text()
+
+
+def test_install_page_has_all_example_files() -> None:
+    assert {Path(name).name for name in files("install.md")} == {"values.yaml", "kustomization.yaml", "policy.yaml"}
