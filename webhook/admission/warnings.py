@@ -208,7 +208,7 @@ def _check_data_protection(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any
     volumes = [*writable_mounts(container), *filter(None, [options.data_volume])]
     has_volume = options.data_claim or any_persistent(mapping(reviewed.template, "spec"), volumes)
     has_probe = container.get("readinessProbe") and not record.has_created("readinessProbe")
-    if not (has_volume or has_probe or reviewed.spec.get("minReadySeconds")):
+    if not (has_volume or has_probe):
         yield {}
 
 
@@ -283,7 +283,7 @@ CHECKS: tuple[WorkloadCheck, ...] = (
     WorkloadCheck(
         "LeaderCanLoseData",
         f"topology leader: a rollout can lose all data: add a readiness probe and a volume, or set {PREFIX}stateless",
-        "The manifest has no persistent volume, no readiness probe of its own, and no `minReadySeconds`. Unless the "
+        "The manifest has no persistent volume, and no readiness probe of its own. Unless the "
         "package has a `health-check` hook that waits for replication, a new pod is Ready before it has the data. "
         "[Run a group that keeps data](leaders.md#run-a-group-that-keeps-data) says what to add. If the group keeps no "
         'data, set `habitat.sh/stateless: "true"`. The webhook cannot see hooks or disruption budgets, so also run '

@@ -171,7 +171,8 @@ def test_ready_command_reaches_the_shell_as_typed(command, builder) -> None:
 
 
 def test_longest_names_of_leader_groups_get_distinct_valid_services(builder: FakeBuilder) -> None:
-    objects = [item for last in "ab" for item in generate(builder, *LEADER_GROUP, "--name", "a" * 55 + last)]
+    group = (*LEADER_GROUP, "--ready-command", "true")
+    objects = [item for last in "ab" for item in generate(builder, *group, "--name", "a" * 55 + last)]
     names = {item["metadata"]["name"] for item in objects if item["kind"] == "Service"}
     assert len(names) == 6
     assert max(map(len, names)) == 63
