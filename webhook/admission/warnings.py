@@ -266,7 +266,8 @@ CHECKS: tuple[WorkloadCheck, ...] = (
         "LeaderLosesQuorum",
         "topology leader: an update stops {down} of {count} pods at once, so the group loses its majority",
         "Set `maxUnavailable: 1` in the strategy's `rollingUpdate`. For a Deployment, you can also use the type "
-        "`Recreate`, which restarts all members.",
+        "`Recreate`, which restarts all members. "
+        "A group without volumes then loses its data.",
         _check_update_keeps_quorum,
     ),
     WorkloadCheck(
