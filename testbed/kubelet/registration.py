@@ -26,12 +26,13 @@ class Registration:
     """Registers `count` nodes, and keeps these and all other nodes Ready within a `with` block.
 
     `log_port` is the loopback port of `testbed.kubelet.logs`, if logs are served. `addresses` maps the name of each
-    node to its address.
+    node to its address. The nodes in `turned_off` send no heartbeats.
     """
 
     def __init__(self, client: Client, count: int, log_port: int = 0) -> None:
         self._client, self._count, self._log_port = client, count, log_port
         self.addresses: dict[str, str] = {}
+        self.turned_off: set[str] = set()
         self._informer: Informer[dict[str, Any]] = Informer(
             client,
             "/api/v1/nodes",
@@ -62,7 +63,7 @@ class Registration:
 
     def _on_node_event(self, old: dict[str, Any] | None, new: dict[str, Any] | None) -> None:
         """Keep a node Ready. This also runs for every node after HEARTBEAT_SECONDS, which retries failed requests."""
-        if new is None:
+        if new is None or new["name"] in self.turned_off:
             return
         # The node is new, or it missed heartbeats while this machine was suspended.
         if not new["ready"] or new["name"] not in self.addresses:

@@ -11,18 +11,20 @@ import asyncio
 import base64
 import contextlib
 import tomllib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Any
 
 from testbed.kubelet import timing
 from testbed.kubelet.api import KubeletClient
-from testbed.kubelet.nodes import Nodes
+from testbed.kubelet.nodes import RETRY_SECONDS, Nodes
 from testbed.kubelet.pod import timestamp
 from testbed.simulation.network import LoopbackAddresses, LoopNetwork
 from testbed.simulation.pod import Reference, SupervisorPod
+from testbed.simulation.ports import Port
 from testbed.simulation.process import Process
 from testbed.supervisor.running.probes import Prober
+from testbed.supervisor.running.service import Service
 from testbed.supervisor.startup import Exit, Foreign, Image, Running, World, probe_passes, start
 from webhook.annotations.keys import PEERS
 
@@ -30,6 +32,7 @@ BLOCKED = "simulated.network/blocked"
 """Connections to the gateway of a pod with this annotation time out, as behind a NetworkPolicy."""
 
 Data = dict[str, str]
+PodEvent = tuple[dict[str, Any] | None, dict[str, Any] | None]
 
 
 class SupervisorNodes(Nodes[SupervisorPod]):
@@ -40,6 +43,9 @@ class SupervisorNodes(Nodes[SupervisorPod]):
     def __init__(self, client: KubeletClient, count: int) -> None:
         super().__init__(client, count, addresses=LoopbackAddresses(), pod_factory=SupervisorPod)
         self.network = LoopNetwork(self._loop)
+        self._missed_events: dict[str, list[PodEvent]] = {}
+        """The changes of pods that each node that is off has not seen yet."""
+        self._on_service_created: Callable[[Service], None] = lambda _: None
 
     def pods(self, namespace: str, service: str = "") -> list[SupervisorPod]:
         """Return the pods that are not being deleted, the oldest first. `service` selects those of one package."""
@@ -68,6 +74,57 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         assert pod.process is not None, f"the Supervisor of {pod.name} has never run"
         self.call(pod.process.kill)
 
+    @contextlib.contextmanager
+    def slow_copies(self, seconds: float) -> Iterator[None]:
+        """Within this block, a container that starts needs this time to copy the data of its leader."""
+        slowed: list[Service] = []
+
+        def slow_down(service: Service) -> None:
+            service.copy_seconds = seconds
+            slowed.append(service)
+
+        self._on_service_created = slow_down
+        try:
+            yield
+        finally:
+            self._on_service_created = lambda _: None
+            for service in slowed:
+                service.copy_seconds = service.package.copy_seconds
+
+    @contextlib.contextmanager
+    def turned_off(self, node: str) -> Iterator[None]:
+        """Turn a node off within this block. It reports nothing, and packets to its pods are dropped.
+
+        Afterwards, its containers start again with the same addresses.
+        """
+        ports = self.call(self._turn_off, node)
+        try:
+            yield
+        finally:
+            self.call(self._turn_on, node, ports)
+
+    def is_off(self, node: str) -> bool:
+        return node in self._missed_events
+
+    def _turn_off(self, node: str) -> list[Port]:
+        self._missed_events[node] = []
+        self._registration.turned_off.add(node)
+        pods = [pod for pod in self._pods.values() if pod.node == node]
+        ports = [port for pod in pods if pod.process for port in pod.process.lose_power()]
+        for pod in pods:
+            self._halt(pod)
+        return ports
+
+    def _turn_on(self, node: str, ports: Iterable[Port]) -> None:
+        self._registration.turned_off.remove(node)
+        for port in ports:
+            port.close()
+        for pod in self._pods.values():
+            if pod.node == node and not pod.terminating:
+                self._start_again(pod, timing.SANDBOX_SECONDS, timing.SANDBOX_SECONDS)
+        for event in self._missed_events.pop(node):
+            self._on_pod_event(*event)
+
     def reboot(self, *nodes: str, seconds: float = 5.0) -> None:
         """Kill all containers of some nodes, and start them again after `seconds`.
 
@@ -81,9 +138,20 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         for pod in pods:
             self._halt(pod)
         for pod, address in zip(pods, addresses, strict=True):
-            pod.address, pod.restarts = address, pod.restarts + 1
-            pod.run_task = self._loop.start(self._run_pod(pod, seconds))
-            pod.status_task = self._loop.start(self._report_status(pod, seconds + timing.BUSY_SECONDS))
+            pod.address = address
+            self._start_again(pod, seconds, seconds + timing.BUSY_SECONDS)
+
+    def _start_again(self, pod: SupervisorPod, run_after: float, report_after: float) -> None:
+        pod.restarts += 1
+        pod.run_task = self._loop.start(self._run_pod(pod, run_after))
+        pod.status_task = self._loop.start(self._report_status(pod, report_after))
+
+    def _on_pod_event(self, old: dict[str, Any] | None, new: dict[str, Any] | None) -> None:
+        body = new or old
+        if body and self.is_off(node := body["spec"]["nodeName"]):
+            self._missed_events[node].append((old, new))
+        else:
+            super()._on_pod_event(old, new)
 
     def _on_pod_updated(self, pod: SupervisorPod, previous: dict[str, Any]) -> None:
         if pod.annotations.get(PEERS) != (previous["metadata"].get("annotations") or {}).get(PEERS):
@@ -133,6 +201,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
                 package=pod.package,
                 log=log.write,
             )
+            self._on_service_created(process.supervisor.service)
             config_sync = self._loop.start(self._sync_config(pod))
             try:
                 return await self._run_probes(pod, process, command)
@@ -189,6 +258,8 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         if pod.process is not None:
             await asyncio.wait({pod.process.ended}, timeout=pod.pre_stop_seconds)
             pod.process.terminate()
+        while self.is_off(pod.node):
+            await asyncio.sleep(RETRY_SECONDS)
         await super()._terminate(pod)
 
     def _halt(self, pod: SupervisorPod) -> None:

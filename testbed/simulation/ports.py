@@ -1,15 +1,20 @@
-"""Serve the TCP ports of a simulated Supervisor, or block them as a NetworkPolicy does."""
+"""Serve the TCP ports of a simulated Supervisor, or drop their packets as a NetworkPolicy or a dead node does."""
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
+import ctypes
 import socket
+import struct
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 from testbed.kubelet.loop import Loop
 
 ConnectionHandler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
+
+_SO_ATTACH_FILTER = 26
+_BPF_RETURN = 0x06
 
 
 class Port:
@@ -21,7 +26,7 @@ class Port:
     def __init__(self, loop: Loop, address: str, number: int, handle: ConnectionHandler) -> None:
         self._loop, self._endpoint, self._handle = loop, (address, number), handle
         self._listener = socket.socket()
-        self._connections: set[asyncio.Task[None]] = set()
+        self._connections: dict[asyncio.Task[None], socket.socket] = {}
 
     def open(self) -> None:
         self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -37,12 +42,19 @@ class Port:
         for task in self._connections:
             task.cancel()
 
+    def drop_packets(self) -> None:
+        """Stop answering until `close`. New connections time out, and so does the keepalive of open ones."""
+        self._loop.loop.remove_reader(self._listener)
+        for each in (self._listener, *self._connections.values()):
+            if each.fileno() >= 0:
+                _drop_packets(each)
+
     def _accept(self) -> None:
         connection, _ = self._listener.accept()
         connection.setblocking(False)
         task = self._loop.start(self._serve(connection))
-        self._connections.add(task)
-        task.add_done_callback(self._connections.discard)
+        self._connections[task] = connection
+        task.add_done_callback(self._connections.pop)
         task.add_done_callback(lambda _: connection.close())
 
     async def _serve(self, connection: socket.socket) -> None:
@@ -57,22 +69,10 @@ class Port:
             writer.transport.abort()
 
 
-class DroppedPort:
-    """Lets connections time out. The kernel drops new ones while the queue of unaccepted connections is full."""
-
-    def __init__(self, address: str, number: int) -> None:
-        self._listener = socket.socket()
-        self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self._listener.bind((address, number))
-        self._listener.listen(0)
-        self._queue_filler = socket.create_connection((address, number))
-
-    def open(self) -> None:
-        """Do nothing, because a packet filter exists before the process starts."""
-
-    def close(self) -> None:
-        self._queue_filler.close()
-        self._listener.close()
+def _drop_packets(receiver: socket.socket) -> None:
+    """Attach a filter that accepts no packet, so that the kernel neither acknowledges nor refuses any (socket(7))."""
+    program = ctypes.create_string_buffer(struct.pack("HBBI", _BPF_RETURN, 0, 0, 0))
+    receiver.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_FILTER, struct.pack("HP", 1, ctypes.addressof(program)))
 
 
 _GREETING = bytes([0xFF, *bytes(8), 0x7F, 3, 0]) + b"NULL".ljust(20, b"\0") + bytes(32)

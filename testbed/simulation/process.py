@@ -10,7 +10,7 @@ from http import HTTPStatus
 from uuid import uuid4
 
 from testbed.simulation.network import LoopNetwork
-from testbed.simulation.ports import DroppedPort, Port, read_frames
+from testbed.simulation.ports import Port, read_frames
 from testbed.supervisor.running.service import Package
 from testbed.supervisor.running.supervisor import START_SECONDS, Supervisor
 from testbed.supervisor.startup import Request, Running, response_status
@@ -63,12 +63,14 @@ class Process:
             exited=self._end,
             log=log,
         )
-        self._ports = [
-            DroppedPort(address, GATEWAY_PORT) if blocked else Port(network.loop, address, GATEWAY_PORT, self._gateway),
-            Port(network.loop, address, GOSSIP_PORT, self._gossip),
-        ]
+        gateway = Port(network.loop, address, GATEWAY_PORT, self._gateway)
+        gossip = Port(network.loop, address, GOSSIP_PORT, self._gossip)
+        self._ports = [gateway, gossip]
+        if blocked:  # A NetworkPolicy applies before the process listens.
+            gateway.open()
+            gateway.drop_packets()
         network.listening[address] = self.supervisor
-        network.clock.after(START_SECONDS, self._open_ports)
+        network.clock.after(START_SECONDS, self._open_ports, [gossip] if blocked else self._ports)
 
     @property
     def state(self) -> State:
@@ -87,9 +89,17 @@ class Process:
         self.supervisor.terminate()
         self._end(0)
 
-    def _open_ports(self) -> None:
+    def lose_power(self) -> list[Port]:
+        """End the process as the death of its node does. Return its ports, which drop packets until they are closed."""
+        ports, self._ports = [] if self.ended.done() else self._ports, []
+        for port in ports:
+            port.drop_packets()
+        self.kill()
+        return ports
+
+    def _open_ports(self, ports: list[Port]) -> None:
         if not self.ended.done():
-            for port in self._ports:
+            for port in ports:
                 port.open()
 
     def _end(self, exit_code: int) -> None:
