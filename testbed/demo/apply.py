@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -19,12 +20,21 @@ from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.demo.snapshot import POD_ERRORS, Snapshot, Workload
 from testbed.demo.task import Task, TaskError
 from testbed.installation.rights import NAMESPACE
+from webhook.admission.workloads import NOT_INJECTABLE, WARNING_OUTLINES
+from webhook.diagnosis.restarts import RESTARTED_AT
 from webhook.objects.workloads import KubeObject, iter_objects
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError
 
 _APPLY = ("kubectl", "apply", "-f", "-")
 _MAX_WAIT_SECONDS = 30.0
+_QUOTED_PATCH = re.compile(
+    r'error when applying patch:\n.*\nto:\nResource: .*\n(?=Name: )|patch: Invalid value: "(?:[^"\\]|\\.)*": '
+)
+"""kubectl and the API server both repeat the whole patch before they say what is wrong with it."""
+
+_PODS_REFUSED = re.compile(re.escape(WARNING_OUTLINES[NOT_INJECTABLE]).replace("…", "(.+)"))
+_RESTART = json.dumps({"spec": {"template": {"metadata": {"annotations": {RESTARTED_AT: "now"}}}}})
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +76,9 @@ class Applier:
 
     def _kubectl_apply(self, manifest: str, *flags: str) -> Outcome:
         completed = self._shell.run((*_APPLY, *flags), manifest)
-        return Outcome(completed.returncode == 0, (completed.stdout + completed.stderr).splitlines())
+        return Outcome(
+            completed.returncode == 0, _QUOTED_PATCH.sub("", completed.stdout + completed.stderr).splitlines()
+        )
 
     def _apply_policy(self, task: Task, text: str) -> None:
         try:
@@ -100,7 +112,8 @@ class Applier:
 def follow_rollout(task: Task, manifest: str) -> str:
     """Wait until the workloads of a manifest are rolled out, and return a closing sentence.
 
-    Raises TaskError if `status` explains why one of their pods does not start, or if a pod keeps waiting.
+    Raises TaskError if the policy refuses one of them, if `status` explains why one of their pods does not start, or if
+    a pod keeps waiting.
     """
     workloads: set[Workload] = {
         (item.namespace or DEMO_NAMESPACE, item.kind, item.name)
@@ -109,6 +122,7 @@ def follow_rollout(task: Task, manifest: str) -> str:
     }
     if not workloads:
         return "Applied. There is no Deployment or StatefulSet to wait for."
+    _require_admitted(task, workloads)
 
     waiting_since: dict[tuple[str, str], float] = {}
 
@@ -129,6 +143,17 @@ def follow_rollout(task: Task, manifest: str) -> str:
 
     task.wait_until("the pods to become Ready", is_finished)
     return "Applied. All pods are up to date and Ready."
+
+
+def _require_admitted(task: Task, workloads: set[Workload]) -> None:
+    """Raise TaskError if the webhook refuses the pods of a workload. It only checks a workload that changes."""
+    for namespace, kind, name in sorted(workloads):
+        restart = task.shell.run(("kubectl", "patch", kind, name, "-n", namespace, "--dry-run=server", "-p", _RESTART))
+        if refusal := _PODS_REFUSED.search(restart.stderr):
+            raise TaskError(
+                f"The pods of {name} keep running, but the webhook refuses new ones because of {refusal[1]}."
+                ' The tab "Manifest and policy" shows why.'
+            )
 
 
 def _objects(manifest: str) -> Iterator[KubeObject]:
