@@ -9,11 +9,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from testbed.demo import client, scene
+from testbed.demo import client, node_failure, scene
 from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.demo.snapshot import PodView, Snapshot
-from testbed.demo.task import Task, TaskError
-from testbed.simulation.pod import BROKEN_SUFFIX, SupervisorPod
+from testbed.demo.task import Task
+from testbed.simulation.pod import BROKEN_SUFFIX
 
 CUT_AFTER_FAILOVER_SECONDS = 3
 GREETINGS = ("Hello", "Bonjour", "Hola", "Ciao")
@@ -36,6 +36,8 @@ class Action:
     commands: tuple[Command, ...] = ()
     perform: Callable[[Task], None] | None = None
     """Carries the action out, and returns when it has taken effect. It is None if the action is not available."""
+    recovers_slowly: bool = False
+    """The terminal's story does not wait for the ring to recover, so such an action must be its last one."""
 
     @property
     def command_line(self) -> str:
@@ -46,7 +48,7 @@ def list_actions(snapshot: Snapshot) -> list[Action]:
     """Return all actions, in the order of their buttons."""
     factories = (
         *(_roll_out_broken, _change_config, _switch_over, _roll_out),
-        *(_kill_leader, _cut_network, _delete_pod, _drain_node),
+        *(_kill_leader, _cut_network, _delete_pod, _drain_node, _turn_off_node),
     )
     return [factory(snapshot) for factory in factories]
 
@@ -144,7 +146,7 @@ def _switch_over(snapshot: Snapshot) -> Action:
 
     def perform(task: Task) -> None:
         task.run_command(command)
-        _wait_for_new_leader(task, leader)
+        task.wait_for_new_leader(leader)
 
     description = f"{leader.nickname} hands over to {follower.nickname}. Writes pause briefly."
     heading = f"Switch over from {leader.nickname} to {follower.nickname}"
@@ -175,9 +177,9 @@ def _kill_leader(snapshot: Snapshot) -> Action:
         return action
 
     def perform(task: Task) -> None:
-        task.nodes.kill(_simulated(task, leader))
+        task.nodes.kill(task.simulated(leader))
         task.report(f"The Supervisor of {leader.nickname} is killed.")
-        _wait_for_new_leader(task, leader)
+        task.wait_for_new_leader(leader)
 
     description = f"{leader.nickname} crashes. Its last writes can be lost."
     return replace(action, description=description, heading=f"Kill the leader, {leader.nickname}", perform=perform)
@@ -191,14 +193,14 @@ def _cut_network(snapshot: Snapshot) -> Action:
 
     def perform(task: Task) -> None:
         others = filter(None, (task.nodes.pod(pod.uid) for pod in snapshot.pods if pod.uid != leader.uid))
-        sides = [_simulated(task, leader).address], [client.ADDRESS, *(pod.address for pod in others)]
+        sides = [task.simulated(leader).address], [client.ADDRESS, *(pod.address for pod in others)]
         restore = task.nodes.call(task.nodes.network.cut, *sides)
         task.report(
             f"Neither the client nor the other pods can reach {leader.nickname}. The controller still can. It appoints"
             f" the next leader after {leader.nickname} has noticed the cut and stepped down."
         )
         try:
-            _wait_for_new_leader(task, leader)
+            task.wait_for_new_leader(leader)
             time.sleep(CUT_AFTER_FAILOVER_SECONDS)
         finally:
             task.nodes.call(restore)
@@ -238,11 +240,28 @@ def _drain_node(snapshot: Snapshot) -> Action:
             task.run_command(drain)
         finally:
             task.run_command(uncordon)
-        _wait_for_new_leader(task, leader)
+        task.wait_for_new_leader(leader)
 
     description = f"Evict all pods of {leader.node}, where {leader.nickname} leads."
     heading = f"Drain {leader.node}"
     return replace(action, description=description, heading=heading, commands=(drain, uncordon), perform=perform)
+
+
+def _turn_off_node(snapshot: Snapshot) -> Action:
+    missing = "Needs a leader and two Ready followers, one of them on another node."
+    action = Action(id="turn-off-node", category="break", title="Turn off a node", description=missing)
+    failure = node_failure.plan(snapshot)
+    if failure is None:
+        return action
+    leader = failure.leader
+    return replace(
+        action,
+        description=f"{leader.node} dies with {leader.nickname} while a new pod copies.",
+        heading=f"Turn off the leader's node, {leader.node}",
+        commands=failure.commands,
+        perform=failure.perform,
+        recovers_slowly=True,
+    )
 
 
 def next_version(image: str) -> str:
@@ -264,12 +283,6 @@ def _leader_and_follower(snapshot: Snapshot) -> tuple[PodView | None, PodView | 
     return snapshot.leader, next(followers, None)
 
 
-def _simulated(task: Task, pod: PodView) -> SupervisorPod:
-    if (simulated := task.nodes.pod(pod.uid)) is None:
-        raise TaskError(f"{pod.nickname} no longer exists.")
-    return simulated
-
-
 def _run_rollout(task: Task, command: Command, deployment: str) -> None:
     task.run_command(command)
     _wait_for_rollout(task, deployment)
@@ -277,7 +290,3 @@ def _run_rollout(task: Task, command: Command, deployment: str) -> None:
 
 def _wait_for_rollout(task: Task, deployment: str) -> None:
     task.wait_until("the rollout", lambda _: task.is_rolled_out((DEMO_NAMESPACE, "Deployment", deployment)))
-
-
-def _wait_for_new_leader(task: Task, former: PodView) -> None:
-    task.wait_until("a new leader", lambda now: now.leader is not None and now.leader.uid != former.uid)

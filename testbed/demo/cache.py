@@ -6,10 +6,14 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, TypeVar
 
+from testbed.demo import scene
 from testbed.demo.cluster.target import DEMO_NAMESPACE
+from webhook.annotations.rings import Ring
 from webhook.kube.client import Client
 from webhook.kube.informer import Informer
+from webhook.rings.leadership.record import NO_RECORD, Record, from_text
 from webhook.rings.pods import SELECTOR, RingPod, ring_pod
+from webhook.rings.service import LEADER_RECORDS
 from webhook.runtime.log import Log
 
 T = TypeVar("T")
@@ -35,6 +39,10 @@ class ClusterCache:
         namespace = f"namespaces/{DEMO_NAMESPACE}"
         self.pods = watch("/api/v1/pods", lambda pod: LabeledPod(ring_pod(pod), pod["metadata"]["labels"]), SELECTOR)
         self._selectors = watch(f"/api/v1/{namespace}/services", lambda service: service["spec"].get("selector"))
+        self._records = watch(
+            f"/api/v1/{namespace}/services",
+            lambda service: from_text(service["metadata"].get("annotations", {}).get(LEADER_RECORDS, "")),
+        )
         self._configs = watch(f"/api/v1/{namespace}/configmaps", lambda config: config.get("data", {}).get("user.toml"))
         self._images = watch(
             f"/apis/apps/v1/{namespace}/deployments",
@@ -47,6 +55,11 @@ class ClusterCache:
 
     def config(self, config_map: str) -> str:
         return self._configs.get(f"{DEMO_NAMESPACE}/{config_map}") or ""
+
+    def leader_record(self) -> Record:
+        """Return what the controller has recorded about the scene's Redis group."""
+        service = Ring(DEMO_NAMESPACE, scene.RING_NAME).service
+        return self._records.get(f"{DEMO_NAMESPACE}/{service}", {}).get(scene.REDIS_GROUP, NO_RECORD)
 
     def endpoints(self, service: str) -> list[RingPod]:
         """Return the pods to which kube-proxy would route a Service.

@@ -149,7 +149,8 @@ class Director:
         try:
             action.perform(task)
             time.sleep(2 * REFRESH_SECONDS)  # The next snapshot then shows the last step of the action.
-            after = task.wait_until("the ring to recover", lambda now: has_recovered(before, now))
+            skips_recovery = task.is_brief and action.recovers_slowly
+            after = task.wait_until("the ring to recover", lambda now: skips_recovery or has_recovered(before, now))
             self._finish(task, summarize(before, after) or "All pods are Ready. The simulated client starts.")
         except TaskError as error:
             self._finish(task, str(error), succeeded=False)
@@ -175,6 +176,7 @@ class Director:
             self._snapshot = snapshot
             view = {
                 "pods": snapshot.pods,
+                "hold": snapshot.hold,
                 "status": {"errors": self._narrator.lasting_errors(snapshot), "settled": not snapshot.errors},
                 "traffic": snapshot.traffic,
                 "actions": self._buttons(snapshot),

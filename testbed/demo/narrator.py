@@ -20,6 +20,7 @@ _CERTAIN_ERRORS = (RingCode.CRASH_LOOP.code, Cause.WAITS_FOR_BIND.code)
 """`status` has already waited before it reports these."""
 
 _PHASE_SENTENCES = {
+    "copying": "{pod} has started empty, and copies the data of the leader.",
     "ready": "{pod} is Ready.",
     "unready": "{pod} is no longer Ready.",
     "crashing": "The service in {pod} crashes, so the pod does not become Ready and gets no requests.",
@@ -61,6 +62,8 @@ class Narrator:
         for event in reversed(snapshot.events):
             if (event["reason"], event["note"]) not in known_events:
                 yield "controller", self.with_nicknames(_without_advice(event))
+        if snapshot.hold and snapshot.hold != previous.hold:
+            yield "controller", f"The election is held open, because {snapshot.hold}."
         for name, outages in snapshot.outages.items():
             for seconds in outages[len(previous.outages.get(name, ())) :]:
                 yield "client", f"{name} failed for {seconds:.1f} s, and are served again."
@@ -96,6 +99,8 @@ def _pod_changes(old: PodView | None, new: PodView) -> Iterator[str]:
         return
     if (old.phase, new.phase, new.leads) == ("ready", "unready", False) and new.workload[2] == scene.REDIS:
         yield f"{new.nickname} is not Ready until it follows a leader again."
+    elif (old.phase, new.phase) == ("off", "restarting"):
+        yield f"{new.nickname} starts again."
     elif new.phase != old.phase and new.phase in _PHASE_SENTENCES:
         yield _PHASE_SENTENCES[new.phase].format(pod=new.nickname)
     if new.leads and not old.leads:

@@ -17,6 +17,7 @@ RING = f"{DEMO_NAMESPACE}/{RING_NAME}"
 WEB, REDIS = "demo-web", "demo-redis"
 """The Deployments. The ConfigMap and the Service of the web pods have the name of their Deployment."""
 
+REDIS_GROUP = "redis.default"
 LEADER_SERVICE = "demo-redis-leader"
 REPLICAS = {WEB: 2, REDIS: 3}
 

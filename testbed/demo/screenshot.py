@@ -25,7 +25,7 @@ from webhook.playground.server import cpu_watchdog, listening, serve_webhook
 DOCS = ROOT / "docs"
 _TIMEOUT_SECONDS = 300
 _TRAFFIC_SECONDS = 15
-"""The client runs undisturbed for this time before and after the actions, so that its timelines show both."""
+"""The client runs undisturbed for this time before each action, so that its timelines show the difference."""
 
 _INJECTED_LINE = By.XPATH, "//button[contains(., '--topology=leader') and not(contains(., 'injected'))]"
 _FAILING_MEMBER = By.CSS_SELECTOR, ".member.error"
@@ -48,7 +48,7 @@ def screenshot_of(driver: Chrome, app: flask.Flask, name: str) -> Iterator[WebDr
 
 
 def take_demo_screenshot(driver: Chrome) -> None:
-    """Save the page of `make run` after a change of the configuration and a killed leader."""
+    """Save the page of `make run` after a change of the configuration, while the node of the leader is off."""
 
     def wait_for_element(selector: str) -> WebElement:
         return WebDriverWait(driver, _TIMEOUT_SECONDS).until(lambda _: driver.find_element(By.CSS_SELECTOR, selector))
@@ -59,12 +59,12 @@ def take_demo_screenshot(driver: Chrome) -> None:
         try:
             resize(driver, 1440, 900)
             driver.get(re.findall(r"http://\S+", demo.stdout.readline())[0])
-            for number, action in enumerate(("change-config", "kill-leader"), 2):
+            for action in ("change-config", "turn-off-node"):
                 button = wait_for_element(f"[data-action={action}][aria-disabled=false]")
                 time.sleep(_TRAFFIC_SECONDS)
                 button.click()
-                wait_for_element(f"[data-id='entry {number}'] .result")
-            time.sleep(_TRAFFIC_SECONDS)
+                wait_for_element(f"[data-action={action}][aria-busy=true]")
+            wait_for_element("#scene:has(.hold) ~ #details .error")
             save(driver, "ring.png")
         finally:
             demo.terminate()

@@ -17,16 +17,18 @@ from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.simulation.nodes import SupervisorNodes
 from testbed.simulation.pod import SupervisorPod
 from testbed.simulation.whole import problems
+from testbed.supervisor.running.supervisor import Supervisor
 from webhook.diagnosis.rings.causes import Cause
 from webhook.playground.picture import OVERVIEW
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.leadership.leader_label import LEADS
+from webhook.rings.leadership.record import Phase as GroupPhase
 from webhook.rings.pods import RingPod, full_name
 
 POD_ERRORS = {RingCode.CRASH_LOOP.code, *(cause.code for cause in Cause)}
 """The findings that explain why a pod does not start. The controller repairs the others within seconds."""
 
-Phase = Literal["starting", "waiting", "ready", "unready", "crashing", "restarting", "terminating"]
+Phase = Literal["starting", "waiting", "copying", "ready", "unready", "crashing", "restarting", "terminating", "off"]
 Workload = tuple[str, str, str]
 """A namespace, a kind and a name."""
 
@@ -52,6 +54,10 @@ class PodView:
     binds: Mapping[str, str] = field(default_factory=dict)
     greeting: str = ""
     cut_off: bool = False
+    entries: int | None = None
+    """The number of entries that its service has, if that runs in a leader group."""
+    election_open: bool = False
+    """Whether its Supervisor has had a leader, and now waits for the result of an election."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,6 +71,8 @@ class Snapshot:
     """The greeting in the scene's ConfigMap."""
     ring_agrees: bool = False
     """Whether the Supervisors of the scene's Ready pods see each other, and follow one leader."""
+    hold: str = ""
+    """Why the controller holds the election of Redis. It is "" until a Supervisor's election is open, too."""
     errors: Sequence[Mapping[str, Any]] = ()
     """The errors that `status` reports, as JSON, each with the field "ring"."""
     events: Sequence[Mapping[str, Any]] = ()
@@ -73,6 +81,7 @@ class Snapshot:
     writes: Counts = field(default_factory=Counts)
     is_failing: bool = False
     """Whether requests of the client fail now."""
+    writes_are_failing: bool = False
     outages: Mapping[str, Sequence[float]] = field(default_factory=dict)
     traffic: Sequence[Mapping[str, Any]] = ()
     """Both streams of the client as JSON."""
@@ -123,12 +132,16 @@ class Observer:
         pods.sort(key=lambda pod: (len(pod.nickname), pod.nickname))
         ready = [self._nodes.pod(pod.uid) for pod in pods if pod.ring == scene.RING and pod.phase == "ready"]
         overview = picture.pop(OVERVIEW, {})
+        record = self._cache.leader_record()
+        is_open = any(pod.election_open for pod in pods if (pod.ring, pod.group) == (scene.RING, scene.REDIS_GROUP))
+        is_held = is_open and record.phase in (GroupPhase.HELD, GroupPhase.WAITING)
         streams = (self._client.pages, self._client.writes)
         return Snapshot(
             pods=pods,
             images={name: image for name in scene.REPLICAS if (image := self._cache.image(name))},
             greeting=scene.greeting_in(self._cache.config(scene.WEB)),
             ring_agrees=not problems(list(filter(None, ready))),
+            hold=record.obstacle.explanation if is_held else "",
             errors=[
                 finding | {"ring": name}
                 for name, ring in picture.items()
@@ -139,6 +152,7 @@ class Observer:
             pages=self._client.pages.counts,
             writes=self._client.writes.counts,
             is_failing=any(stream.is_failing for stream in streams),
+            writes_are_failing=self._client.writes.is_failing,
             outages={stream.name: tuple(stream.outages) for stream in streams},
             traffic=[stream.to_json() for stream in streams],
         )
@@ -148,6 +162,7 @@ class Observer:
         supervisor = simulated.process.supervisor if simulated and simulated.process else None
         namespace, kind, owner = pod.workload
         waits_for = _waits_for(simulated) if simulated else ""
+        member = supervisor if supervisor and supervisor.leads and supervisor.service.runs else None
         return PodView(
             id=full_name(pod),
             uid=pod.uid,
@@ -158,12 +173,14 @@ class Observer:
             workload=(namespace, "Deployment" if kind == "ReplicaSet" else kind, owner),
             node=pod.node,
             version=_version_of(pod.image),
-            phase=_phase(pod, simulated, is_waiting=bool(waits_for)),
+            phase="off" if self._nodes.is_off(pod.node) else _phase(pod, simulated, is_waiting=bool(waits_for)),
             leads=pod.leader_label == LEADS,
             waits_for=waits_for,
             binds=supervisor.binds if supervisor else {},
             greeting=scene.greeting_in(supervisor.service.config) if supervisor else "",
             cut_off=self._nodes.network.is_cut(pod.address, ADDRESS),
+            entries=len(member.service.entries) if member else None,
+            election_open=member is not None and not member.has_leader,
         )
 
 
@@ -181,6 +198,11 @@ def _waits_for(pod: SupervisorPod) -> str:
     return " and ".join(sorted(groups))
 
 
+def _copies_slowly(supervisor: Supervisor) -> bool:
+    service = supervisor.service
+    return supervisor.leads and service.copy_seconds > 0 and service.listens and not service.caught_up
+
+
 def _phase(pod: RingPod, simulated: SupervisorPod | None, *, is_waiting: bool) -> Phase:
     process = simulated.process if simulated else None
     has_service = process is not None and process.supervisor.service.started_at is not None
@@ -196,4 +218,6 @@ def _phase(pod: RingPod, simulated: SupervisorPod | None, *, is_waiting: bool) -
         return "ready"
     if is_waiting:
         return "waiting"
+    if process and _copies_slowly(process.supervisor):
+        return "copying"
     return "unready" if pod.has_been_ready and not pod.ready and has_service else "starting"

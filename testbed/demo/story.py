@@ -16,7 +16,7 @@ from webhook.diagnosis.explain.parts import injected_parts
 from webhook.playground.preview import PreviewRequest, preview
 from webhook.playground.review import SendReview
 
-ACTIONS = ("change-config", "switchover", "kill-leader", "broken-release")
+ACTIONS = ("change-config", "broken-release", "roll-back", "switchover", "turn-off-node")
 """The actions of `--once`. The others take too long for a first look."""
 
 _PEERS_TIMEOUT_SECONDS = 60

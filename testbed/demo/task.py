@@ -9,9 +9,10 @@ from http import HTTPStatus
 
 from testbed.controlplane.client import Cluster
 from testbed.demo.cluster.shell import Shell
-from testbed.demo.snapshot import Snapshot, Workload
+from testbed.demo.snapshot import PodView, Snapshot, Workload
 from testbed.demo.state import Entry, Source, State
 from testbed.simulation.nodes import SupervisorNodes
+from testbed.simulation.pod import SupervisorPod
 
 TIMEOUT_SECONDS = 120.0
 _POLL_SECONDS = 0.2
@@ -53,6 +54,18 @@ class Task:
                 raise TaskError(f"Stopped waiting for {description} after {TIMEOUT_SECONDS:.0f} s.")
             time.sleep(_POLL_SECONDS)
         raise TaskError(self.entry.result)
+
+    def wait_for_new_leader(self, former: PodView) -> PodView:
+        """Return the pod that gets the leader label after this one."""
+        leader = self.wait_until("a new leader", lambda now: (now.leader or former).uid != former.uid).leader
+        assert leader is not None
+        return leader
+
+    def simulated(self, pod: PodView) -> SupervisorPod:
+        """Return a pod as its node runs it. Raises TaskError if it is gone."""
+        if (simulated := self.nodes.pod(pod.uid)) is None:
+            raise TaskError(f"{pod.nickname} no longer exists.")
+        return simulated
 
     def is_rolled_out(self, workload: Workload) -> bool:
         """Return whether a Deployment or StatefulSet has only Ready pods of its current template.

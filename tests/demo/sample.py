@@ -72,6 +72,7 @@ class SampleDemo:
         ]
         view = {
             "pods": snapshot.pods,
+            "hold": snapshot.hold,
             "status": {"errors": snapshot.errors, "settled": not snapshot.errors},
             "traffic": traffic,
             "actions": describe_buttons(snapshot, None),

@@ -6,9 +6,11 @@ from dataclasses import replace
 
 import pytest
 
+from testbed.demo import node_failure
 from testbed.demo.actions import list_actions, next_version
 from testbed.demo.snapshot import Snapshot
-from tests.demo.sample import HEALTHY, with_pod
+from testbed.demo.task import TaskError
+from tests.demo.sample import HEALTHY, sample_pod, with_pod
 
 
 @pytest.mark.parametrize(
@@ -31,6 +33,20 @@ def test_actions_target_the_scene_although_another_ring_has_a_leader() -> None:
     actions = {action.id: action for action in list_actions(replace(HEALTHY, pods=(*other.pods, *HEALTHY.pods)))}
     assert actions["kill-leader"].heading == "Kill the leader, redis A"
     assert actions["switchover"].command_line == "habitat-webhook switchover deployment/demo-redis --to demo-redis-b"
+
+
+@pytest.mark.parametrize(
+    ("nodes", "replaced"),
+    [(("node-2", "node-3"), "redis B"), (("node-2", "node-1"), "redis C"), (("node-1", "node-1"), None)],
+)
+def test_node_failure_leaves_a_follower_with_the_data(nodes: tuple[str, str], replaced: str | None) -> None:
+    failure = node_failure.plan(with_pod(with_pod(HEALTHY, "redis B", node=nodes[0]), "redis C", node=nodes[1]))
+    assert (failure and failure.replaced.nickname) == replaced
+
+
+def test_node_failure_fails_if_the_new_leader_lacks_an_old_entry() -> None:
+    with pytest.raises(TaskError, match="redis D leads, but lacks 1 of the 2 entries"):
+        node_failure.judge(sample_pod("redis D"), frozenset({1, 2}), frozenset({2, 3}))
 
 
 def test_actions_are_unavailable_without_the_scene() -> None:

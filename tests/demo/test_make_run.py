@@ -141,6 +141,21 @@ def test_cut_is_shown_while_it_lasts_and_the_ring_heals(run: Run) -> None:
     assert_tools_agree(run)
 
 
+def test_dead_node_holds_the_election_and_the_member_with_the_data_takes_over(run: Run) -> None:
+    former = leader(run)
+    entry_id = run.post("/live/action", action="turn-off-node")["entry"]
+    pods = run.follow(lambda parts: parts["hold"] and any(pod["phase"] == "off" for pod in parts["pods"]))["pods"]
+    members = [pod for pod in pods if pod["group"] == scene.REDIS_GROUP and pod["phase"] != "terminating"]
+    assert [pod["name"] for pod in members if pod["phase"] == "off"] == [former]
+    assert [pod["entries"] for pod in members if pod["phase"] == "copying"] == [0]
+    [with_data] = [pod for pod in members if pod["entries"]]
+    entry = run.finished_entry(entry_id)
+    assert entry["succeeded"], entry
+    assert leader(run) == with_data["name"]
+    assert any(line["text"].startswith(f"{with_data['nickname']} has all ") for line in entry["lines"])
+    assert_tools_agree(run)
+
+
 @pytest.mark.parametrize("action", ["delete-pod", "drain-node", "roll-out"])
 def test_action_with_kubectl_leaves_a_healthy_scene(run: Run, action: str) -> None:
     assert perform(run, action)["command"].startswith("kubectl ")
@@ -156,6 +171,20 @@ def test_dry_run_says_what_apply_would_do(run: Run) -> None:
     typo = run.post("/live/dry-run", manifest=STANDALONE.replace("spec:\n", "spec:\n  replica: 2\n", 1), policy="")
     assert not typo["accepted"]
     assert 'unknown field "spec.replica"' in " ".join(typo["lines"])
+
+
+def test_typo_in_an_existing_workload_is_reported_without_the_patch(run: Run) -> None:
+    manifest = run.follow(is_idle)["manifest"].replace("replicas: 2", "replica: 2")
+    output = " ".join(run.post("/live/dry-run", manifest=manifest, policy="")["lines"])
+    assert 'unknown field "spec.replica"' in output
+    assert "last-applied-configuration" not in output
+
+
+def test_apply_reports_a_policy_that_refuses_an_unchanged_workload(run: Run) -> None:
+    entry = apply(run, run.follow(is_idle)["manifest"], policy("name: no-web, deny: {service: [web]}"))
+    assert apply(run, "")["succeeded"]
+    assert not entry["succeeded"]
+    assert "refuses new ones because of habitat.sh/service" in entry["result"]
 
 
 def test_apply_puts_the_policy_in_force_and_is_narrated(run: Run) -> None:
@@ -194,9 +223,9 @@ def test_once_begins_with_the_webhook_and_tells_the_story() -> None:
     completed = subprocess.run([*COMMAND, "--once"], cwd=ROOT, capture_output=True, text=True)
     assert completed.returncode == 0, completed.stdout + completed.stderr
     headings = re.findall(r"^── (\w+ \w+)", completed.stdout, re.MULTILINE)
-    expected = ["What the", "Start a", "Deploy a", "Change the", "Switch over", "Kill the", "Roll out"]
+    expected = ["What the", "Start a", "Deploy a", "Change the", "Roll out", "Roll back", "Switch over", "Turn off"]
     assert [heading for heading in headings if heading != "Other changes"] == expected
-    assert len(_SUMMARY.findall(completed.stdout)) == 4
+    assert len(_SUMMARY.findall(completed.stdout)) == 5
 
 
 WITHOUT_PROGRAMS = f"{GUARD_VARIABLE}=none"

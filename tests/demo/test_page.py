@@ -108,6 +108,14 @@ def test_page_shows_a_cut_and_failing_writes(page: LivePage, demo: SampleDemo) -
     assert (page.flows(".dots"), page.flows(".failed"), len(page.texts(".meter.failing"))) == (1, 1, 1)
 
 
+def test_page_shows_a_dead_node_the_held_election_and_who_has_the_data(page: LivePage, demo: SampleDemo) -> None:
+    snapshot = with_pod(with_pod(HEALTHY, "redis A", phase="off"), "redis B", phase="unready", entries=1200)
+    demo.show(replace(with_pod(snapshot, "redis C", phase="copying", entries=0), hold="the leader does not answer"))
+    page.until(lambda: page.texts(".hold") == ["The election is held open, because the leader does not answer."])
+    assert page.texts(".pod .role") == ["Ready", "Node is off", "Not Ready", "Copying"]
+    assert page.texts(".pod .entries") == ["1,200 entries", "0 entries"]
+
+
 def test_page_marks_a_ready_pod_that_status_reports(page: LivePage, demo: SampleDemo) -> None:
     error = {"ring": scene.RING, "code": "RingSplit", "meaning": "It is split.", "pods": ["habitat-demo/demo-redis-b"]}
     demo.show(replace(HEALTHY, errors=[error]))
@@ -127,6 +135,17 @@ def test_page_shows_the_ring_of_the_newest_entry(page: LivePage, demo: SampleDem
     assert "redis A" in page.visible_text("[data-action=kill-leader]"), "an action names its target"
     page.click("[data-action=kill-leader]")
     page.until(lambda: "redis A" in page.texts(".pod .name"))
+
+
+def test_story_keeps_the_end_of_a_long_entry_in_view(page: LivePage, demo: SampleDemo) -> None:
+    entry = demo.state.start_entry("Turn off a node")
+    page.until(lambda: page.texts(".entry"))
+    for number in range(60):
+        demo.state.add_line(entry, "cluster", f"Line {number}")
+    demo.state.finish_entry(entry, "No entry is lost.")
+    bottom = "return document.querySelector(arguments[0]).getBoundingClientRect().bottom"
+    page.until(lambda: page.texts(".entry .result"))
+    assert page.driver.execute_script(bottom, ".entry .result") <= page.driver.execute_script(bottom, "#entries")
 
 
 def test_what_the_webhook_added_is_one_click_away(page: LivePage) -> None:
@@ -180,7 +199,8 @@ def test_page_is_readable_and_clips_nothing(
 ) -> None:
     resize(page.driver, *size, dark=dark)
     snapshot = with_pod(with_pod(HEALTHY, "web B", phase="crashing"), "redis C", phase="terminating")
-    demo.show(with_pod(snapshot, "redis D", phase="starting"))
+    snapshot = with_pod(with_pod(snapshot, "web C", phase="off"), "redis B", entries=12_000)
+    demo.show(replace(with_pod(snapshot, "redis D", phase="starting"), hold="the leader does not answer"))
     page.click("[data-action=kill-leader]")
     page.until(lambda: page.texts(".entry") and page.texts(".pod.starting"))
     page.until(lambda: page.contrasts() == {})  # Colors change with a transition.

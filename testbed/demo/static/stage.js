@@ -6,7 +6,8 @@ import { drawFlows } from "./flows.js";
 
 const HISTORY_SECONDS = 60;
 const SCENE_RING = "habitat-demo/demo";
-const PHASES = { starting: "Starting", ready: "Ready", unready: "Not Ready", crashing: "Crashing", restarting: "Restarting", terminating: "Terminating", waiting: "Waiting" };
+const LEADER_GROUP = "redis.default";
+const PHASES = { starting: "Starting", ready: "Ready", unready: "Not Ready", crashing: "Crashing", restarting: "Restarting", terminating: "Terminating", waiting: "Waiting", copying: "Copying", off: "Node is off" };
 const byId = (id) => document.getElementById(id);
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
@@ -45,7 +46,7 @@ export class Stage {
     renew(byId("meters"), ...traffic.map(meter));
     renew(byId("ring"), ...this.#ringContent(pods.filter((pod) => pod.ring === this.#ring)));
     const selected = pods.find((pod) => pod.id === this.#selected);
-    renew(byId("details"), ...(selected ? this.#podDetails(selected) : statusDetails(status, this.#ring, pods.some((pod) => pod.cut_off))));
+    renew(byId("details"), ...(selected ? this.#podDetails(selected) : statusDetails(status, this.#ring, pods.some((pod) => pod.cut_off || pod.phase === "off"))));
     this.#drawFlows();
   }
 
@@ -70,21 +71,28 @@ export class Stage {
     const names = [...groups.keys()].sort((a, b) => bindsOf(b).length - bindsOf(a).length || a.localeCompare(b));
     names.forEach((name, index) => {
       const cards = element("div", "pods", ...groups.get(name).map((pod) => this.#podCard(pod, groups.get(name))));
-      const group = element("div", "group", element("h3", "", name), cards);
+      const group = element("div", "group", element("h3", "", name), cards, ...this.#holdNotice(name));
       group.dataset.id = name;
       content.push(group, ...bindsOf(name).map(([bind, target]) => bindArrow(name, bind, target, groups.has(target), names[index + 1])));
     });
     return content;
   }
 
+  #holdNotice(group) {
+    const { hold } = this.#parts;
+    if (!hold || this.#ring !== SCENE_RING || group !== LEADER_GROUP) return [];
+    return [element("p", "hold", element("strong", "", "The election is held open"), `, because ${hold}.`)];
+  }
+
   #podCard(pod, group) {
-    const isFollower = pod.phase === "ready" && !pod.leads && group.some((other) => other.leads);
+    const isFollower = pod.phase === "ready" && !pod.leads && !pod.election_open && group.some((other) => other.leads);
     const role = pod.leads && pod.phase === "ready" ? "★ Leader" : isFollower ? "Follower" : PHASES[pod.phase];
     const facts = element("span", "facts", element("span", "", pod.version), " ", element("span", "node", pod.node));
     const error = pod.phase === "ready" && !pod.leads && this.#parts.status.errors.find(({ pods }) => pods.includes(pod.id));
     const card = element("button", `pod ${pod.cut_off ? "cut-off" : error ? "has-error" : pod.phase}${pod.leads ? " leader" : ""}`);
     card.append(element("strong", "name", pod.nickname), element("span", "role", pod.cut_off ? "Cut off" : error ? error.code : role), facts);
-    if (pod.greeting && pod.phase !== "crashing") card.append(element("q", "", pod.greeting));
+    if (pod.greeting && !["crashing", "off"].includes(pod.phase)) card.append(element("q", "", pod.greeting));
+    if (pod.entries !== null) card.append(element("span", "entries", `${pod.entries.toLocaleString("en")} ${pod.entries === 1 ? "entry" : "entries"}`));
     Object.assign(card, { type: "button", title: pod.name, ariaPressed: String(pod.id === this.#selected) });
     Object.assign(card.dataset, { id: pod.uid, pod: pod.id });
     return card;
@@ -93,7 +101,7 @@ export class Stage {
   #podDetails(pod) {
     const member = this.#parts[pod.ring]?.groups.flatMap((group) => group.members).find(({ id }) => id === pod.id);
     const name = pod.nickname === pod.name ? [] : [" is the pod ", element("code", "", pod.name)];
-    const sentence = pod.waits_for ? `It is waiting for ${pod.waits_for}.` : pod.cut_off ? "It is cut off from the network." : (member?.said ?? "");
+    const sentence = pod.waits_for ? `It is waiting for ${pod.waits_for}.` : pod.cut_off ? "It is cut off from the network." : pod.phase === "off" ? "Its node is off." : (member?.said ?? "");
     const errors = this.#parts.status.errors.filter((error) => error.pods.includes(pod.id));
     const text = errors.length ? `${errors[0].code}: ${errors[0].meaning}` : sentence;
     return [element("p", "", element("strong", "", pod.nickname), ...name, `. ${text}`), ...(member ? [command(member.command)] : [])];
@@ -123,13 +131,13 @@ function meter({ name, service, served, failed, lost, targets, history }, index)
   return element("div", isFailing ? "meter failing" : "meter", element("h3", "", name), element("p", "route", route), element("dl", "", ...figures), timeline);
 }
 
-function statusDetails({ errors, settled }, ring, isCut) {
+function statusDetails({ errors, settled }, ring, hasUnreachablePod) {
   const here = errors.filter((error) => error.ring === ring);
   const status = element("code", "", "kubectl habitat status -A");
   if (here.length) {
     return here.map((error) => element("p", "error", status, " reports ", element("strong", "", error.code), ". ", ...prose(error.meaning)));
   }
-  if (isCut && settled) return [element("p", "", status, " reports no errors yet. It takes the ring several seconds to notice a cut.")];
+  if (hasUnreachablePod && settled) return [element("p", "", status, " reports no errors yet. It takes the ring several seconds to notice that a pod does not answer.")];
   const verdict = errors.length ? " reports an error in another ring." : " reports no errors.";
   const text = settled || errors.length ? [status, verdict] : ["The ring is changing."];
   return [element("p", settled ? "healthy" : "", ...text, element("span", "quiet", " Select a pod to see its real name and status."))];

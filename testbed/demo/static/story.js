@@ -4,16 +4,25 @@ import { command, element, prose, time, withoutLink } from "/static/elements.js"
 import { renew } from "/static/renew.js";
 
 const NAMED_SOURCES = new Set(["controller", "client", "status"]);
+const FOLLOW_PIXELS = 20;
 const byId = (id) => document.getElementById(id);
 let newestId = 0;
 
 export function showStory(entries) {
-  renew(byId("entries"), ...entries.map(entryItem));
+  const list = byId("entries");
+  const wasFollowing = Math.abs(hiddenBelow(list)) < FOLLOW_PIXELS || (list.scrollTop === 0 && hiddenBelow(list) < 0);
+  renew(list, ...entries.map(entryItem));
   const [newest] = entries;
   if (!newest) return;
   renew(byId("latest"), element("strong", "", `${newest.title}: `), newest.result || newest.lines.at(-1)?.text || "started");
-  if (newest.id !== newestId) byId("entries").scrollTop = 0;
+  if (newest.id !== newestId) list.scrollTop = 0;
+  else if (wasFollowing) list.scrollTop += Math.max(0, hiddenBelow(list)); // The end of a long entry stays in view.
   newestId = newest.id;
+}
+
+// Returns how far the newest entry extends below the visible part of the list.
+function hiddenBelow(list) {
+  return (list.firstElementChild ?? list).getBoundingClientRect().bottom - list.getBoundingClientRect().bottom;
 }
 
 function entryItem(entry) {
