@@ -24,7 +24,7 @@ from tests.demo.running import COMMAND, WITH_PAGE, Parts, Run, assert_ends, runn
 from tests.playground.marks import needs_browser
 
 STANDALONE = (ROOT / "deploy" / "examples" / "standalone.yaml").read_text()
-_SUMMARY = re.compile(r"Page requests: (.+) served, (.+) failed\. Writes: (.+) served, (.+) failed, (.+) lost\.")
+_SUMMARY = re.compile(r"Page requests: (\S+) served, (\S+) failed\. Writes: (\S+) served, (\S+) failed, (\S+) lost\.")
 
 
 @pytest.fixture(scope="module")
@@ -225,7 +225,7 @@ def test_once_begins_with_the_webhook_and_tells_the_story() -> None:
     headings = re.findall(r"^── (\w+ \w+)", completed.stdout, re.MULTILINE)
     expected = ["What the", "Start a", "Deploy a", "Change the", "Roll out", "Roll back", "Switch over", "Turn off"]
     assert [heading for heading in headings if heading != "Other changes"] == expected
-    assert len(_SUMMARY.findall(completed.stdout)) == 5
+    assert len(_SUMMARY.findall(" ".join(completed.stdout.split()))) == 5
 
 
 WITHOUT_PROGRAMS = f"{GUARD_VARIABLE}=none"

@@ -27,8 +27,10 @@ from testbed.simulation.nodes import BLOCKED
 from testbed.simulation.pod import BEHAVIOR
 from webhook.annotations.keys import SWITCHOVER
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
+from webhook.rings.leadership import record
 from webhook.rings.leadership.leader_label import LEADER_COST, LEADS
 from webhook.rings.pods import DELETION_COST
+from webhook.rings.service import LEADER_RECORDS
 
 _STDOUT = threading.Lock()
 
@@ -189,7 +191,14 @@ def whole_ring_has_its_leader_in_status_and_costs_no_more_requests(ring: Ring) -
         gossip = status(ring)["gossip"]
         return bool(gossip and gossip["members"] == 3 and [group for group in gossip["leaders"] if group["pod"]])
 
+    def record_is_complete() -> bool:
+        service = ring.rings.cluster.get("service", f"habitat-ring-{ring.name}", f"--namespace={ring.namespace}")
+        records = record.from_text(service["metadata"].get("annotations", {}).get(LEADER_RECORDS, ""))
+        return [(group.phase, len(group.in_sync)) for group in records.values()] == [(record.Phase.LEADING, 3)]
+
+    wait_for_labeled_leader(ring)
     ring.rings.wait("status to know three members and their leader", status_is_complete, seconds=trials.TIMEOUT)
+    ring.rings.wait("all members to be recorded as in sync", record_is_complete, seconds=trials.TIMEOUT)
     assert error_codes(ring) == set()
     written = len(requests(ring.rings, ring.namespace, "update", "services"))
     time.sleep(20)  # more than a sweep
