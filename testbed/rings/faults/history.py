@@ -163,6 +163,7 @@ def _draw_setup(random: Random) -> Setup:
         controllers=tuple(random.sample((*WORKERS, "n3", "n4"), 2)),
         package=replace(package, replicates=kind != "standby"),
         stateful_set=stateful_set,
+        deletes_unavailable=stateful_set and volume is Volume.CLAIM and random.random() < 0.4,
         volume=volume,
         stateless=kind == "stateless",
         keeps_connection=keeps_connection,

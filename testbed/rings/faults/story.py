@@ -73,6 +73,7 @@ def describe(history: History) -> str:
     """Return the setup and the steps of a history."""
     setup, package = history.setup, history.setup.package
     traits = {
+        "runs on Kubernetes 1.37": setup.deletes_unavailable,
         "is stateless": setup.stateless,
         "has standbys that are never Ready": not package.replicates,
         "keeps its data only in memory": not package.persists,

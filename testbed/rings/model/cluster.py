@@ -44,6 +44,8 @@ class Setup:
     """The nodes of the controller that gets the Lease first, and of the standby."""
     package: Package = HEALTHY
     stateful_set: bool = False
+    deletes_unavailable: bool = False
+    """`Workload` explains this."""
     volume: Volume = Volume.NONE
     stateless: bool = False
     keeps_connection: bool = False
@@ -76,6 +78,7 @@ class Cluster:
             stateless=setup.stateless,
             min_ready_seconds=MIN_READY_SECONDS,
             placement=list(setup.placement),
+            deletes_unavailable=setup.deletes_unavailable,
         )
         self.losses = Losses()
         self.controllers: dict[str, Controller] = {}

@@ -34,6 +34,8 @@ class Workload:
     stateless: bool
     min_ready_seconds: float
     placement: list[str]
+    deletes_unavailable: bool = False
+    """Whether a StatefulSet deletes all old pods that are not available at once, as it does from Kubernetes 1.37."""
     revision: int = 1
     draining: set[str] = field(default_factory=set)
     not_ready_nodes: set[str] = field(default_factory=set)
@@ -109,6 +111,9 @@ class Workload:
                 self.delete(pod)
         pods = self.pods
         outdated = [pod for pod in pods if not self._is_updated(pod)]
+        for pod in outdated if self.deletes_unavailable else ():
+            if not self._is_available(pod):
+                self.delete(pod)
         if outdated and len(pods) == self.replicas and all(map(self._is_available, pods)):
             self.delete(max(outdated, key=lambda pod: pod.stored.name))
 
