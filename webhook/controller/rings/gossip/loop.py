@@ -139,6 +139,7 @@ class HealingLoop:
             requeue_after = self._run_round(ring, pods, standby=standby)
         elif not has_leaders:
             self._connections.update(ring, ())
+            self._connections.pop_closed(ring)
         if not pods:
             self._sizes.pop(ring, None)
             self._healers.pop(ring, None)
