@@ -227,7 +227,7 @@ def test_every_review_is_counted_and_logged_with_its_codes(env: Environment) -> 
     assert env.server.metric("review_duration_seconds_count", endpoint="validate") == count + 1
     line = [line for line in env.server.lines() if line["message"] == "workload review"][-1]
     assert (line["owner"], line["operation"], line["decision"]) == ("Deployment/web", "CREATE", "allow")
-    assert (line["cautions"], line["dry_run"]) == (["FirstPodWaits"], True)
+    assert (line["cautions"], line["dry_run"]) == (["FirstPodWaits", "LeaderWithOwnKey"], True)
 
 
 # The golden files
