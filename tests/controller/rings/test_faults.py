@@ -35,7 +35,7 @@ def test_no_history_breaks_a_rule(seed: int) -> None:
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-@pytest.mark.parametrize(("number", "rule"), enumerate(list(Rule)[:5], 1))
+@pytest.mark.parametrize(("number", "rule"), list(enumerate(list(Rule)[:5], 1)))
 def test_checker_fails_without_any_one_rule(number: int, rule: Rule) -> None:
     assert f"1  {rule} " in check("--histories=2000", f"--without={number}", f"--rule={rule}").stdout
 
