@@ -33,7 +33,7 @@ class Watched:
     def __init__(self, setup: Setup, monkeypatch: pytest.MonkeyPatch) -> None:
         self.cluster, self.harness = Cluster(setup, seed=1), Harness()
         self.actions, self.states = Actions(self.cluster), self.harness.reconciler.states
-        self.states.key = lambda _: b"key"
+        self.states.keys.material = lambda _: b"key"
         self.harness.api.add_service(RING)
         heal = Healer.heal
 
