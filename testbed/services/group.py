@@ -144,7 +144,7 @@ class Group:
                 f"the group did not serve again in {RECOVERY_SECONDS} s\nThe entries are in {holders}."
             )
             return
-        address = self.workload.address("-leader")
+        address = self.workload.leader().address
         lost = sum(ENTRIES - redis(address, "HLEN", key) for key in keys)
         result.lost = lost, None
         result.require(not lost, "old entries were lost")
