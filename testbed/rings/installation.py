@@ -8,7 +8,7 @@ import os
 import signal
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeVar
@@ -246,9 +246,9 @@ def roles() -> list[dict[str, Any]]:
 
 
 @contextlib.contextmanager
-def installed(directory: Path, *, nodes: int = 3) -> Iterator[Installation]:
+def installed(directory: Path, *, nodes: int = 3, apiserver_flags: Sequence[str] = ()) -> Iterator[Installation]:
     """Start a control plane with an audit log and `nodes` simulated nodes, and install the webhook on it."""
-    flags = audit.flags(directory, USER)
+    flags = (*audit.flags(directory, USER), *apiserver_flags)
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(ControlPlane(nodes=nodes, apiserver_flags=flags))
         (directory / "webhook").mkdir()

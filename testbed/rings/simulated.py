@@ -14,11 +14,14 @@ from testbed.simulation.nodes import SupervisorNodes
 
 Simulated = tuple[Installation, SupervisorNodes]
 
+_KEEP_POD_HISTORY = ("--watch-cache-sizes=pods#0", "--etcd-compaction-interval=0")
+"""Tests replay the changes of pods after minutes, and the watch cache guarantees only the last 75 s."""
+
 
 @contextlib.contextmanager
 def simulated(directory: Path) -> Iterator[Simulated]:
     """Start the installation and three simulated nodes. `directory` must be empty."""
-    with installed(directory, nodes=0) as rings:
+    with installed(directory, nodes=0, apiserver_flags=_KEEP_POD_HISTORY) as rings:
         rings.cluster.apply(as_text(with_loopback(shipped(FENCE))))
         rings.cluster.apply(as_text(shipped(FOLLOW)))
         # As by default, the controller may read only the Secrets that it is granted.

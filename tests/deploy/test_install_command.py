@@ -60,4 +60,7 @@ def test_namespace_with_other_workloads_stays_as_it_is(empty_cluster: Cluster) -
     assert empty_cluster.get("namespace", "platform") == before
     empty_cluster.kubectl("delete", "mutatingwebhookconfiguration", "habitat-webhook")
     assert "add --namespace platform" in error_message(habitat_webhook("uninstall", *connection))
-    assert habitat_webhook("uninstall", "--namespace=platform", *connection).exit_code == 0
+    printed = habitat_webhook("uninstall", "--namespace=platform", *connection).stdout
+    empty_cluster.kubectl("delete", "--filename=-", "--ignore-not-found", input=printed)
+    Installed(empty_cluster).assert_removed()
+    assert empty_cluster.get("namespace", "platform") == before

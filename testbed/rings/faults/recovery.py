@@ -19,6 +19,7 @@ class Recovery:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._in_sync: dict[Service, int] = {}  # The members that had the last write, and their number of crashes.
+        self._members: list[Pod] = []  # The pods of the group at the last write.
         self._since = 0.0
 
     def restart(self) -> None:
@@ -30,12 +31,15 @@ class Recovery:
         cluster, now = self._cluster, self._cluster.clock.now
         healthy = [pod for pod in cluster.workload.pods if self._is_healthy(pod)]
         if is_served:
+            self._members = list(cluster.workload.pods)
             ready = (pod for pod in healthy if pod.stored.ready and now - pod.stored.ready_changed_at >= _READY_SECONDS)
             services = [pod.running.service for pod in ready if pod.running.service.caught_up]
             self._in_sync = {service: service.status.restart_count for service in services}
         services = (pod.running.service for pod in healthy)
         has_data = any(self._in_sync.get(service) == service.status.restart_count for service in services)
-        has_majority = 2 * len(healthy) > len(cluster.nodes.pods)
+        # A silent leader does not know of later pods, so by rule 3 it may still run with a majority of the earlier ones.
+        silent = [pod for pod in self._members if pod.stored.node in cluster.nodes.off | cluster.nodes.isolated]
+        has_majority = 2 * len(healthy) > len(cluster.nodes.pods) and 2 * len(silent) <= len(self._members)
         # A kubelet that hangs keeps Kubernetes from routing to a new leader, until the node controller has noticed it.
         if (
             is_served

@@ -259,6 +259,12 @@ def test_leader_that_is_cut_off_from_its_group_is_replaced_unless_it_refutes_tha
     assert (leader_of(first), leader_of(decide(group(*members, after=4), first.state))) == (1, 2)
 
 
+def test_leader_that_notices_a_partition_before_its_followers_is_replaced() -> None:
+    members = leading(1, view(1, suspect=[2, 3], leader=None)), member(2), member(3)
+    first = decide(group(*members), state())
+    assert (leader_of(first), leader_of(decide(group(*members, after=6), first.state))) == (1, 2)
+
+
 def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:
     ring = view(2, 3, 1, dead=range(4, 12))
     report = replace(ring, groups={"web.default": frozenset({"id1", "id2", "id3"})})
@@ -275,12 +281,19 @@ def test_no_leader_is_appointed_from_pods_that_are_not_confirmed() -> None:
 
 # -- rule 5 -----------------------------------------------------------------------------------------------------------
 @pytest.mark.parametrize(
-    ("behind", "leader", "outcome"), [([3, 2], 3, "goes on with the data of pod web-3"), ([], 2, "starts empty")]
+    ("behind", "leader", "outcome"), [([3, 2], 3, "continues with the data of pod web-3"), ([], 2, "starts empty")]
 )
-def test_group_whose_last_copy_is_gone_goes_on_with_a_warning(behind, leader: int, outcome: str) -> None:
+def test_group_whose_last_copy_is_gone_continues_with_a_warning(behind, leader: int, outcome: str) -> None:
     decision = decide(group(ended(1), member(2, ready=False), member(3, ready=False)), state(1, behind=behind))
     [notice] = decision.notices
     assert (leader_of(decision), notice.reason, outcome in notice.note) == (leader, "DataLost", True)
+
+
+def test_container_whose_service_has_crashed_is_preferred_to_an_empty_one() -> None:
+    members = ended(1), member(2, ready=False, crashed_at=NOW - 3), new(3)
+    decision = decide(group(*members), state(1, 2))
+    assert (leader_of(decision), names(decision.state.record.in_sync)) == (2, [2])
+    assert [notice.reason for notice in decision.notices] == ["DataLost"]
 
 
 def test_crash_that_was_noticed_too_late_is_reported() -> None:

@@ -80,6 +80,10 @@ class Member:
         """Return whether it regards another member as alive, and does not even suspect it."""
         return other is self or self.health_of(other) is Health.ALIVE
 
+    def suspects(self, other: Member) -> bool:
+        """Return whether it suspects another member, or has confirmed it as dead."""
+        return self.health_of(other) in (Health.SUSPECT, Health.CONFIRMED)
+
     def sees(self, other: Member) -> bool:
         """Return whether it reaches another member and knows its service. Only then can it follow that member."""
         return other is self or self.voters.get(other.member_id) is Health.ALIVE
@@ -239,7 +243,7 @@ class Group:
                 users.setdefault((pod.namespace, pod.data_volume.claim), []).append(member)
         return users
 
-    def most_doubt(self, member: Member) -> bool:
-        """Return whether most of the other members that have reported suspect this one, or consider it dead."""
+    def is_isolated(self, member: Member) -> bool:
+        """Return whether gossip fails between a member and most others that have reported. Either side may notice."""
         others = [other for other in self.reporting if other is not member]
-        return 2 * sum(not other.reaches(member) for other in others) > len(others)
+        return 2 * sum(not other.reaches(member) or member.suspects(other) for other in others) > len(others)

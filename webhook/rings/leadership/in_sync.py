@@ -102,15 +102,26 @@ def without_overwritten(group: Group, record: Record) -> Record:
 
 
 def with_next_best_copies(group: Group, record: Record) -> Record:
-    """Return the record with which a group goes on. If all copies in sync are gone, the most recent others count."""
+    """Return the record with which a group continues. If all copies in sync are gone, the most recent others count.
+
+    The last resort is a container whose service has crashed, because the service may have saved its data there.
+    """
     if not keeps_data(group, record) or not group.candidates or any(is_intact(group, c) for c in record.in_sync):
         return record
     older = [copy for copy in record.behind if is_intact(group, copy)]
     newest = tuple(copy for copy in older if copy.since >= older[0].since - 1)
-    crashed = (group.holder(copy) for copy in record.in_sync if group.may_return(copy))
-    in_sync = newest or tuple(member.copy(group.now) for member in crashed if member)
-    behind = tuple(copy for copy in older if copy not in newest)
+    in_sync = newest or _current_copies(group, record.in_sync) or _current_copies(group, record.behind)
+    holders = {group.holder(copy) for copy in in_sync} - {None}
+    behind = tuple(
+        c for c in record.behind if group.may_return(c) and c not in newest and group.holder(c) not in holders
+    )
     return replace(record, in_sync=in_sync, behind=behind, data_lost_at=group.now // 1)
+
+
+def _current_copies(group: Group, copies: Iterable[Copy]) -> tuple[Copy, ...]:
+    """Return what the members that had these copies have now."""
+    holders = (group.holder(copy) for copy in copies if group.may_return(copy))
+    return tuple(member.copy(group.now) for member in holders if member)
 
 
 def with_member(group: Group, record: Record, member: Member) -> Record:
@@ -226,9 +237,11 @@ def without_lagging(group: Group, record: Record, leader: Member, since: Mapping
         return record
     deadlines = {copy: time + LAG_SECONDS for copy, time in since.items()}
     answering = [copy for copy in since if (member := group.running(copy)) and member.supervisor]
-    if 2 * len(answering) > sum(member.may_run for member in group.members):
-        cut_off = group.most_doubt(leader)
-        deadlines |= {copy: math.inf if cut_off else since[copy] + _MAJORITY_LAG_SECONDS for copy in answering}
+    size = sum(member.may_run for member in group.members)
+    if group.is_isolated(leader) and 2 * (len(group.reporting) - 1) > size:
+        deadlines |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
+    elif 2 * len(answering) > size:
+        deadlines |= {copy: since[copy] + _MAJORITY_LAG_SECONDS for copy in answering}
     record = _move_behind(record, [copy for copy in since if group.now >= deadlines[copy]], since=group.now // 1)
     behind = tuple(copy for copy in record.behind if group.may_return(copy))
     return record if behind == record.behind else replace(record, behind=behind)

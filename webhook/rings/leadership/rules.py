@@ -125,7 +125,7 @@ def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> N
     places = [copy.describe() for copy in before.in_sync]
     lost = f" Its latest data was in {join_names(places)}." if places else ""
     if kept := [copy.describe() for copy in after.in_sync]:
-        outcome = f"goes on with the data of {join_names(kept)}, which may lack writes or be empty"
+        outcome = f"continues with the data of {join_names(kept)}, which may lack writes or be empty"
     else:
         outcome = "starts empty"
     note = f"{group.name} {outcome}.{lost} Check the data, and restore a backup if necessary."

@@ -49,7 +49,7 @@ class GroupState:
     following_since: Mapping[str, float] = field(default_factory=dict)
     """Since when each member that is behind has followed the leader again, by pod uid."""
     doubted_since: float | None = None
-    """Since when most members have suspected the leader."""
+    """Since when gossip has failed between the leader and most members."""
     held_since: float | None = None
     replaced_at: Mapping[str, float] = field(default_factory=dict)
     """When members were replaced as unhealthy leaders, by member id."""
@@ -110,8 +110,8 @@ class Leadership:
     followed: frozenset[str] = frozenset()
     """The ids of the leaders that members follow. The departure of one would open an election."""
     doubted: str = ""
-    """The id of a leader that most members have just begun to suspect. Introducing it across a broken network would
-    make it look alive, and delay its replacement."""
+    """The id of a leader that has just lost contact with most members. Introducing them across a broken network would
+    give it a false quorum, and delay its replacement."""
     record: Record | None = None
     change: Change | None = None
     notices: Sequence[Notice] = ()

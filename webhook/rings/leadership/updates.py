@@ -47,7 +47,7 @@ def updated(group: Group, state: GroupState) -> GroupState:
         following_since=returning,
         replaced_at={member_id: time for member_id, time in state.replaced_at.items() if group.now - time < _HOUR},
         lagging_since={copy: since for copy, since in lagging.items() if copy in record.in_sync},
-        doubted_since=(state.doubted_since or group.now) if leader and group.most_doubt(leader) else None,
+        doubted_since=(state.doubted_since or group.now) if leader and group.is_isolated(leader) else None,
     )
 
 
