@@ -19,6 +19,7 @@ from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.controllers import Controller
 from testbed.rings.model.kubelet import Pod
 from testbed.rings.model.workload import RING
+from testbed.supervisor.running.gossip import DEPARTED
 from testbed.supervisor.running.service import Service, Storage
 from testbed.supervisor.running.supervisor import Supervisor
 
@@ -59,6 +60,7 @@ class Excuse(StrEnum):
     RESTARTED = "a leader without persistence restarted while no controller could replace it"
     IN_MEMORY = "the last copy ended with a process, which a controller cannot tell"
     LAST_COPY_DELETED = "an operation deleted a pod while no other one was Ready and in sync"
+    ALONE = "a leader that ran alone was cut off and then deleted, and could not notice either"
     UNUSED_CLAIM = "the group served only after it was scaled up to a claim that had no pod"
 
 
@@ -277,12 +279,22 @@ class Judge:
         if len(writable) < 2 or any(service in self._unsupervised for _, service in writable):
             self._one_writable_at = now
         elif self.cluster.setup.package.fences and now - self._one_writable_at > OVERLAP_SECONDS:
-            self.fail(Rule.ONE_LEADER, f"{' and '.join(pod.stored.name for pod, _ in writable)} accept writes.")
+            if sum(not self._was_deleted_while_alone(pod) for pod, _ in writable) < 2:
+                self._one_writable_at = now
+                self.excuse(Excuse.ALONE)
+            else:
+                self.fail(Rule.ONE_LEADER, f"{' and '.join(pod.stored.name for pod, _ in writable)} accept writes.")
         leaders = [(pod, process) for pod, process in running if process.census_leader == process.identity]
         for pod, process in leaders:
             if process not in self._leaders and process not in self._self_elected:
                 self._check_no_majority_elsewhere(pod)
         self._leaders = [process for _, process in leaders]
+
+    def _was_deleted_while_alone(self, pod: Pod) -> bool:
+        process = pod.running
+        others = (known for identity, known in process.members.items() if identity != process.identity)
+        is_alone = all(known.health == DEPARTED for known in others)
+        return is_alone and pod.stored.terminating and pod.stored.node in self.nodes.isolated
 
     def _check_no_majority_elsewhere(self, promoted: Pod) -> None:
         cut = {node for node, since in self._cut_since.items() if self.clock.now - since >= CUT_SECONDS}

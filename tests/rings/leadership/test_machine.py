@@ -247,6 +247,11 @@ def test_one_of_two_leads_once_kubernetes_has_given_the_other_up(lost: bool) -> 
     assert (leader_of(decision), sent(decision)[1:]) == ((2, ["2 DEPARTURE 1"]) if lost else (1, []))
 
 
+def test_member_that_a_leader_no_longer_misses_cannot_replace_it() -> None:
+    decision = decide(group(silent(1, 70), member(2, view(2, dead=[1], leader=None))), state(1, 2))
+    assert ("2 DEPARTURE 1" in sent(decision), names(decision.state.record.in_sync)) == (True, [2])
+
+
 def test_leader_without_a_quorum_keeps_its_label_and_gets_a_term_that_the_others_cannot_reach() -> None:
     decision = decide(group(leading(1, view(1, dead=[2, 3])), silent(2, 20), silent(3, 20)), state())
     assert (sent(decision), decision.messages[0].rumor.term, decision.may_keep_label) == (["1 is held"], 20, pod(1).uid)
@@ -293,6 +298,13 @@ def test_container_whose_service_has_crashed_is_preferred_to_an_empty_one() -> N
     members = ended(1), member(2, ready=False, crashed_at=NOW - 3), new(3)
     decision = decide(group(*members), state(1, 2))
     assert (leader_of(decision), names(decision.state.record.in_sync)) == (2, [2])
+    assert [notice.reason for notice in decision.notices] == ["DataLost"]
+
+
+def test_empty_leader_that_the_members_elect_before_an_appointment_arrives_is_reported() -> None:
+    appointed = decide(group(ended(1), member(2), member(3)), state())
+    elected = view(2, 3, 4, leader=4)
+    decision = decide(group(member(2, elected), member(3, elected), new(4, elected), after=1), appointed.state)
     assert [notice.reason for notice in decision.notices] == ["DataLost"]
 
 

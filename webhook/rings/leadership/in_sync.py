@@ -84,21 +84,30 @@ def _may_be_empty(group: Group, copy: Copy) -> bool:
     return not copy.on_volume and member is not None and member.has_crashed_since(copy)
 
 
-def overwritten(group: Group, record: Record) -> list[Copy]:
-    """Return the copies whose members have elected a leader that lacks the data, and may have copied that one."""
-    leader = group.running(record.leader)
-    usurpers = [m for m in group.reporting if m.claims_to_lead and m is not leader]
+def without_overwritten(group: Group, record: Record, former: Member | None) -> Record:
+    """Return the record without the members that have elected a leader that lacks the data, and may have copied it.
+
+    If those are all that it has, the data counts as lost. Members may still report a `former` leader.
+    """
+    expected = group.running(record.leader), former
+    usurpers = [m for m in group.reporting if m.claims_to_lead and m not in expected]
     usurpers = [member for member in usurpers if not copy_of(group, record.in_sync, member)]
     holders = ((copy, group.holder(copy)) for copy in record.in_sync if usurpers)
-    return [copy for copy, holder in holders if holder and any(map(holder.follows, usurpers))]
-
-
-def without_overwritten(group: Group, record: Record) -> Record:
-    """Return the record without the `overwritten` copies. If those are all that it has, the data counts as lost."""
-    copies = overwritten(group, record)
+    copies = [copy for copy, holder in holders if holder and any(map(holder.follows, usurpers))]
     if copies and not any(is_intact(group, copy) for copy in record.in_sync if copy not in copies):
         return replace(record, in_sync=(), behind=(), data_lost_at=group.now // 1)
     return _move_behind(record, copies, since=0)
+
+
+def without_unreachable(group: Group, record: Record, leader: Member) -> Record:
+    """Return the record of a leader that gets a quorum without the unreachable members.
+
+    It no longer misses them, so it would not step down for one of them.
+    """
+    if not copy_of(group, record.in_sync, leader):
+        return record
+    copies = [c for c in record.in_sync if (member := group.running(c)) and member.unreachable_since is not None]
+    return _move_behind(record, copies, since=group.now // 1)
 
 
 def with_next_best_copies(group: Group, record: Record) -> Record:

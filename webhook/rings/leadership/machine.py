@@ -216,10 +216,11 @@ def _lead(group: Group, state: GroupState, leader: Member) -> Decision:
 
 def _wait_for_quorum(group: Group, state: GroupState, leader: Member) -> Decision:
     """Hold the election of a group whose leader would reopen it. Its service keeps running meanwhile."""
+    if leader is not group.forced and not rules.never_two_leaders(group, state.record, leader):
+        return _hold(group, state, Obstacle.NO_MAJORITY)
+    state = replace(state, record=in_sync.without_unreachable(group, state.record, leader))
     decision = _hold(group, state, Obstacle.NO_MAJORITY)
-    if leader is group.forced or rules.never_two_leaders(group, state.record, leader):
-        return replace(decision, messages=[*decision.messages, *messages.restore_quorum(group, leader)])
-    return decision
+    return replace(decision, messages=[*decision.messages, *messages.restore_quorum(group, leader)])
 
 
 def _let_them_elect(group: Group, state: GroupState, phase: Phase) -> Decision:

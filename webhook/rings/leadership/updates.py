@@ -24,8 +24,9 @@ def updated(group: Group, state: GroupState) -> GroupState:
     if state.record is NO_RECORD:
         return state
     record, leader = in_sync.without_crashed(group, state.record), group.running(state.record.leader)
-    if not state.is_changing(group.now) and not group.members_elect and in_sync.keeps_data(group, record):
-        record = in_sync.without_overwritten(group, record)
+    if not state.handover and not group.members_elect and in_sync.keeps_data(group, record):
+        former = group.running(state.change.former) if state.change and state.is_changing(group.now) else None
+        record = in_sync.without_overwritten(group, record, former)
     lagging, returning = {}, {}
     if leader and record.leader and leader.has_crashed_since(record.leader):
         if group.members_elect or not in_sync.has_crashed(group, record, leader):
