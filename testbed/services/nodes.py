@@ -22,6 +22,8 @@ from testbed.services.workload import Pod, until
 FAILING, SECOND, THIRD = range(3)
 """The indexes of the workers."""
 OUTAGE_SECONDS = 60
+STANDBY_SECONDS = 10
+"""A new standby has connected to all leaders after this time."""
 STATUS_SECONDS = (25, 56)
 """When the output of `status` is saved: after a failover, and after Kubernetes has marked the node."""
 
@@ -81,6 +83,7 @@ def _move_active_controller(product: Product) -> None:
         return active.node == failing
 
     until(f"the controller on {failing} to be the active one", moved, 120)
+    time.sleep(STANDBY_SECONDS)
 
 
 @dataclass(frozen=True, slots=True)

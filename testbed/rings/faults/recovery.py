@@ -5,6 +5,7 @@ from __future__ import annotations
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.service import Service
+from testbed.supervisor.running.supervisor import Supervisor
 
 MAJORITY_SECONDS = 35.0
 """A leader of five needs 20 s to step down, a Lease 15 s to move, and a service may restart for its new role."""
@@ -19,7 +20,7 @@ class Recovery:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._in_sync: dict[Service, int] = {}  # The members that had the last write, and their number of crashes.
-        self._members: list[Pod] = []  # The pods of the group at the last write.
+        self._members: dict[Pod, Supervisor | None] = {}  # The pods at the last write, and their processes.
         self._since = 0.0
 
     def restart(self) -> None:
@@ -31,15 +32,13 @@ class Recovery:
         cluster, now = self._cluster, self._cluster.clock.now
         healthy = [pod for pod in cluster.workload.pods if self._is_healthy(pod)]
         if is_served:
-            self._members = list(cluster.workload.pods)
+            self._members = {pod: pod.running for pod in cluster.workload.pods}
             ready = (pod for pod in healthy if pod.stored.ready and now - pod.stored.ready_changed_at >= _READY_SECONDS)
             services = [pod.running.service for pod in ready if pod.running.service.caught_up]
             self._in_sync = {service: service.status.restart_count for service in services}
         services = (pod.running.service for pod in healthy)
         has_data = any(self._in_sync.get(service) == service.status.restart_count for service in services)
-        # A silent leader does not know of later pods, so by rule 3 it may still run with a majority of the earlier ones.
-        silent = [pod for pod in self._members if pod.stored.node in cluster.nodes.off | cluster.nodes.isolated]
-        has_majority = 2 * len(healthy) > len(cluster.nodes.pods) and 2 * len(silent) <= len(self._members)
+        has_majority = 2 * len(healthy) > len(cluster.nodes.pods) and not self._majority_may_run_elsewhere()
         # A kubelet that hangs keeps Kubernetes from routing to a new leader, until the node controller has noticed it.
         if (
             is_served
@@ -48,6 +47,13 @@ class Recovery:
         ):
             self.restart()
         return now - self._since > MAJORITY_SECONDS
+
+    def _majority_may_run_elsewhere(self) -> bool:
+        """Return whether rule 3 forbids a failover. Unreachable members do not know of containers that start later."""
+        nodes = self._cluster.nodes
+        unreachable = {pod for pod in self._members if pod.stored.node in nodes.off | nodes.isolated}
+        remaining = {pod for pod, process in self._members.items() if process and pod.running is process} - unreachable
+        return len(unreachable) > max(1, len(remaining))
 
     def _is_healthy(self, pod: Pod) -> bool:
         nodes = self._cluster.nodes

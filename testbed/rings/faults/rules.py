@@ -298,7 +298,8 @@ class Judge:
 
     def _check_no_majority_elsewhere(self, promoted: Pod) -> None:
         cut = {node for node, since in self._cut_since.items() if self.clock.now - since >= CUT_SECONDS}
-        members = self.cluster.workload.pods
+        # A pod that was deleted after the appointment still counts, as long as it runs.
+        members = {*self.cluster.workload.pods, *(p for p in self.nodes.pods if p.running and p.stored.node not in cut)}
         for node in cut - {promoted.stored.node}:
             elsewhere = [pod for pod in members if pod.stored.node == node and pod.running]
             if 2 * len(elsewhere) > len(members):
@@ -317,8 +318,10 @@ class Judge:
         pod, process = self._last_labeled
         is_healthy = process.running and process.service.runs and not pod.stored.terminating
         losses = self.cluster.losses
-        if losses.blocks_messages:  # The controller can give the label back only to a leader that has not stepped down.
-            is_healthy = is_healthy and process.service.accepts_writes and process.has_leader
+        if losses.blocks_messages:
+            # The label can return only to a leader that has not stepped down, and by rule 1 has not crashed.
+            service = process.service
+            is_healthy = is_healthy and service.accepts_writes and process.has_leader and not service.status.last_exit
         if not is_healthy or nodes.off or nodes.isolated or nodes.hanging or losses.rate:
             self._label_due_from = now
         elif now - max(self._label_due_from, self._unmanaged_at) > RELABEL_SECONDS:
