@@ -85,7 +85,7 @@ def _holds_election(pod: Pod) -> bool:
     with contextlib.suppress(*FAILURES):
         elections = json.loads(http_get(pod.address, GATEWAY_PORT, "/butterfly"))["election"]["list"].values()
         states = {(entry["election"]["member_id"], entry["election"]["status"]) for entry in elections}
-        return (HOLD_CANDIDATE, "Running") in states
+        return not states.isdisjoint({(HOLD_CANDIDATE, "Running"), (HOLD_CANDIDATE, "NoQuorum")})
     return False
 
 

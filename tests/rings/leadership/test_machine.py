@@ -230,6 +230,12 @@ def test_survivor_is_not_promoted_while_a_majority_may_run_elsewhere() -> None:
     assert "--to web-3 --force" in decision.notices[0].note
 
 
+def test_ended_container_on_an_unreachable_node_may_be_part_of_a_majority() -> None:
+    members = silent(1, 70, node="far"), ended(3, node="far"), member(2, view(2, dead=[1], leader=None))
+    decision = decide(group(*members), state(1, 2))
+    assert (leader_of(decision), decision.state.record.obstacle) == (1, Obstacle.NO_MAJORITY)
+
+
 def test_pods_that_an_unreachable_leader_has_never_seen_make_no_majority() -> None:
     here = view(3, 4, 5, dead=[1, 2])
     members = silent(1, 40), silent(2, 40), member(3, here), new(4, here, 35), new(5, here, 35)

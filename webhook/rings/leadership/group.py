@@ -186,6 +186,11 @@ class Group:
         return 2 * sum(map(bool, following)) > len(self.reporting)
 
     @cached_property
+    def unreachable_nodes(self) -> frozenset[str]:
+        """The nodes on which a member has stopped answering."""
+        return frozenset(m.pod.node for m in self.members if m.member_id and m.unreachable_since is not None)
+
+    @cached_property
     def by_uid(self) -> Mapping[str, Member]:
         return {member.pod.uid: member for member in self.members}
 

@@ -57,14 +57,21 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
 
     One of two members is no majority, but neither is the other. That one leads once the first has been given up.
     """
-    running = [m for m in group.members if m.may_run and not m.is_abandoned(group.now)]
+    running = [
+        m for m in group.members if (m.may_run or _may_have_restarted(group, m)) and not m.is_abandoned(group.now)
+    ]
     apart = [m for m in running if not (m.supervisor and successor.sees(m)) and not _is_joining(group, record, m)]
     together = len([m for m in running if m.supervisor and successor.sees(m)])
     leader = group.running(record.leader)
     since = leader.unreachable_since if leader and leader in apart else None
     if since is not None and _known_to_leader(group, record, since, apart) < len(apart):
         return False
-    return together > len(apart) or (together == len(apart) and all(m.is_lost(group.now) for m in apart))
+    return together > len(apart) or (together == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run))
+
+
+def _may_have_restarted(group: Group, member: Member) -> bool:
+    """Return whether a container that had ended is on an unreachable node, whose kubelet cannot report a restart."""
+    return not member.pod.terminating_or_finished and member.pod.node in group.unreachable_nodes
 
 
 def _is_joining(group: Group, record: Record, member: Member) -> bool:

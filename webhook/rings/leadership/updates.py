@@ -31,7 +31,7 @@ def updated(group: Group, state: GroupState) -> GroupState:
     if leader and record.leader and leader.has_crashed_since(record.leader):
         if group.members_elect or not in_sync.has_crashed(group, record, leader):
             record = _after_unnoticed_crash(group, record, leader)
-    elif leader and (group.members_elect or rules.only_a_member_with_the_data_leads(group, record, leader)):
+    elif leader and _is_copied(group, record, leader):
         returning = in_sync.returning(group, record, leader, state.following_since)
         record = in_sync.with_ready_members(group, record, leader, returning)
         lagging = in_sync.lagging(group, record, leader, state.lagging_since)
@@ -50,6 +50,12 @@ def updated(group: Group, state: GroupState) -> GroupState:
         lagging_since={copy: since for copy, since in lagging.items() if copy in record.in_sync},
         doubted_since=(state.doubted_since or group.now) if leader and group.is_isolated(leader) else None,
     )
+
+
+def _is_copied(group: Group, record: Record, leader: Member) -> bool:
+    """Return whether members that follow this leader get the group's data from it."""
+    may_lead = group.members_elect or rules.only_a_member_with_the_data_leads(group, record, leader)
+    return may_lead and not leader.follows_another
 
 
 def _with_result_of_members(group: Group, state: GroupState) -> GroupState:
