@@ -133,7 +133,7 @@ class RingCode(FindingKind, Enum):
     DATA_LOST = (
         "DataLost",
         Severity.NOTE,
-        "Within the last 24 hours, a leader group went on without its latest data.",
+        "Within the last 24 hours, a leader group continued without its latest data.",
         "Check the data, and restore a backup if necessary.",
     )
     MAJORITY_ON_ONE_NODE = (

@@ -94,7 +94,7 @@ def switchover(
     The leader leaves its Service before the next one is appointed, so writes fail for a few seconds. The command
     reports how long that took. It needs permission to get, list, watch and patch pods.
 
-    A group waits while no member with its data is reachable. With --force, it goes on without that data.
+    A group waits while no member with its data is reachable. With --force, it continues without that data.
     """
     kind, name = _parse_workload(workload)
     target = to.removeprefix("pod/")

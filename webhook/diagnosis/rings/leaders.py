@@ -105,7 +105,7 @@ def check_leaders(facts: RingFacts) -> Iterator[Finding]:
             yield problem
         if facts.cluster.is_recent(lost_at := group.record.data_lost_at, DATA_LOST_SECONDS):
             yield Finding(
-                RingCode.DATA_LOST, f"{group.name} went on without its latest data at {format_epoch(lost_at)}"
+                RingCode.DATA_LOST, f"{group.name} continued without its latest data at {format_epoch(lost_at)}"
             )
 
 

@@ -1,8 +1,8 @@
 """Keep track of which members have the data of a group. Kafka calls them the in-sync replicas.
 
 The controller knows nothing about a service's replication, so it relies on readiness. A follower is in sync from the
-time when it is Ready. It falls behind if it is away or not Ready *while the leader serves*. So a follower that stops
-being Ready because the leader has failed stays in sync.
+time when it is Ready. It falls behind if it is unreachable or not Ready *while the leader serves*. So a follower that
+stops being Ready because the leader has failed stays in sync.
 """
 
 from __future__ import annotations

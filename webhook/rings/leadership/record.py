@@ -134,7 +134,7 @@ class Record:
     phase: Phase = Phase.STARTING
     obstacle: Obstacle = Obstacle.NONE
     data_lost_at: float = 0.0
-    """When the group last went on without its latest data, or 0 if it never has."""
+    """When the group last continued without its latest data, or 0 if it never has."""
 
     @property
     def has_claims(self) -> bool:

@@ -126,7 +126,7 @@ def label_must_return(overdue_seconds: float) -> bool:
 
 
 def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> Notice | None:
-    """Rule 5. Return the Warning for a group that goes on without the copies that were in sync."""
+    """Rule 5. Return the Warning for a group that continues without the copies that were in sync."""
     if after.data_lost_at == before.data_lost_at:
         return None
     places = [copy.describe() for copy in before.in_sync]

@@ -214,7 +214,7 @@ def plan_handover(running: RunningLeader) -> HandoverPlan | None:
 
 
 def can_still_succeed(running: RunningLeader, successor: Member) -> bool:
-    """Return whether a handover to a member may go on. A probe that fails does not end it."""
+    """Return whether a handover to a member may continue. A probe that fails does not end it."""
     if not successor.may_run or successor.pod.terminating_or_finished:
         return False
     return successor.report is None or successor is running.group.forced or successor in running.followers

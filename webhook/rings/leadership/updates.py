@@ -108,7 +108,7 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
 
 
 def failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
-    """Return why the recorded leader cannot go on, or None if it can."""
+    """Return why the recorded leader cannot continue, or None if it can."""
     record, leader = state.record, group.running(state.record.leader)
     if leader is None:
         return _what_became_of_leader(group, record)

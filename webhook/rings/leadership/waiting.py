@@ -31,7 +31,7 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
         return newest_first.index(place) if place in newest_first else len(newest_first), pod.name
 
     command = force_command(min(reachable, key=age_of_data))
-    advice = f"{kind.advice} To go on without them, and lose what only they have, run: {command}"
+    advice = f"{kind.advice} To continue without them, and lose what only they have, run: {command}"
     return Finding(kind, message, affected, advice=advice)
 
 
