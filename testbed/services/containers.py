@@ -76,10 +76,12 @@ def _processes(pod: Pod) -> list[int]:
     """Return the processes whose cgroup is named after the container, oldest first."""
     container = pod.container["containerID"].rpartition("/")[2]
     assert container, f"{pod.name} has no container"
-    pids = []
+    started_at = {}
     for file in Path("/proc").glob("[0-9]*/cgroup"):
         with contextlib.suppress(OSError):
             if container in file.read_text():
-                pids.append(int(file.parent.name))
-    assert pids, f"the container of {pod.name} does not run on this machine"
-    return sorted(pids)
+                # Process ids wrap around. The start time is field 22, and the name before it may have spaces (proc(5)).
+                fields = file.with_name("stat").read_text().rpartition(")")[2].split()
+                started_at[int(file.parent.name)] = int(fields[19])
+    assert started_at, f"the container of {pod.name} does not run on this machine"
+    return sorted(started_at, key=started_at.__getitem__)

@@ -40,6 +40,7 @@ class Observer:
         membership_changed = container_ended or new_supervisor
         known = self.registry.supervisors
         responses = self._probe(known, disconnected, now, thorough=membership_changed or bool(disconnected))
+        self.registry.backdate_failures(disconnected, now - SILENCE_SECONDS)
         self._notice_ends(_with_reports(known, responses), responses, now)
         answering = _with_reports(self.registry.supervisors, responses)
         census = self.registry.check_census(answering, now)
@@ -66,17 +67,17 @@ class Observer:
         """
         thorough = thorough or self.schedule.is_verifying
         targets = self.schedule.select_targets(supervisors, disconnected, now, thorough=thorough)
-        responses = self._fetch(targets, disconnected, now)
+        responses = self._fetch(targets, now)
         if thorough or not BrokenLinks(_with_reports(supervisors, responses)):
             return responses
         targets = self.schedule.select_targets(supervisors, (), now, thorough=True)
-        return {**responses, **self._fetch([pod for pod in targets if pod.uid not in responses], (), now)}
+        return {**responses, **self._fetch([pod for pod in targets if pod.uid not in responses], now)}
 
-    def _fetch(self, pods: Sequence[RingPod], disconnected: Collection[str], now: float) -> _Responses:
+    def _fetch(self, pods: Sequence[RingPod], now: float) -> _Responses:
         responses = self.registry.fetch_states(pods)
         for uid, response in responses.items():
             if isinstance(response, ProbeError):
-                self.registry.mark_unreachable(uid, response, now - (SILENCE_SECONDS if uid in disconnected else 0))
+                self.registry.mark_unreachable(uid, response, now)
         return responses
 
     def _notice_ends(self, supervisors: Sequence[LiveSupervisor], responses: _Responses, now: float) -> None:

@@ -185,6 +185,12 @@ class SupervisorRegistry:
             container.last_contact = since
             container.record_failure(error, since)
 
+    def backdate_failures(self, uids: Iterable[str], since: float) -> None:
+        """Record that those of these Supervisors that do not answer have not done so since an earlier time."""
+        for container in filter(None, map(self._containers.get, uids)):
+            if container.member_id and container.failing_since is not None:
+                container.failing_since = min(container.failing_since, since)
+
     def check_census(self, supervisors: Iterable[LiveSupervisor], now: float) -> dict[str, Census]:
         """Return whether the services follow the elections that these Supervisors report. A result is checked once."""
         elections = {
