@@ -13,6 +13,7 @@ from bench import targets
 from bench.errors import BenchError
 from bench.heal import pods
 from bench.heal.gateway import Gateway
+from bench.heal.gossip_port import GossipPort
 from bench.process import CpuClock, memory, peak_memory
 from bench.report import Section, at_most
 from bench.rings.scale import Scale, injected
@@ -88,7 +89,8 @@ def measure(scales: Sequence[Scale], directory: Path) -> Section:
 
 def _measure_scale(scale: Scale, directory: Path) -> list[Cost]:
     with contextlib.ExitStack() as stack:
-        gateway = stack.enter_context(Gateway())
+        gossip_port = stack.enter_context(GossipPort())
+        gateway = stack.enter_context(Gateway(gossip_port.port))
         cluster = stack.enter_context(ControlPlane(nodes=0, apiserver_flags=audit.flags(directory, USER)))
         # The nodes run no pods. `pods.run` writes the status that a kubelet would report.
         stack.enter_context(Registration(KubeletClient.of(cluster.access), scale.nodes))
@@ -97,7 +99,7 @@ def _measure_scale(scale: Scale, directory: Path) -> list[Cost]:
         client = stack.enter_context(
             contextlib.closing(Client.connect(cluster.kubeconfig, user_agent="bench", connections=pods.CONCURRENCY))
         )
-        for count, _ in enumerate(pods.run(client, scale, port=gateway.port), 1):
+        for count, _ in enumerate(pods.run(client, scale, port=gateway.port, gossip_port=gossip_port.port), 1):
             progress.label = f"pods: {count:,} of {scale}"
             progress.tick()
         gateway.add_rings(ring_pod(injected("any", "any")).service_group, pods.rings(scale).values())

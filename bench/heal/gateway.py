@@ -13,6 +13,11 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Self
 
+from webhook.rings.gossip.message import GOSSIP_PORT
+
+_TERM = 10
+"""The term that a controller gives a group after its first election."""
+
 
 class Gateway(ThreadingHTTPServer):
     """The HTTP gateways of rings that are whole and have a leader, as the controller finds them in steady state.
@@ -23,8 +28,9 @@ class Gateway(ThreadingHTTPServer):
     daemon_threads = True
     request_queue_size = 4096
 
-    def __init__(self) -> None:
+    def __init__(self, gossip_port: int = GOSSIP_PORT) -> None:
         super().__init__(("0.0.0.0", 0), _Handler)
+        self._gossip_port = gossip_port
         self.requests_by_path: Counter[str] = Counter()
         self.late = 0
         self._lock = threading.Lock()
@@ -57,9 +63,11 @@ class Gateway(ThreadingHTTPServer):
     def add_rings(self, group: str, rings: Iterable[Sequence[str]]) -> None:
         """Start responding for these rings, each given as its addresses. All pods are in one service group."""
         for addresses in rings:
-            ring_state = json.dumps(butterfly(group, addresses)).encode()
+            ring_state = json.dumps(butterfly(group, addresses, self._gossip_port)).encode()
+            ring_census = json.dumps(census(group, addresses)).encode()
             for address in addresses:
                 self._responses[address, "/butterfly"] = ring_state
+                self._responses[address, "/census"] = ring_census
                 self._responses[address, "/services"] = json.dumps(services(group, address)).encode()
 
     def respond(self, address: str, path: str) -> bytes | None:
@@ -94,18 +102,25 @@ def services(group: str, address: str) -> list[dict[str, Any]]:
     return [{"service_group": group, "initialized": True, "sys": system, "hooks": hooks, "cfg": {"text": "x" * 2000}}]
 
 
-def butterfly(group: str, addresses: Sequence[str]) -> dict[str, Any]:
+def census(group: str, addresses: Sequence[str]) -> dict[str, Any]:
+    """Return the response to GET /census, in which the first member leads."""
+    population = {member_id_at(address): _service(group, member_id_at(address), address) for address in addresses}
+    entry = {"election_status": "ElectionFinished", "leader_id": next(iter(population)), "population": population}
+    return {"census_groups": {group: entry}}
+
+
+def butterfly(group: str, addresses: Sequence[str], gossip_port: int = GOSSIP_PORT) -> dict[str, Any]:
     """Return the response to GET /butterfly, in which all members are alive and the first one leads.
 
     It is as large as a real response: 1.4 KB per member.
     """
     ids = {member_id_at(address): address for address in addresses}
-    members = {member_id: _member(member_id, address) for member_id, address in ids.items()}
+    members = {member_id: _member(member_id, address, gossip_port) for member_id, address in ids.items()}
     rumors = {member_id: _service(group, member_id, address) for member_id, address in ids.items()}
     election = {
         "member_id": next(iter(ids)),
         "service_group": group,
-        "term": 0,
+        "term": _TERM,
         "suitability": 0,
         "status": "Finished",
         "votes": list(ids),
@@ -117,8 +132,8 @@ def butterfly(group: str, addresses: Sequence[str]) -> dict[str, Any]:
     }
 
 
-def _member(member: str, address: str) -> dict[str, Any]:
-    ports = dict.fromkeys(("swim_port", "gossip_port"), 9638)
+def _member(member: str, address: str, gossip_port: int) -> dict[str, Any]:
+    ports = dict.fromkeys(("swim_port", "gossip_port"), gossip_port)
     return {"id": member, "incarnation": 0, "address": address, **ports, "persistent": False, "departed": False}
 
 

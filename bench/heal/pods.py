@@ -26,7 +26,7 @@ def rings(scale: Scale) -> dict[str, list[str]]:
     return by_ring
 
 
-def run(client: Client, scale: Scale, *, port: int) -> Iterator[str]:
+def run(client: Client, scale: Scale, *, port: int, gossip_port: int) -> Iterator[str]:
     """Create all pods with their gateways on `port`, and yield each pod's name once it is reported as running.
 
     The pods already have their peers and their role labels, as they do in a cluster that has been running for a while.
@@ -44,9 +44,10 @@ def run(client: Client, scale: Scale, *, port: int) -> Iterator[str]:
     with ThreadPoolExecutor(CONCURRENCY) as pool:
         futures = []
         for ring, addresses in rings(scale).items():
-            template = injected(ring, ring, http_port=str(port))
+            template = injected(ring, ring, http_port=str(port), gossip_port=str(gossip_port))
             for number, address in enumerate(addresses):
-                peers = (addresses * 2)[number + 1 : number + min(MAX_PEERS + 1, len(addresses))]
+                others = (addresses * 2)[number + 1 : number + min(MAX_PEERS + 1, len(addresses))]
+                peers = [f"{other}:{gossip_port}" for other in others]
                 role = FOLLOWER_LABEL if number else LEADER_LABEL
                 futures.append(pool.submit(create, len(futures), f"{ring}-{number}", address, peers, template, role))
         for future in futures:
