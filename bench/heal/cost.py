@@ -90,7 +90,7 @@ def measure(scales: Sequence[Scale], directory: Path) -> Section:
 def _measure_scale(scale: Scale, directory: Path) -> list[Cost]:
     with contextlib.ExitStack() as stack:
         gossip_port = stack.enter_context(GossipPort())
-        gateway = stack.enter_context(Gateway(gossip_port.port))
+        gateway = stack.enter_context(Gateway(gossip_port.port, gossip_port.recipients))
         cluster = stack.enter_context(ControlPlane(nodes=0, apiserver_flags=audit.flags(directory, USER)))
         # The nodes run no pods. `pods.run` writes the status that a kubelet would report.
         stack.enter_context(Registration(KubeletClient.of(cluster.access), scale.nodes))

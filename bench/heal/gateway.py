@@ -8,7 +8,7 @@ import socket
 import sys
 import threading
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Self
@@ -16,7 +16,7 @@ from typing import Any, Self
 from webhook.rings.gossip.message import GOSSIP_PORT
 
 _TERM = 10
-"""The term that a controller gives a group after its first election."""
+"""A controller raises the term of a new group from 0 to this. A ring reports it once it has got a message."""
 
 
 class Gateway(ThreadingHTTPServer):
@@ -28,9 +28,10 @@ class Gateway(ThreadingHTTPServer):
     daemon_threads = True
     request_queue_size = 4096
 
-    def __init__(self, gossip_port: int = GOSSIP_PORT) -> None:
+    def __init__(self, gossip_port: int = GOSSIP_PORT, recipients: Container[str] = ()) -> None:
         super().__init__(("0.0.0.0", 0), _Handler)
-        self._gossip_port = gossip_port
+        self._gossip_port, self._recipients = gossip_port, recipients
+        self._first_state: dict[str, tuple[Sequence[str], bytes]] = {}
         self.requests_by_path: Counter[str] = Counter()
         self.late = 0
         self._lock = threading.Lock()
@@ -63,10 +64,13 @@ class Gateway(ThreadingHTTPServer):
     def add_rings(self, group: str, rings: Iterable[Sequence[str]]) -> None:
         """Start responding for these rings, each given as its addresses. All pods are in one service group."""
         for addresses in rings:
-            ring_state = json.dumps(butterfly(group, addresses, self._gossip_port)).encode()
+            first_state, ring_state = (
+                json.dumps(butterfly(group, addresses, self._gossip_port, term)).encode() for term in (0, _TERM)
+            )
             ring_census = json.dumps(census(group, addresses)).encode()
             for address in addresses:
                 self._responses[address, "/butterfly"] = ring_state
+                self._first_state[address] = addresses, first_state
                 self._responses[address, "/census"] = ring_census
                 self._responses[address, "/services"] = json.dumps(services(group, address)).encode()
 
@@ -74,6 +78,10 @@ class Gateway(ThreadingHTTPServer):
         """Count a request, and return its response body, or None if the address or path is unknown."""
         with self._lock:
             self.requests_by_path[path] += 1
+        if path == "/butterfly" and address in self._first_state:
+            addresses, first_state = self._first_state[address]
+            if not any(member in self._recipients for member in addresses):
+                return first_state
         return self._responses.get((address, path))
 
 
@@ -109,7 +117,7 @@ def census(group: str, addresses: Sequence[str]) -> dict[str, Any]:
     return {"census_groups": {group: entry}}
 
 
-def butterfly(group: str, addresses: Sequence[str], gossip_port: int = GOSSIP_PORT) -> dict[str, Any]:
+def butterfly(group: str, addresses: Sequence[str], gossip_port: int = GOSSIP_PORT, term: int = 0) -> dict[str, Any]:
     """Return the response to GET /butterfly, in which all members are alive and the first one leads.
 
     It is as large as a real response: 1.4 KB per member.
@@ -120,7 +128,7 @@ def butterfly(group: str, addresses: Sequence[str], gossip_port: int = GOSSIP_PO
     election = {
         "member_id": next(iter(ids)),
         "service_group": group,
-        "term": _TERM,
+        "term": term,
         "suitability": 0,
         "status": "Finished",
         "votes": list(ids),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import resource
 import selectors
 import socket
@@ -12,7 +13,7 @@ _STOP_SECONDS = 0.2
 
 
 class GossipPort:
-    """One listener on every loopback address. It discards messages, and closes a connection when the client does."""
+    """One listener on every loopback address. It notes the addresses that get a message, and reads none."""
 
     def __init__(self) -> None:
         _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -22,6 +23,7 @@ class GossipPort:
         self._listener.bind(("0.0.0.0", 0))
         self._listener.listen(4096)
         self.port: int = self._listener.getsockname()[1]
+        self.recipients: set[str] = set()
         self._connections: dict[int, socket.socket] = {}
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._serve, name="gossip-port", daemon=True)
@@ -45,13 +47,8 @@ class GossipPort:
                         connection, _address = self._listener.accept()
                         self._connections[connection.fileno()] = connection
                         selector.register(connection, selectors.EVENT_READ)
-                    elif _has_ended(self._connections[key.fd]):
+                    else:
                         selector.unregister(key.fd)
-                        self._connections.pop(key.fd).close()
-
-
-def _has_ended(connection: socket.socket) -> bool:
-    try:
-        return not connection.recv(4096)
-    except ConnectionError:
-        return True
+                        with self._connections.pop(key.fd) as connection, contextlib.suppress(ConnectionError):
+                            if connection.recv(1):
+                                self.recipients.add(connection.getsockname()[0])
