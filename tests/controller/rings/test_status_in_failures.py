@@ -15,6 +15,7 @@ from testbed.supervisor.running.service import HEALTHY
 from tests.controller.rings.harness import Harness
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, render
+from webhook.diagnosis.rings.causes import Cause, UnreadyReason
 from webhook.diagnosis.rings.examine import build_report
 from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.services import Evidence
@@ -47,7 +48,7 @@ class Watched:
         for name in ("time.monotonic", "time.time"):
             monkeypatch.setattr(name, lambda: epoch(self.cluster.clock.now))
 
-    def report(self) -> RingReport:
+    def report(self, **evidence) -> RingReport:
         server = self.cluster.server
         pods = [ring_pod(pod.json()) for pod in server.pods.values()]
         self.harness.watch()
@@ -55,7 +56,7 @@ class Watched:
         [ring_service] = self.harness.api.objects["services"].values()
         records = server.services.get(RING, (0, {}))[1].get(service.LEADER_RECORDS, "")
         ring_service = service.with_annotation(ring_service, service.LEADER_RECORDS, records)
-        return build_report(pods, [ring_service], {}, Scope(), Evidence(now=epoch(self.cluster.clock.now)))
+        return build_report(pods, [ring_service], {}, Scope(), Evidence(now=epoch(self.cluster.clock.now), **evidence))
 
     def run(self, seconds: float) -> dict[str, str]:
         """Return the errors that `status` shows at any time, with their first message."""
@@ -112,6 +113,16 @@ def test_lost_node_of_the_leader_is_named_until_it_is_back(start, failure):
     assert (event.reason, f"node {node} does not answer" in event.note) == ("NodeLost", True)
     assert not watched.run(100).keys() & {"ControllerBlocked"}
     assert watched.codes() == []
+
+
+def test_pod_that_waits_for_a_held_election_gets_no_advice_about_ports(start):
+    watched = start()
+    watched.actions.power_off(watched.cluster.labeled, 400)
+    watched.run(13)
+    waiting = UnreadyReason(Cause.NO_QUORUM, "the election of a leader is not over")
+    report = watched.report(reasons={pod.uid: waiting for pod in watched.cluster.server.pods.values()})
+    errors = {finding.kind.code for finding in report.all_findings if finding.kind.severity is Severity.ERROR}
+    assert errors == {"NodeLost", "ElectionHeld"}
 
 
 def test_pod_on_a_lost_node_is_no_follower_and_only_a_note_once_it_is_replaced(start):

@@ -98,6 +98,13 @@ def _groups(facts: RingFacts) -> Iterator[_Group]:
     return (_Group(facts, name) for name in sorted(facts.groups))
 
 
+def pods_held_by_controller(facts: RingFacts) -> set[str]:
+    """Return the full names of the pods whose election is held open for a reason other than a broken network."""
+    held = (group for group in _groups(facts) if group.record.phase in (Phase.HELD, Phase.WAITING))
+    explained = (group for group in held if group.has_failed_node or group.record.obstacle is not Obstacle.NO_MAJORITY)
+    return {full_name(pod) for group in explained for pod in group.active}
+
+
 def check_leaders(facts: RingFacts) -> Iterator[Finding]:
     """Report the groups that have no leader, and those that have lost data."""
     for group in _groups(facts):

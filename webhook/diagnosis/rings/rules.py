@@ -24,7 +24,7 @@ from dataclasses import replace
 from webhook.controller.rings.keyless import runs_without_key
 from webhook.diagnosis.rings.causes import Cause
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
-from webhook.diagnosis.rings.leaders import check_leaders, check_placement, open_elections
+from webhook.diagnosis.rings.leaders import check_leaders, check_placement, open_elections, pods_held_by_controller
 from webhook.diagnosis.rings.report import Presence
 from webhook.diagnosis.rings.reported import read_service_state
 from webhook.diagnosis.rings.services import ServiceExaminer
@@ -131,7 +131,9 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
     yield from _finding_about(facts, stranded, RingCode.NOTHING_TO_JOIN, message)
     working = (pod for pod in facts.active_pods if pod.node not in facts.failed_nodes)
     others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
-    yield from ServiceExaminer(others, read_service_state(facts.service), facts.cluster.evidence, facts.name).findings()
+    examiner = ServiceExaminer(others, read_service_state(facts.service), facts.cluster.evidence, facts.name)
+    held = pods_held_by_controller(facts)  # The finding about their group has the cause, and the right advice.
+    yield from (f for f in examiner.findings() if f.kind is not Cause.NO_QUORUM or not held.issuperset(f.pods))
 
 
 def _check_ports(facts: RingFacts) -> Iterator[Finding]:
