@@ -89,15 +89,14 @@ class Machine:
         with self.log(Path(program).name).open("ab") as log:
             subprocess.run(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment(), check=True)
 
-    def send_signal(self, program: str, number: signal.Signals) -> None:
-        """Send a signal to a program that `start` has started. Raises NodeError if it has exited."""
+    def pid_of(self, program: str) -> int:
+        """Return the process ID of a program that `start` has started. Raises NodeError if it has exited."""
         init = self.pid
         for process in Path("/proc").glob("[0-9]*"):
             with contextlib.suppress(OSError):  # The process has ended meanwhile.
                 status = (process / "status").read_text()
                 if status.startswith(f"Name:\t{program}\n") and f"\nPPid:\t{init}\n" in status:
-                    os.kill(int(process.name), number)
-                    return
+                    return int(process.name)
         raise NodeError(f"{program} has exited on {self.folder.name}. The end of its log:\n{tail(self.log(program))}")
 
     def log(self, program: str) -> Path:

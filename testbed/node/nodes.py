@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import contextlib
-import signal
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 from testbed.controlplane.client import Cluster, WaitError
 from testbed.controlplane.processes import tail
+from testbed.controlplane.suspension import resume, suspend
 from testbed.node import cgroups, network
 from testbed.node.machine import Machine, NodeError
 from testbed.node.state import State
@@ -118,10 +118,10 @@ class Worker(Node):
 
     def hang_kubelet(self) -> None:
         """Stop the kubelet. The pods keep running, and stay reachable."""
-        self.machine.send_signal("kubelet", signal.SIGSTOP)
+        suspend(self.machine.pid_of("kubelet"))
 
     def resume_kubelet(self) -> None:
-        self.machine.send_signal("kubelet", signal.SIGCONT)
+        resume(self.machine.pid_of("kubelet"))
 
     @property
     def _switch(self) -> Machine:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
-import signal
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,6 +13,7 @@ from typing import Any, TypeVar
 
 from testbed.controlplane.client import WaitError, wait_for
 from testbed.controlplane.cluster import ControlPlane, RunningControlPlane
+from testbed.controlplane.suspension import suspended
 from testbed.installation import audit
 from testbed.installation.manifests import as_text
 from testbed.installation.rights import FENCE, RIGHTS, SERVE, SERVE_ACCOUNT, WATCH_SECRETS, shipped
@@ -85,10 +84,9 @@ class Installation:
         The other Kubernetes components are suspended meanwhile. Otherwise their requests would fail, and they would
         back off for up to half a minute.
         """
-        others = [self.cluster.processes[name].pid for name in CLIENTS]
-        for pid in others:
-            os.kill(pid, signal.SIGSTOP)
-        try:
+        with contextlib.ExitStack() as others:
+            for name in CLIENTS:
+                others.enter_context(suspended(self.cluster.processes[name].pid))
             self.cluster.stop_apiserver()
             begin = self._log_bytes()
             try:
@@ -96,9 +94,6 @@ class Installation:
             finally:
                 self.cluster.start_apiserver()
                 self.starts.append((begin, self._log_bytes()))
-        finally:
-            for pid in others:
-                os.kill(pid, signal.SIGCONT)
 
     def _log_bytes(self) -> int:
         return audit.log(self.directory).stat().st_size

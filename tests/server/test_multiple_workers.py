@@ -2,29 +2,18 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import signal
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from testbed.controlplane.client import wait_for
+from testbed.controlplane.suspension import suspended
 from testbed.processes.server import WebhookServer, exchange_review
 from webhook.runtime import process
 from webhook.server.settings import ServeSettings
-
-
-@contextlib.contextmanager
-def suspended(pid: int) -> Iterator[None]:
-    """Suspend a worker, so that another one serves all requests."""
-    os.kill(pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
 
 
 def test_metrics_sum_all_workers_and_survive_their_replacement(tmp_path: Path) -> None:

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import os
-import signal
 from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from certs import bundle
+from testbed.controlplane.suspension import suspended
 from testbed.processes.controller import ControllerProcess
 from tests.certs.factories import authority
 from tests.controller.certificates.live.installation import CA, TLS, Installation
@@ -53,15 +52,12 @@ def test_damaged_leaf_is_replaced_and_the_old_one_served_until_then(
     installation: Installation, leader: ControllerProcess
 ) -> None:
     before = installation.leaf()
-    os.kill(leader.pid, signal.SIGSTOP)
-    try:
+    with suspended(leader.pid):
         damaged = {"tls.crt": before.pem, "tls.key": before.key[:100], "ca.crt": before.bundle}
         installation.write(TLS, damaged, kind="kubernetes.io/tls")
         installation.server.wait_for_line("certificate not loaded")
         assert installation.handshake(installation.bundles()[0]) == before.certificate.serial_number
         installation.assert_admits()
-    finally:
-        os.kill(leader.pid, signal.SIGCONT)
     installation.wait_until_settled()
     assert installation.leaf() != before
 

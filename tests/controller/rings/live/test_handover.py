@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import os
-import signal
 from collections import Counter
 
+from testbed.controlplane.suspension import suspended
 from testbed.processes.controller import FAST_LEASE_FLAGS
 from testbed.rings.installation import Installation
 from testbed.rings.observing import leading, pod_versions, resource_version
@@ -49,13 +48,10 @@ def test_leader_that_wakes_up_after_a_takeover_writes_nothing_twice(rings: Insta
     with leading(rings, *FAST_LEASE_FLAGS) as first, rings.controller("second") as second:
         rings.deploy(namespace, "redis", 20)
         rings.wait("the first to be writing", lambda: first.metric("writes_total") > 5)
-        os.kill(first.pid, signal.SIGSTOP)
-        try:
+        with suspended(first.pid):
             rings.wait("the second to lead", lambda: second.leads)
             rings.scale(namespace, "redis", 10)
             rings.wait_for_ring(namespace, 10)
-        finally:
-            os.kill(first.pid, signal.SIGCONT)
         rings.wait("the first to stop leading", lambda: not first.leads)
         rings.scale(namespace, "redis", 12)
         rings.wait_for_ring(namespace, 12)

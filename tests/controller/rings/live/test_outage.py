@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import os
-import signal
 import time
 
+from testbed.controlplane.suspension import suspended
 from testbed.processes.controller import ControllerProcess
 from testbed.rings.installation import Installation
 
@@ -44,8 +43,7 @@ def test_controller_whose_watch_has_expired_finds_what_it_has_missed(
     rings.deploy(namespace, "ends", 3, ring="short")
     rings.wait_for_ring(namespace, 3, "app=ends")
     lists = controller.metric("api_calls_total", verb="list", resource="pods", status="200")
-    os.kill(controller.pid, signal.SIGSTOP)
-    try:
+    with suspended(controller.pid):
         with rings.outage():
             pass
         path = f"/api/v1/namespaces/{namespace}/pods?labelSelector=habitat.sh/service"
@@ -60,8 +58,6 @@ def test_controller_whose_watch_has_expired_finds_what_it_has_missed(
         rings.wait("six new pods", replaced)
         with rings.outage():
             pass
-    finally:
-        os.kill(controller.pid, signal.SIGCONT)
     rings.wait_for_ring(namespace, 6)
     after = controller.metric("api_calls_total", verb="list", resource="pods", status="200")
     assert after > lists, "it has listed all pods again"

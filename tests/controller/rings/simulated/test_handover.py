@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
-import signal
-
+from testbed.controlplane.suspension import suspended
 from testbed.processes.controller import ControllerProcess
 from testbed.rings import trials
 from testbed.rings.simulated import Simulated
@@ -28,12 +26,9 @@ def test_leader_that_dies_while_its_controller_is_suspended_is_replaced_by_the_n
         selector = f"{LEADER_LABEL}=true"
         rings.wait("the first to finish its work", lambda: rings.pods(ring.namespace, selector))
         sent_before = messages_sent(healer)
-        os.kill(healer.pid, signal.SIGSTOP)
-        try:
+        with suspended(healer.pid):
             assert trials.leader_killed(ring).healed
             rings.wait("the second to repair the ring", lambda: messages_sent(second), seconds=trials.TIMEOUT)
-        finally:
-            os.kill(healer.pid, signal.SIGCONT)
         rings.wait("the first to stop leading", lambda: not healer.leads)
         assert ring.settle(3).problems == ()
         assert messages_sent(healer) == sent_before

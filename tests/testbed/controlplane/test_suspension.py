@@ -1,0 +1,32 @@
+"""A suspended process does nothing, from the moment at which the `with` block begins."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+from testbed.controlplane.suspension import suspended
+
+# Hashing releases the GIL, so more threads want to run than a small machine has cores.
+BUSY_THREADS = """
+import hashlib, threading
+for _ in range(8):
+    threading.Thread(target=hashlib.pbkdf2_hmac, args=("sha256", b"", b"", 2**30), daemon=True).start()
+while True:
+    print(input(), flush=True)
+"""
+
+
+def test_all_threads_have_stopped_when_the_block_begins_and_continue_after_it() -> None:
+    with subprocess.Popen([sys.executable, "-c", BUSY_THREADS], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as busy:
+        try:
+            for _ in range(10):
+                busy.stdin.write(b"running\n")
+                busy.stdin.flush()
+                assert busy.stdout.readline() == b"running\n"
+                with suspended(busy.pid):
+                    states = {stat.read_text().split()[2] for stat in Path(f"/proc/{busy.pid}/task").glob("*/stat")}
+                assert states == {"T"}
+        finally:
+            busy.kill()
