@@ -73,7 +73,7 @@ def _next_phase(group: Group, state: GroupState, handover_delay: float) -> Decis
 # -- a leader that has failed -----------------------------------------------------------------------------------------
 def _fail_over(group: Group, state: GroupState, former: Member | None, reason: ChangeReason) -> Decision:
     """Appoint the best member that may lead. Hold the election open until there is one."""
-    if former and (seconds := rules.time_to_step_down(group, former)):
+    if former and (seconds := rules.time_to_step_down(group, former, state.reached_at, state.doubted_since)):
         decision = _hold(group, state, Obstacle.LEADER_UNREACHABLE)
         return replace(decision, recheck_after=min(seconds, _WATCH_SECONDS))
     if not group.pods_confirmed:

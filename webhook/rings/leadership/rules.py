@@ -94,11 +94,14 @@ def _known_to_leader(group: Group, record: Record, unreachable_since: float, apa
     return len((earlier | in_sync) - {member.pod.uid for member in apart})
 
 
-def time_to_step_down(group: Group, leader: Member) -> float:
+def time_to_step_down(group: Group, leader: Member, reached_at: float, doubted_since: float | None) -> float:
     """Rule 3, for an unreachable leader. Return the seconds until it has noticed that it has no quorum.
 
     It probes all members of its ring in a random order, and steps down when it suspects half of its group. At worst, it
     first probes all others, and in a new order those of them that it has not confirmed as dead yet.
+
+    The time counts from its last answer to the controller. But the members need no longer than that to suspect it. If
+    they have reached it after that time, only the controller was cut off at first, and it counts from their suspicion.
     """
     if leader.unreachable_since is None:
         return 0.0
@@ -106,7 +109,10 @@ def time_to_step_down(group: Group, leader: Member) -> float:
     others = max(0, group.ring_size - size) + (size + 1) // 2 - 1
     probes = 1 + others + min(others, _SUSPECT_PROBES) + 1
     seconds = min(probes * _PROBE_SECONDS + _MAIN_LOOP_SECONDS, _MAX_STEP_DOWN_SECONDS)
-    return max(0.0, leader.unreachable_since + seconds - group.now)
+    since = leader.unreachable_since
+    if reached_at > since + seconds:
+        since = doubted_since or group.now
+    return max(0.0, since + seconds - group.now)
 
 
 def leaders_to_step_down(group: Group, successor: Member) -> list[Member]:

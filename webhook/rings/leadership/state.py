@@ -50,6 +50,8 @@ class GroupState:
     """Since when each member that is behind has followed the leader again, by pod uid."""
     doubted_since: float | None = None
     """Since when gossip has failed between the leader and most members."""
+    reached_at: float = 0.0
+    """When most members last reached a leader that did not answer the controller."""
     held_since: float | None = None
     replaced_at: Mapping[str, float] = field(default_factory=dict)
     """When members were replaced as unhealthy leaders, by member id."""

@@ -38,6 +38,8 @@ def updated(group: Group, state: GroupState) -> GroupState:
         record = in_sync.without_lagging(group, record, leader, lagging)
     if leader and leader.election and leader.election.term > record.term and not state.handover:
         record = replace(record, term=leader.election.term)
+    is_isolated = leader is not None and group.is_isolated(leader)
+    is_reached = leader and leader.unreachable_since is not None and group.reporting and not is_isolated
     change = state.change
     if change and change.request and all(change.request != (m.pod.uid, m.pod.switchover) for m in group.members):
         change = replace(change, request=None)
@@ -48,7 +50,8 @@ def updated(group: Group, state: GroupState) -> GroupState:
         following_since=returning,
         replaced_at={member_id: time for member_id, time in state.replaced_at.items() if group.now - time < _HOUR},
         lagging_since={copy: since for copy, since in lagging.items() if copy in record.in_sync},
-        doubted_since=(state.doubted_since or group.now) if leader and group.is_isolated(leader) else None,
+        doubted_since=(state.doubted_since or group.now) if is_isolated else None,
+        reached_at=group.now if is_reached else state.reached_at,
     )
 
 
