@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -112,22 +112,22 @@ class IdleConnections:
     def __init__(self, link: Link, keepalive: float, on_closed: Callable[[], None]) -> None:
         self._link, self._keepalive, self._on_closed = link, keepalive, on_closed
         self._open: dict[str, Supervisor] = {}
-        self._closed: set[str] = set()
+        self._closed_at: dict[str, float] = {}
         link.nodes.on_network_changed.append(self._start_keepalive)
 
-    def update(self, addresses: Mapping[str, str]) -> None:
-        """Keep a connection to each of these pods, and close the others."""
-        self._open = {uid: process for uid, process in self._open.items() if uid in addresses}
+    def update(self, addresses: Mapping[str, str], unreachable: Collection[str]) -> None:
+        """Keep a connection to each of these pods, and close the others unless they are unreachable."""
+        self._open = {uid: process for uid, process in self._open.items() if uid in addresses or uid in unreachable}
         for uid, address in addresses.items():
             process = self._link.nodes.supervisor_at(address)
             if uid not in self._open and process is not None and process.listening and self._link.reaches(address):
                 self._open[uid] = process
                 process.on_ended.append(partial(self._on_ended, uid, process))
 
-    def pop_closed(self) -> set[str]:
-        """Return the pods that have lost their connection since the last call."""
-        closed, self._closed = self._closed, set()
-        return closed
+    def pop_closed(self) -> dict[str, float]:
+        """Return the pods that have lost their connection since the last call, and how long ago."""
+        closed_at, self._closed_at = self._closed_at, {}
+        return {uid: self._link.nodes.clock.now - moment for uid, moment in closed_at.items()}
 
     def _on_ended(self, uid: str, process: Supervisor) -> None:
         if self._link.reaches(process.address):
@@ -150,5 +150,5 @@ class IdleConnections:
     def _close(self, uid: str, process: Supervisor) -> None:
         if self._open.get(uid) is process:
             del self._open[uid]
-            self._closed.add(uid)
+            self._closed_at[uid] = self._link.nodes.clock.now
             self._on_closed()

@@ -266,7 +266,7 @@ class Controller:
         )
         if not standby and self._may_send():
             self._labels.reconcile(ring, self._pods(), result.leadership)
-        connections.update({pod.uid: pod.address for pod in result.watched})
+        connections.update({pod.uid: pod.address for pod in result.watched}, result.unreachable)
         return result.requeue_after
 
     def _may_send(self) -> bool:

@@ -45,7 +45,7 @@ class Ring:
     def change(self, address: str, **fields: Any) -> None:
         self.pods[address] = with_fields(self.pods[address], **fields)
 
-    def heal(self, **connections: set[str]) -> HealResult:
+    def heal(self, **connections: dict[str, float]) -> HealResult:
         return self.healer.heal(self.pods.values(), NOW + self.lab.clock.now, **connections)
 
     def round(self) -> HealResult:
@@ -108,10 +108,32 @@ def test_members_that_hundreds_of_pods_invent_are_not_kept() -> None:
     assert result.leadership[GROUP].leader == pod(1).uid, "their votes still count"
 
 
+def test_no_probe_that_times_out_delays_the_replacement_of_a_silent_leader() -> None:
+    scripted, pods = ScriptedClient(reported(1, 2, 3, leader=1)), [pod(1, leader_label="true"), pod(2), pod(3)]
+    client = Mock(wraps=scripted)
+    healer = Healer(client)
+    healer.heal(pods, NOW)
+    scripted.blocked.add(pods[0].uid)
+    scripted.reports = reported(2, 3, dead={1: Health.SUSPECT}, leader=1)
+
+    def seconds_in_timeouts() -> int:
+        probes = (*client.identify.call_args_list, *client.fetch_state.call_args_list)
+        client.reset_mock()
+        return sum(probe.args[0] == pods[0] for probe in probes)
+
+    client.reset_mock()
+    now = failed_at = NOW + 1
+    while not (result := healer.heal(pods, now)).leadership[GROUP].change:
+        seconds = seconds_in_timeouts() + result.requeue_after
+        assert seconds > 0, "a probe that is left out must not make the rounds spin"
+        now += seconds
+    assert now + seconds_in_timeouts() - failed_at == pytest.approx(13.4)
+
+
 def test_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_its_end(ring: Ring) -> None:
     address = ring.leader_address()
     ring.processes[address].kill()
-    result = ring.heal(disconnected={ring.pods[address].uid})
+    result = ring.heal(disconnected={ring.pods[address].uid: 0})
     assert [message.kind for message in result.sent][:2] == [RepairKind.FAILOVER, RepairKind.FAILOVER]
     (leadership,) = result.leadership.values()
     assert ring.pods[address].uid in leadership.not_leading
@@ -331,7 +353,7 @@ def test_failover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ri
     others = [process for process in ring.processes.values() if process is not former]
     old_result = elected(former.identity, former)
     former.kill()
-    sent = ring.heal(disconnected={ring.pods[address].uid}).sent
+    sent = ring.heal(disconnected={ring.pods[address].uid: 0}).sent
     for process in others:
         ring.lab.tell(process, old_result)
     assert {process.elections[process.group].leader for process in others} == {sent[0].subject.member_id}

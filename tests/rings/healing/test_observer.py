@@ -14,13 +14,14 @@ from webhook.rings.observation.registry import SupervisorRegistry
 
 
 @pytest.mark.parametrize("probe_fails_first", [False, True])
-def test_silence_counts_from_the_closed_connection(probe_fails_first: bool) -> None:
+@pytest.mark.parametrize(("seconds_ago", "counted"), [(0, 0), (1.5, 1.5), (8, 2)])
+def test_silence_counts_from_the_closed_connection(probe_fails_first: bool, seconds_ago: float, counted: float) -> None:
     client, pods = ScriptedClient(reported(1, leader=1)), [pod(1, leader_label="true")]
     registry, uid = SupervisorRegistry(client, map), pods[0].uid
     observer = Observer(registry, ContainerHistory(), ProbeSchedule(VoteCache()))
-    observer.observe(pods, (), NOW)
+    observer.observe(pods, {}, NOW)
     client.blocked.add(uid)
     if probe_fails_first:
-        assert observer.observe(pods, (), NOW + 10).probes_failed
-    observer.observe(pods, {uid}, NOW + 10.5)
-    assert registry.last_known(uid).unreachable_since == NOW + 10.5 - SILENCE_SECONDS
+        assert observer.observe(pods, {}, NOW + 10).probes_failed
+    observer.observe(pods, {uid: seconds_ago}, NOW + 10.5)
+    assert registry.last_known(uid).unreachable_since == NOW + 10.5 - counted - SILENCE_SECONDS

@@ -5,7 +5,7 @@ All state here is a cache. A new controller learns it again within a few rounds,
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from webhook.rings.healing.observer import Observer
@@ -72,17 +72,17 @@ class Healer:
         now: float,
         *,
         records: str = "",
-        disconnected: Collection[str] = (),
+        disconnected: Mapping[str, float] | None = None,
         standby: bool = False,
     ) -> HealResult:
         """Run one round for the pods that Kubernetes lists in the ring. `now` is in seconds since the epoch.
 
         `records` is the annotation habitat.sh/leader-records. The controller keeps a connection to the members of
-        leader groups, and `disconnected` has the uids of the pods where it has just closed. A `standby` only holds
+        leader groups, and `disconnected` has the seconds since one was closed, by pod uid. A `standby` only holds
         elections open.
         """
         self.last_round_at = now
-        observed = self._observer.observe(list(pods), disconnected, now)
+        observed = self._observer.observe(list(pods), disconnected or {}, now)
         leadership = (self._leaders.stand_by if standby else self._leaders.decide)(observed, records, now)
         # Elections come first, so that they are held before new members meet each other.
         planned = [message for group in leadership.values() for message in group.messages]
@@ -90,7 +90,8 @@ class Healer:
         sent, errors = self._sender.send(planned, now)
         self._leaders.record_sent(sent, now)
         self._schedule.update(observed, planned, sent, leadership)
-        delays = [delay for delay in (self._schedule.next_due(), self._registry.next_due(now)) if delay is not None]
+        due = self._schedule.next_due(), self._registry.next_due(now, hurried=self._schedule.is_hurried)
+        delays = [delay for delay in due if delay is not None]
         unreachable = self._registry.unreachable | errors
         is_idle = standby and all(group.settled for group in leadership.values())
         requeue_after = None if is_idle else min(delays, default=None)

@@ -16,6 +16,9 @@ from webhook.rings.pods import RingPod
 SILENCE_SECONDS = 2
 """The idle connection to a member is closed when the member has not answered for at least this long."""
 
+_MAX_CLOSED_SECONDS = 2.0
+"""A connection that was closed earlier counts as closed this long ago, because the member may have answered since."""
+
 _Responses = Mapping[str, ReportedState | ProbeError]
 
 
@@ -27,7 +30,7 @@ class Observer:
     containers: ContainerHistory
     schedule: ProbeSchedule
 
-    def observe(self, pods: Sequence[RingPod], disconnected: Collection[str], now: float) -> Observation:
+    def observe(self, pods: Sequence[RingPod], disconnected: Mapping[str, float], now: float) -> Observation:
         """Return what Kubernetes and the Supervisors report. The `disconnected` pods are probed first."""
         container_ended = self.containers.update(pods, now)
         # Terminating members of leader groups still take part in elections.
@@ -40,7 +43,8 @@ class Observer:
         membership_changed = container_ended or new_supervisor
         known = self.registry.supervisors
         responses = self._probe(known, disconnected, now, thorough=membership_changed or bool(disconnected))
-        self.registry.backdate_failures(disconnected, now - SILENCE_SECONDS)
+        for uid, seconds_ago in disconnected.items():
+            self.registry.backdate_failure(uid, now - min(seconds_ago, _MAX_CLOSED_SECONDS) - SILENCE_SECONDS)
         self._notice_ends(_with_reports(known, responses), responses, now)
         answering = _with_reports(self.registry.supervisors, responses)
         census = self.registry.check_census(answering, now)

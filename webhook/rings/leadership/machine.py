@@ -31,6 +31,9 @@ from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairKind
 _WATCH_SECONDS = 1.0
 """Rounds follow this quickly while a member or the leader may have failed."""
 
+_NEAR_SECONDS = 3.0
+"""This is the time of two rounds in which a probe times out, and of the pause between them."""
+
 _HELD_SECONDS = 10.0
 """A group that no member may lead for this long is reported as waiting."""
 
@@ -75,7 +78,7 @@ def _fail_over(group: Group, state: GroupState, former: Member | None, reason: C
     """Appoint the best member that may lead. Hold the election open until there is one."""
     if former and (seconds := rules.time_to_step_down(group, former, state.reached_at, state.doubted_since)):
         decision = _hold(group, state, Obstacle.LEADER_UNREACHABLE)
-        return replace(decision, recheck_after=min(seconds, _WATCH_SECONDS))
+        return replace(decision, recheck_after=min(seconds, _WATCH_SECONDS), failover_is_near=seconds < _NEAR_SECONDS)
     if not group.pods_confirmed:
         return replace(_hold(group, state, Obstacle.PODS_UNCONFIRMED), recheck_after=_WATCH_SECONDS)
     if (target := succession.forced_target(group)) and target is not former and target.report:

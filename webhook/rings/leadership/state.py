@@ -94,6 +94,8 @@ class Decision:
     """Whether nothing is left to do or to observe closely."""
     recheck_after: float | None = None
     """The seconds after which the next round must run."""
+    failover_is_near: bool = False
+    """Whether a successor is due so soon that a round with a timeout would delay it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,6 +110,7 @@ class Leadership:
     """The pods that the group has lost, although Kubernetes may report them as Ready."""
     settled: bool = False
     recheck_after: float | None = None
+    failover_is_near: bool = False
     messages: Sequence[Repair] = ()
     followed: frozenset[str] = frozenset()
     """The ids of the leaders that members follow. The departure of one would open an election."""
@@ -122,5 +125,5 @@ class Leadership:
 
     @property
     def is_changing(self) -> bool:
-        """Whether the leader is changing, so that clients are waiting."""
-        return self.recheck_after == POLL_SECONDS
+        """Whether the leader is changing or is about to, so that clients are waiting."""
+        return self.failover_is_near or self.recheck_after == POLL_SECONDS

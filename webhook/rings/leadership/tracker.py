@@ -210,6 +210,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
         dead=frozenset(m.pod.uid for m in group.members if (m.pod.ready or m.pod.follower_label) and is_dead(m)),
         settled=decision.settled,
         recheck_after=decision.recheck_after,
+        failover_is_near=decision.failover_is_near,
         messages=decision.messages,
         followed=frozenset() if group.members_elect else group.followed,
         doubted=leader.member_id if leader and is_doubted else "",

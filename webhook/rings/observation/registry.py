@@ -121,6 +121,10 @@ class _Container:
         delay = (now - self.last_contact) * _RETRY_FRACTION
         self.retry_at = now + min(_MAX_RETRY_SECONDS, max(_MIN_RETRY_SECONDS, delay))
 
+    def keeps_timing_out(self, now: float) -> bool:
+        has_timed_out = self.identity is None and self.error is ProbeError.UNREACHABLE
+        return has_timed_out and now - self.last_contact > _STARTUP_SECONDS
+
     def next_service_check(self) -> float | None:
         """Return when to check the service for crashes, or None if nothing suggests any."""
         identity, crashes = self.identity, self.crashes
@@ -150,17 +154,9 @@ class SupervisorRegistry:
     _checked_at: float = 0.0
 
     def identify_new(self, running: Sequence[RingPod], now: float, *, hurried: bool = False) -> bool:
-        """Identify the Supervisors that are not known yet, and return whether one of them has answered.
-
-        A `hurried` round leaves out those that have timed out repeatedly, because that takes a second.
-        """
+        """Identify the Supervisors that are not known yet, and return whether one of them has answered."""
         self._containers = {pod.uid: self._container_of(pod, now) for pod in running}
-        due = [c for c in self._containers.values() if c.identity is None and c.retry_at <= now]
-        due = [
-            c
-            for c in due
-            if not (hurried and c.error is ProbeError.UNREACHABLE and now - c.last_contact > _STARTUP_SECONDS)
-        ]
+        due = [c for c in self._worth_probing(now, hurried=hurried) if c.identity is None and c.retry_at <= now]
         responses = self.map_pods(self.client.identify, [container.pod for container in due])
         for container, response in zip(due, responses, strict=True):
             if isinstance(response, ProbeError):
@@ -170,6 +166,10 @@ class SupervisorRegistry:
             else:  # Another pod has the address now.
                 container.record_failure(ProbeError.CLOSED, now)
         return any(container.identity is not None for container in due)
+
+    def _worth_probing(self, now: float, *, hurried: bool) -> list[_Container]:
+        """Return the containers. A `hurried` round leaves out those that keep timing out, which takes a second."""
+        return [c for c in self._containers.values() if not (hurried and c.keeps_timing_out(now))]
 
     def _container_of(self, pod: RingPod, now: float) -> _Container:
         container = self._containers.get(pod.uid)
@@ -185,11 +185,11 @@ class SupervisorRegistry:
             container.last_contact = since
             container.record_failure(error, since)
 
-    def backdate_failures(self, uids: Iterable[str], since: float) -> None:
-        """Record that those of these Supervisors that do not answer have not done so since an earlier time."""
-        for container in filter(None, map(self._containers.get, uids)):
-            if container.member_id and container.failing_since is not None:
-                container.failing_since = min(container.failing_since, since)
+    def backdate_failure(self, uid: str, since: float) -> None:
+        """Record that a Supervisor has been silent since an earlier time, unless it answers."""
+        container = self._containers.get(uid)
+        if container and container.member_id and container.failing_since is not None:
+            container.failing_since = min(container.failing_since, since)
 
     def check_census(self, supervisors: Iterable[LiveSupervisor], now: float) -> dict[str, Census]:
         """Return whether the services follow the elections that these Supervisors report. A result is checked once."""
@@ -292,9 +292,10 @@ class SupervisorRegistry:
             if container.error is not ProbeError.CLOSED or now - container.last_contact > _STARTUP_SECONDS
         }
 
-    def next_due(self, now: float) -> float | None:
+    def next_due(self, now: float, *, hurried: bool = False) -> float | None:
         """Return the seconds until an unreachable Supervisor or the check of a service is due, or None if none is."""
-        times = (c.retry_at if c.identity is None else c.next_service_check() for c in self._containers.values())
+        containers = self._worth_probing(now, hurried=hurried)
+        times = (c.retry_at if c.identity is None else c.next_service_check() for c in containers)
         return min((max(0.0, due_at - now) for due_at in times if due_at is not None), default=None)
 
 

@@ -62,10 +62,10 @@ def test_end_of_a_member_is_noticed_at_once(server: LeaderServer) -> None:
     leader = server.leaders[0]
     [supervisor] = server.update(leader, accept=1)
     server.update(replace(leader, leader_label="", terminating_or_finished=True))
-    assert (server.connections.pop_closed(RING), server.ended.empty()) == (set(), True)
+    assert (server.connections.pop_closed(RING), server.ended.empty()) == ({}, True)
     supervisor.close()
     assert server.ended.get(timeout=TIMEOUT_SECONDS) == RING
-    assert [server.connections.pop_closed(RING) for _ in range(2)] == [{leader.uid}, set()]
+    assert [list(server.connections.pop_closed(RING)) for _ in range(2)] == [[leader.uid], []]
 
 
 def test_kernel_closes_a_connection_whose_peer_is_silent(server: LeaderServer) -> None:
@@ -77,13 +77,22 @@ def test_kernel_closes_a_connection_whose_peer_is_silent(server: LeaderServer) -
     assert (idle, interval * count) == (1, SILENCE_SECONDS)
 
 
+def test_connection_to_a_member_that_has_missed_a_probe_stays_until_it_ends(server: LeaderServer) -> None:
+    leader = server.leaders[0]
+    [supervisor] = server.update(leader, accept=1)
+    server.connections.update(RING, [], unreachable={leader.uid})
+    supervisor.close()
+    assert server.ended.get(timeout=TIMEOUT_SECONDS) == RING
+    assert list(server.connections.pop_closed(RING)) == [leader.uid]
+
+
 def test_former_member_and_unreachable_member_have_no_connection(server: LeaderServer) -> None:
     [supervisor] = server.update(server.leaders[0], accept=1)
     server.listener.close()
     server.connections.update(RING, [server.leaders[1]])
     while supervisor.recv(4096):  # Read the greeting, after which the connection is closed.
         pass
-    assert (server.connections._open, server.connections.pop_closed(RING), server.ended.empty()) == ({}, set(), True)
+    assert (server.connections._open, server.connections.pop_closed(RING), server.ended.empty()) == ({}, {}, True)
 
 
 def test_connections_use_at_most_half_of_the_file_descriptors(server: LeaderServer) -> None:

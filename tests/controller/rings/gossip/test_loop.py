@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import queue
 import threading
+import time
 from collections.abc import Iterator
 from functools import partial
 from itertools import product
@@ -70,6 +72,26 @@ def test_ring_is_healed_while_the_probes_of_other_namespaces_hang(
         assert not probes.acquire(blocking=False), "a namespace has more than its share"
 
 
+def test_rings_of_a_busy_namespace_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each ring wants its next round at once, as after the failure of a node with many groups."""
+    monkeypatch.setattr(loop, "_MAX_WORKERS_PER_NAMESPACE", 1)
+    rings = [Ring(RING.namespace, f"ring-{n}") for n in range(10)]
+    rounds, all_queued = queue.Queue[Ring](), threading.Event()
+
+    def run_round(_: HealingLoop, ring: Ring, *__: object, **___: object) -> float:
+        all_queued.wait()
+        rounds.put(ring)
+        time.sleep(0.01)
+        return 0.0
+
+    monkeypatch.setattr(HealingLoop, "_run_round", run_round)
+    with running(None) as (healing, _):
+        for ring in rings:
+            healing.enqueue(ring)
+        all_queued.set()
+        assert {rounds.get(timeout=TIMEOUT_SECONDS) for _ in range(4 * len(rings))} == set(rings)
+
+
 def test_ring_is_healed_after_a_late_renewal_of_the_lease(monkeypatch: pytest.MonkeyPatch) -> None:
     """The controller has remained the leader, so nothing else queues the ring again."""
     monkeypatch.setattr(loop, "_SWEEP_SECONDS", 0.01)
@@ -85,7 +107,7 @@ def test_standby_probes_a_quiet_group_only_after_a_change_or_while_the_lease_is_
     healing = HealingLoop(
         client, lambda _: pods, lambda: False, Mock(), Log("error"), lease_is_vacant=lambda: bool(vacant)
     )
-    healing._connections = Mock(pop_closed=lambda _: ())
+    healing._connections = Mock(pop_closed=lambda _: {})
 
     def probes() -> bool:
         client.reset_mock()

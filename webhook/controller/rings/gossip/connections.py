@@ -13,7 +13,7 @@ import selectors
 import socket
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 
 from webhook.annotations.rings import Ring
@@ -56,7 +56,7 @@ class IdleConnections:
         self._lock = threading.Lock()
         self._open: dict[Ring, dict[_Member, socket.socket]] = {}
         self._attempted_at: dict[Ring, dict[_Member, float]] = {}
-        self._closed: dict[Ring, set[str]] = {}
+        self._closed_at: dict[Ring, dict[str, float]] = {}
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._watch, name="idle-connections", daemon=True)
 
@@ -72,14 +72,18 @@ class IdleConnections:
                 self._drop(member)
         self._selector.close()
 
-    def update(self, ring: Ring, pods: Iterable[RingPod]) -> None:
-        """Keep a connection to each of these pods of a ring, and close the others. This may block for a second."""
+    def update(self, ring: Ring, pods: Iterable[RingPod], unreachable: Collection[str] = ()) -> None:
+        """Keep a connection to each of these pods of a ring, and close the others. This may block for a second.
+
+        The kernel closes those to the `unreachable` uids. Its timeout tells since when these pods are silent.
+        """
         members = {_Member(ring, pod.uid, pod.running_since): pod for pod in pods}
         now = time.monotonic()
         with self._lock:
             connected = set(self._open.get(ring, ()))
             for member in connected - members.keys():
-                self._drop(member)
+                if member.uid not in unreachable:
+                    self._drop(member)
             attempts = self._attempted_at.pop(ring, {}).items()
             recent = {key: when for key, when in attempts if key in members and now - when < _RECONNECT_SECONDS}
             new: list[_Member] = []
@@ -103,10 +107,10 @@ class IdleConnections:
             with self._lock:
                 self._attempted_at[ring] = recent
 
-    def pop_closed(self, ring: Ring) -> set[str]:
-        """Return the uids of the pods of a ring that have lost their connection since the last call."""
+    def pop_closed(self, ring: Ring) -> dict[str, float]:
+        """Return the pods of a ring that have lost their connection since the last call: how long ago, by uid."""
         with self._lock:
-            return self._closed.pop(ring, set())
+            return {uid: time.monotonic() - closed_at for uid, closed_at in self._closed_at.pop(ring, {}).items()}
 
     def _watch(self) -> None:
         while not self._stopping.is_set():
@@ -116,7 +120,7 @@ class IdleConnections:
                     if key.data not in self._open.get(key.data.ring, ()):  # It was dropped meanwhile.
                         continue
                     self._drop(key.data)
-                    self._closed.setdefault(key.data.ring, set()).add(key.data.uid)
+                    self._closed_at.setdefault(key.data.ring, {})[key.data.uid] = time.monotonic()
                 self._on_closed(key.data.ring)
 
     def _drop(self, member: _Member) -> None:

@@ -20,6 +20,7 @@ from typing import Any
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.client import NamespaceLimiter
 from webhook.controller.rings.gossip.connections import IdleConnections
+from webhook.controller.rings.gossip.turns import Turns
 from webhook.kube.queue import WorkQueue
 from webhook.rings.healing.healer import Healer, HealResult
 from webhook.rings.leadership.handover import HANDOVER_DELAY
@@ -33,9 +34,6 @@ WORKERS = 64
 
 _MAX_WORKERS_PER_NAMESPACE = 16
 """A namespace with many slow rings must not delay the others."""
-
-_BUSY_RETRY_SECONDS = 1.0
-"""A ring whose namespace has no free worker is requeued after this time."""
 
 _PROBE_THREADS = 256
 _MAX_PROBES_PER_NAMESPACE = 64
@@ -75,7 +73,7 @@ class HealingLoop:
         self._sizes: dict[Ring, int] = {}
         self._quiet: set[Ring] = set()  # Nothing has happened to these since a round found nothing to do.
         self._outdated: set[Ring] = set()  # The Lease has moved since the last round of these.
-        self._workers = NamespaceLimiter(_MAX_WORKERS_PER_NAMESPACE)
+        self._turns = Turns(_MAX_WORKERS_PER_NAMESPACE)
         self._stopping = threading.Event()
         self._connections = IdleConnections(self.enqueue)
         self._probe_pool = ThreadPoolExecutor(_PROBE_THREADS, thread_name_prefix="probe")
@@ -111,9 +109,7 @@ class HealingLoop:
 
     def _work(self) -> None:
         while (ring := self._queue.get()) is not None:
-            worker = self._workers.semaphore(ring.namespace)
-            if not worker.acquire(blocking=False):
-                self._queue.add_after(ring, _BUSY_RETRY_SECONDS)
+            if not self._turns.begin(ring):
                 self._queue.done(ring)
                 continue
             try:
@@ -127,7 +123,8 @@ class HealingLoop:
                     "error", "ring not healed", ring=str(ring), again_in=round(delay, 2), exception=format_stack(error)
                 )
             finally:
-                worker.release()
+                if following := self._turns.end(ring):
+                    self._queue.add(following)
                 self._queue.done(ring)
 
     def _heal(self, ring: Ring) -> None:
@@ -169,7 +166,7 @@ class HealingLoop:
         elif result.sent:
             self.log("info", "election held open by a standby", ring=str(ring), members=len(result.sent))
         self._sizes[ring] = len(pods)
-        self._connections.update(ring, result.watched)
+        self._connections.update(ring, result.watched, result.unreachable)
         return result.requeue_after
 
     def _map_in_parallel(self, probe: Callable[[RingPod], Any], pods: Iterable[RingPod]) -> Iterable[Any]:
