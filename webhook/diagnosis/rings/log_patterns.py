@@ -71,9 +71,7 @@ LOG_PATTERNS: tuple[LogPattern, ...] = (
     ),
     _pattern(r"Crypto error: No revisions found for NAME", Cause.RING_KEY, "the container has no key of the ring {0}"),
     _pattern(r"Crypto error", Cause.RING_KEY, "the ring key is not accepted"),
-    _pattern(
-        r"\s*1: Timeout exceeded waiting for IPC", Cause.SLOW_START, "the Supervisor did not start within 5 seconds"
-    ),
+    _pattern(r"\s*1: Timeout exceeded waiting for IPC", Cause.SLOW_START, "the Supervisor did not start in time"),
     _pattern(
         r"Launcher exiting with 1 due to err: Failed to create .* 'PATH'", Cause.NOT_WRITABLE, "{0} is not writable"
     ),
