@@ -223,19 +223,14 @@ def test_unreachable_leader_gets_the_time_to_step_down(ring_size: int, seconds: 
     assert leader_of(decide(replace(observed, ring_size=ring_size), state())) == leader
 
 
-@pytest.mark.parametrize(("seconds", "leader"), [(0, 1), (13, 1), (13.5, 2)])
-def test_time_to_step_down_begins_when_the_group_loses_a_leader_that_the_controller_lost_earlier(
-    seconds: float, leader: int
+@pytest.mark.parametrize(("silent_for", "seconds_left"), [(4, 9.4), (9, 7.2), (100, 7.2)])
+def test_time_to_step_down_begins_later_if_the_group_has_reached_the_leader_for_longer_than_the_controller(
+    silent_for: float, seconds_left: float
 ) -> None:
-    before = decide(group(silent(1, 100), member(2), member(3)), state()).state
-    cut_off = silent(1, 100), member(2, WITHOUT_1), member(3, WITHOUT_1)
-    suspected = decide(group(*cut_off, after=5), before).state
-    assert leader_of(decide(group(*cut_off, after=5 + seconds), suspected)) == leader
-
-
-def test_time_that_the_group_needs_to_suspect_its_leader_does_not_delay_the_failover() -> None:
-    before = decide(group(silent(1, 9), member(2), member(3)), state()).state
-    assert leader_of(decide(group(silent(1, 9), member(2, WITHOUT_1), member(3, WITHOUT_1), after=4.5), before)) == 2
+    before = decide(group(silent(1, silent_for), member(2), member(3), after=-1), state()).state
+    cut_off = silent(1, silent_for), member(2, WITHOUT_1), member(3, WITHOUT_1)
+    suspected = decide(group(*cut_off), before).state
+    assert [leader_of(decide(group(*cut_off, after=seconds_left + d), suspected)) for d in (-0.1, 0.1)] == [1, 2]
 
 
 def test_survivor_is_not_promoted_while_a_majority_may_run_elsewhere() -> None:

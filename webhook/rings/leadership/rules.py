@@ -22,6 +22,8 @@ _PROBE_SECONDS = 3.1
 """A Supervisor probes one member of its ring in this time (docs/notes/supervisor.md#membership)."""
 _SUSPECT_PROBES = 3
 """It confirms a suspect as dead after this many probes, and then skips it."""
+_NOTICE_PROBES = 2
+"""Members usually suspect a silent leader within this many probes. They need at least one."""
 _MAIN_LOOP_SECONDS = 1.0
 _MAX_STEP_DOWN_SECONDS = 60.0
 """In a large ring, a leader needs minutes to notice that it is alone. Kubernetes has marked its pod by this time."""
@@ -100,8 +102,8 @@ def time_to_step_down(group: Group, leader: Member, reached_at: float, doubted_s
     It probes all members of its ring in a random order, and steps down when it suspects half of its group. At worst, it
     first probes all others, and in a new order those of them that it has not confirmed as dead yet.
 
-    The time counts from its last answer to the controller. But the members need no longer than that to suspect it. If
-    they have reached it after that time, only the controller was cut off at first, and it counts from their suspicion.
+    The time counts from its last answer to the controller. But the members may have reached it for longer. If they
+    still did in a later round, it counts at the earliest from shortly before they were seen to suspect it.
     """
     if leader.unreachable_since is None:
         return 0.0
@@ -110,8 +112,8 @@ def time_to_step_down(group: Group, leader: Member, reached_at: float, doubted_s
     probes = 1 + others + min(others, _SUSPECT_PROBES) + 1
     seconds = min(probes * _PROBE_SECONDS + _MAIN_LOOP_SECONDS, _MAX_STEP_DOWN_SECONDS)
     since = leader.unreachable_since
-    if reached_at > since + seconds:
-        since = doubted_since or group.now
+    if reached_at > since:
+        since = max(since, (doubted_since or group.now) - _NOTICE_PROBES * _PROBE_SECONDS)
     return max(0.0, since + seconds - group.now)
 
 
