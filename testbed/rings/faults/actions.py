@@ -108,6 +108,9 @@ class Actions:
     def cut_off(self, pod: Pod | None, seconds: float) -> None:
         self._mark_node("cut", self.nodes.isolated, self._node(pod), seconds)
 
+    def block_node(self, pod: Pod, seconds: float) -> None:
+        self._mark_node("block", self.cluster.losses.blocked_nodes, pod.stored.node, seconds)
+
     def hang_kubelet(self, pod: Pod, seconds: float) -> None:
         self._mark_node("hang", self.nodes.hanging, pod.stored.node, seconds)
 

@@ -54,6 +54,7 @@ FAILURES = {
         0.1, _PODS, (_UNTIL_EVICTION_SECONDS,), "The node of {target} is off until its pods are deleted by force"
     ),
     "cut_off": Kind(3, _NODES, _NODE_SECONDS, "The node of {target} is cut off for {amount:g} s"),
+    "block_node": Kind(2, _PODS, (8, 25, 40, 65), "The controllers do not reach the node of {target} for {amount:g} s"),
     "hang_kubelet": Kind(1, _PODS, (20, 65), "The kubelet of {target} hangs for {amount:g} s"),
     "kill_container": Kind(4, _PODS, (1, 1, 10), "The container of {target} is killed, and down for {amount:g} s"),
     "kill_process": Kind(2, _PODS, (0,), "The service of {target} is killed"),

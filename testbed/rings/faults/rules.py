@@ -24,7 +24,7 @@ from testbed.supervisor.running.service import Service, Storage
 from testbed.supervisor.running.supervisor import Supervisor
 
 ASYNCHRONOUS_SECONDS = 10.0
-"""An entry is *old* once a labeled leader that has it has served this long, while a controller was active.
+"""An entry is *old* once a labeled leader that has it has served this long, while a controller reached it.
 
 Newer entries may be lost in a failure: followers may lack them, and the controller needs time to notice that.
 """
@@ -54,13 +54,14 @@ class Rule(StrEnum):
 class Excuse(StrEnum):
     UNREACHABLE = "the members elected while no controller could reach the winner"
     LOSSES = "the members elected while many probes and messages were lost"
+    BLOCKED = "the members elected with a member that no controller could reach"
     UNREPORTED = "the members elected with a container that its kubelet could not report"
     UNSUPERVISED = "the winner of such an election lacked data"
     NEVER_READY = "the only copy was in a pod that no controller had seen Ready"
     RESTARTED = "a leader without persistence restarted while no controller could replace it"
     IN_MEMORY = "the last copy ended with a process, which a controller cannot tell"
     LAST_COPY_DELETED = "an operation deleted a pod while no other one was Ready and in sync"
-    ALONE = "a leader that ran alone was cut off and then deleted, and could not notice either"
+    DELETED = "a leader was cut off with its quorum and then deleted, and could not notice either"
     UNUSED_CLAIM = "the group served only after it was scaled up to a claim that had no pod"
 
 
@@ -88,6 +89,7 @@ class Judge:
         self._unmanaged_at = self._lossy_at = -math.inf
         self._silent_at: dict[str, float] = {}
         self._cut_since: dict[str, float] = {}
+        self._blocked_at: dict[str, float] = {}
         self._started_at: dict[Controller, float] = {}
         self._ready_since: dict[Storage, float] = {}
         self._seen_ready: set[Storage] = set()
@@ -139,7 +141,9 @@ class Judge:
         self._check_never_two_leaders(running, writable)
         self._expire_elections(served_by if len(writable) == 1 else None)
         self._check_label_returns()
-        if self.recovery.is_overdue(is_served=served_by is not None, is_managed=self._managed_seconds > 0):
+        is_managed = self._managed_seconds > 0 and not self.cluster.losses.blocked_nodes
+        blocked = self._blocked_within(ASYNCHRONOUS_SECONDS)
+        if self.recovery.is_overdue(blocked, is_served=served_by is not None, is_managed=is_managed):
             self.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {MAJORITY_SECONDS:g} s.")
         self._writable = [service for _, service in writable]
 
@@ -150,8 +154,9 @@ class Judge:
             self._unmanaged_at = now
         if self.cluster.losses.rate or self.cluster.losses.blocks_messages:
             self._lossy_at = now
-        for node in self.nodes.off | self.nodes.isolated:
+        for node in self.nodes.off | self.nodes.isolated | self.cluster.losses.blocked_nodes:
             self._silent_at[node] = now
+        self._blocked_at |= dict.fromkeys(self.cluster.losses.blocked_nodes, now)
         self._cut_since = {node: self._cut_since.get(node, now) for node in self.nodes.isolated}
         for controller in self.cluster.controllers.values():
             self._started_at.setdefault(controller, now)
@@ -160,6 +165,10 @@ class Judge:
     def _managed_seconds(self) -> float:
         """The time for which a controller has had the Lease, the API server, and a network without heavy losses."""
         return self.clock.now - max(self._unmanaged_at, self._lossy_at)
+
+    def _blocked_within(self, seconds: float) -> set[str]:
+        """Return the nodes that the controllers alone have failed to reach in this time."""
+        return {node for node, at in self._blocked_at.items() if self.clock.now - at < seconds}
 
     def _observe_readiness(self, running: list[tuple[Pod, Supervisor]]) -> None:
         now = self.clock.now
@@ -184,7 +193,9 @@ class Judge:
                 self._expect_warning(pod, service, len(missing))
             self.old -= missing
         self._complete_at = now
-        if min(self.client.served_seconds, self._managed_seconds) >= ASYNCHRONOUS_SECONDS:
+        if pod.stored.node in self.cluster.losses.blocked_nodes:
+            self._recent.clear()  # Only the leader's report tells a controller that a follower falls behind.
+        elif min(self.client.served_seconds, self._managed_seconds) >= ASYNCHRONOUS_SECONDS:
             while now - self._recent[0][0] >= ASYNCHRONOUS_SECONDS:
                 self.old |= {self._recent.popleft()[1]} & service.entries
 
@@ -245,6 +256,8 @@ class Judge:
             excuse = Excuse.UNREACHABLE
         elif self.clock.now - self._lossy_at < HOLD_SECONDS:
             excuse = Excuse.LOSSES
+        elif any(p.running and p.stored.node in self._blocked_within(HOLD_SECONDS) for p in self.nodes.pods):
+            excuse = Excuse.BLOCKED
         elif any(
             p.running and p.stored.running_since is None and not self.nodes.kubelet_syncs(p.stored.node)
             for p in self.nodes.pods
@@ -279,9 +292,9 @@ class Judge:
         if len(writable) < 2 or any(service in self._unsupervised for _, service in writable):
             self._one_writable_at = now
         elif self.cluster.setup.package.fences and now - self._one_writable_at > OVERLAP_SECONDS:
-            if sum(not self._was_deleted_while_alone(pod) for pod, _ in writable) < 2:
+            if sum(not self._was_deleted_with_its_quorum(pod) for pod, _ in writable) < 2:
                 self._one_writable_at = now
-                self.excuse(Excuse.ALONE)
+                self.excuse(Excuse.DELETED)
             else:
                 self.fail(Rule.ONE_LEADER, f"{' and '.join(pod.stored.name for pod, _ in writable)} accept writes.")
         leaders = [(pod, process) for pod, process in running if process.census_leader == process.identity]
@@ -290,11 +303,12 @@ class Judge:
                 self._check_no_majority_elsewhere(pod)
         self._leaders = [process for _, process in leaders]
 
-    def _was_deleted_while_alone(self, pod: Pod) -> bool:
-        process = pod.running
-        others = (known for identity, known in process.members.items() if identity != process.identity)
-        is_alone = all(known.health == DEPARTED for known in others)
-        return is_alone and pod.stored.terminating and pod.stored.node in self.nodes.isolated
+    def _was_deleted_with_its_quorum(self, pod: Pod) -> bool:
+        process, node = pod.running, pod.stored.node
+        voters = {identity for identity, known in process.members.items() if known.health != DEPARTED}
+        together = {other.running.identity for other in self.nodes.pods if other.running and other.stored.node == node}
+        has_quorum = 2 * len(together & voters | {process.identity}) > len(voters | {process.identity})
+        return has_quorum and pod.stored.terminating and node in self.nodes.isolated
 
     def _check_no_majority_elsewhere(self, promoted: Pod) -> None:
         cut = {node for node, since in self._cut_since.items() if self.clock.now - since >= CUT_SECONDS}
@@ -322,7 +336,7 @@ class Judge:
             # The label can return only to a leader that has not stepped down, and by rule 1 has not crashed.
             service = process.service
             is_healthy = is_healthy and service.accepts_writes and process.has_leader and not service.status.last_exit
-        if not is_healthy or nodes.off or nodes.isolated or nodes.hanging or losses.rate:
+        if not is_healthy or nodes.off or nodes.isolated or nodes.hanging or losses.rate or losses.blocked_nodes:
             self._label_due_from = now
         elif now - max(self._label_due_from, self._unmanaged_at) > RELABEL_SECONDS:
             self.fail(Rule.LABEL, f"{pod.stored.name} is healthy, but has lost the label, and no pod has got it.")

@@ -26,6 +26,8 @@ class Losses:
     """The same for gossip messages."""
     blocks_messages: bool = False
     """Whether all gossip messages time out."""
+    blocked_nodes: set[str] = field(default_factory=set)
+    """The nodes whose pods reach each other and the API server, but no controller on another node."""
 
     def takes_next(self, address: str, *, is_message: bool) -> bool:
         """Count a connection, and return whether it is the one that is lost."""
@@ -58,6 +60,8 @@ class Link:
         pod = self.nodes.by_address.get(address)
         if self.node is None or not self.is_up:
             return self.is_up
+        if pod and pod.stored.node in self.losses.blocked_nodes - {self.node}:
+            return False
         return self.nodes.connects(self.node, pod.stored.node) if pod else self.node not in self.nodes.isolated
 
     def run(self, call: Callable[[], None]) -> None:
@@ -115,7 +119,7 @@ class IdleConnections:
         self._closed_at: dict[str, float] = {}
         link.nodes.on_network_changed.append(self._start_keepalive)
 
-    def update(self, addresses: Mapping[str, str], unreachable: Collection[str]) -> None:
+    def update(self, addresses: Mapping[str, str], unreachable: Collection[str] = ()) -> None:
         """Keep a connection to each of these pods, and close the others unless they are unreachable."""
         self._open = {uid: process for uid, process in self._open.items() if uid in addresses or uid in unreachable}
         for uid, address in addresses.items():

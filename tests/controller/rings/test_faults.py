@@ -13,12 +13,13 @@ from pathlib import Path
 
 import pytest
 
-from testbed.rings.faults.history import KINDS, generate
+from testbed.rings.faults.history import KINDS, LEADER, History, Step, generate
 from testbed.rings.faults.rules import Rule
 from testbed.rings.faults.runner import Run
 from testbed.rings.faults.story import Timeline
 from testbed.rings.model.cluster import LEASE_SECONDS, Cluster, Setup
 from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Link
+from testbed.supervisor.running.service import Package
 
 HISTORIES = 300
 
@@ -38,6 +39,14 @@ def test_no_history_breaks_a_rule(seed: int) -> None:
 @pytest.mark.parametrize(("number", "rule"), list(enumerate(list(Rule)[:5], 1)))
 def test_checker_fails_without_any_one_rule(number: int, rule: Rule) -> None:
     assert f"1  {rule} " in check("--histories=2000", f"--without={number}", f"--rule={rule}").stdout
+
+
+@pytest.mark.parametrize("seconds", [4, 6, 8, 10, 20])
+def test_leader_that_loses_the_controllers_and_later_its_group_steps_down_in_time(seconds: float) -> None:
+    """Random histories seldom have these two faults on the same node."""
+    for seed in range(4):
+        steps = Step(1 + seed, "block_node", LEADER, 30), Step(seconds, "cut_off", LEADER, 25)
+        assert Run(History(seed, Setup(package=Package(fences=True)), steps)).play().violations == {}
 
 
 def test_histories_have_every_kind_of_step() -> None:
