@@ -21,7 +21,7 @@ from testbed.rings.model.cluster import LEASE_SECONDS, Cluster, Setup
 from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Link
 from testbed.supervisor.running.service import Package
 
-HISTORIES = 300
+HISTORIES = 500
 
 
 def check(*options: str) -> subprocess.CompletedProcess[str]:
