@@ -13,10 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from testbed.rings.faults.history import KINDS, LEADER, History, Step, generate
+from testbed.rings.faults.history import KINDS, LEADER, NEWEST, History, Step, generate
 from testbed.rings.faults.rules import Rule
 from testbed.rings.faults.runner import Run
 from testbed.rings.faults.story import Timeline
+from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import LEASE_SECONDS, Cluster, Setup
 from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Link
 from testbed.supervisor.running.service import Package
@@ -47,6 +48,13 @@ def test_leader_that_loses_the_controllers_and_later_its_group_steps_down_in_tim
     for seed in range(4):
         steps = Step(1 + seed, "block_node", LEADER, 30), Step(seconds, "cut_off", LEADER, 25)
         assert Run(History(seed, Setup(package=Package(fences=True)), steps)).play().violations == {}
+
+
+def test_follower_whose_claim_was_created_again_does_not_replace_a_leader_that_keeps_crashing() -> None:
+    setup = Setup(stateful_set=True, volume=Volume.CLAIM, placement=("n0", "n1"))
+    for seed in range(4):
+        steps = Step(2, "crash_loop", LEADER, 40), Step(0.9, "delete_claim", NEWEST, awaits_vacancy=True)
+        assert Run(History(seed, setup, steps)).play().violations == {}
 
 
 def test_histories_have_every_kind_of_step() -> None:

@@ -138,7 +138,9 @@ class LeaderTracker:
         leader = group.running(record.leader)
         if record.phase is Phase.LEADING and leader and leader.supervisor and not group.forced:
             has_unready = record.followers is Followers.UNKNOWN and not all(m.pod.ready for m in group.members)
-            copies = [copy for copy in copies if has_unready and copy.uid == leader.pod.uid]
+            # A new pod may have a new claim of the same name, and must not take over as if it were in sync.
+            replaced = [copy for copy in copies if copy in record.in_sync and copy.uid not in group.by_uid]
+            copies = replaced + [copy for copy in copies if has_unready and copy.uid == leader.pod.uid]
         else:
             copies = [copy for copy in copies if copy.uid not in group.by_uid]
         keys = [(copy.namespace, copy.claim) for copy in copies][:_MAX_CLAIMS_PER_ROUND]
