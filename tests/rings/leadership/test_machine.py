@@ -199,6 +199,13 @@ def test_term_is_raised_once_when_a_member_becomes_unreachable() -> None:
     assert not decide(group(leading(1, after), member(2, after), silent(3, 1), after=1), first.state).messages
 
 
+def test_crashed_leader_does_not_succeed_itself_before_its_followers_are_probed() -> None:
+    crashed, before = leading(1, ready=False, crashed_at=NOW - 1, **on_claim(1)), state(1, 2, claims=True)
+    first = decide(group(crashed, member(2, None, **on_claim(2)), new(3)), before)
+    second = decide(group(crashed, member(2, **on_claim(2)), new(3), after=0.25), first.state)
+    assert (first.settled, leader_of(second)) == (False, 2)
+
+
 def test_stale_census_gets_the_result_again_in_a_new_term() -> None:
     decision = decide(group(leading(), member(2, census=Census.STALE), member(3)), state())
     assert [message.rumor.term for message in decision.messages] == [20] * 3

@@ -94,6 +94,8 @@ def _fail_over(group: Group, state: GroupState, former: Member | None, reason: C
     successor = succession.after_failure(group, record, allowed, reason, state.replaced_at)
     if successor is None:
         return _hold(group, state, Obstacle.NO_MAJORITY)
+    if successor is former and group.is_partly_probed:  # The next round probes the members that may be better.
+        return replace(_lead(group, state, successor), settled=False)
     if successor is former:
         return _lead(group, replace(state, record=replace(record, leader=successor.copy(group.now))), successor)
     return _lead(group, updates.with_leader(group, state, successor, reason), successor)
