@@ -10,6 +10,7 @@ import yaml
 
 from testbed import ROOT
 from testbed.compatibility.facts import RELEASES, collect_facts, possible_event_reasons
+from testbed.compatibility.warnings import warning_outlines
 from testbed.controlplane.client import Cluster
 from testbed.installation.chart import CHART, helm, template
 from testbed.installation.manifests import parse
@@ -26,6 +27,11 @@ def test_nothing_that_a_release_offered_has_disappeared_or_changed() -> None:
     broken = "\n".join(sorted(recorded - current - accepted))
     assert not broken, f"Users rely on these. Restore them, or see CONTRIBUTING.md#keep-compatibility:\n{broken}"
     assert accepted <= recorded - current, "these facts hold again; remove them from accepted.yaml"
+
+
+def test_policy_tests_have_to_expect_the_same_warnings_as_before() -> None:
+    recorded = Path(__file__).with_name("policy-test-warnings.txt").read_text().splitlines()
+    assert warning_outlines(ROOT) == set(recorded), "keep these texts, and add a new warning with `advise`"
 
 
 SIDECARS, RINGS = frozenset({"envoy"}), frozenset({"shared.infra"})

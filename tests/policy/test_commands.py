@@ -161,6 +161,27 @@ def test_failing_case_shows_the_difference(tmp_path: Path, expect: str, expected
     assert json.loads(run("policy", "test", "-o", "json", tmp_path).stdout)[0]["differences"][0]["what"] == expected[0]
 
 
+@pytest.mark.parametrize(
+    ("annotation", "patterns", "exit_code"),
+    [
+        ("habitat.sh/topology: leader", "[]", 0),
+        ("habitat.sh/topology: leader", "['a leader needs*']", 0),
+        ("habitat.sh/topology: standalone", "['a leader needs*']", 1),
+        ("habitat.sh/topolgy: leader", "[]", 1),
+    ],
+)
+def test_case_may_expect_advice_but_does_not_have_to(
+    file: Path, annotation: str, patterns: str, exit_code: int
+) -> None:
+    file.write_text(one_rule("defaults: {channel: stable}"))
+    pod = POD.replace("habitat.sh/org: own", annotation).replace(
+        "spec: {", "spec: {terminationGracePeriodSeconds: 10, "
+    )
+    file.with_name("pod.yaml").write_text(pod)
+    file.with_name("suite.yaml").write_text(suite(f"{{warnings: {patterns}}}"))
+    assert run("policy", "test", file.with_name("suite.yaml")).exit_code == exit_code
+
+
 @pytest.mark.parametrize("labels", ["{}", "{team: ''}"])
 @pytest.mark.usefixtures("file")
 def test_case_can_have_a_namespace_without_labels_or_with_empty_ones(tmp_path: Path, labels: str) -> None:

@@ -103,7 +103,7 @@ class ContainerOverrides:
             self.unknown_values[field] = ARGS
             return
         if limit < self.values.get(field, 0):
-            self.collector.warn(f"the delay is cut to {limit} s: set {maximum}={self.values[field]} in args")
+            self.collector.advise(f"the delay is cut to {limit} s: set {maximum}={self.values[field]} in args")
             self._override(option, limit)
 
     def _override_list(self, option: Option, flag: str, from_args: tuple[str, ...]) -> None:

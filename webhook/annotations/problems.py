@@ -55,6 +55,8 @@ class ProblemCollector:
     warnings: list[str]
     audit: list[str] = field(default_factory=list)
     unmet: list[UnmetRule] = field(default_factory=list)
+    advice: list[str] = field(default_factory=list)
+    """The warnings that `advise` has added."""
 
     def add_problem(self, where: str, what: str, allowed: str, *, rule: str = "") -> None:
         """Add a problem, which causes the pod to be refused."""
@@ -69,3 +71,12 @@ class ProblemCollector:
         """Add a warning. It is logged and audited, so it must not contain values from the pod, which may be secrets."""
         if len(self.warnings) < MAX_PROBLEMS:
             self.warnings.append(truncate_warning(escape_controls(text)))
+
+    def advise(self, text: str) -> None:
+        """Add a warning that a test of a policy does not have to expect.
+
+        Every new warning is added this way, because it would otherwise fail the tests that users have written.
+        """
+        if len(self.warnings) < MAX_PROBLEMS:
+            self.warn(text)
+            self.advice.append(self.warnings[-1])

@@ -29,7 +29,9 @@ def desired_annotations(
     if EVICTABLE_VOLUMES not in annotations:
         return {EVICTABLE_VOLUMES: ",".join(names)} if names else {}
     if not set(names).issubset(str(annotations[EVICTABLE_VOLUMES]).split(",")):
-        collector.warn("safe-to-evict-local-volumes lacks injected emptyDirs, so the cluster autoscaler keeps the node")
+        collector.advise(
+            "safe-to-evict-local-volumes lacks injected emptyDirs, so the cluster autoscaler keeps the node"
+        )
     return {}
 
 

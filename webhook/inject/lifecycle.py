@@ -74,13 +74,13 @@ def _check_handover_time(target: Target, options: Options, available: int, colle
     risk = f"a leader needs {needed} s to hand over, or it can lose writes"
     if "preStop" in hooks:
         if sleep_seconds(mapping(hooks, "preStop")) < needed:
-            collector.warn(f"{risk}: let the container's preStop hook begin with `sleep {needed}`")
+            collector.advise(f"{risk}: let the container's preStop hook begin with `sleep {needed}`")
     elif options.pre_stop_sleep is not None:
         if options.pre_stop_sleep >= needed:
             return  # If the grace period cuts this sleep, the warning about that names the right number.
-        collector.warn(f"{risk}: set {PREFIX}pre-stop-sleep to {needed}")
+        collector.advise(f"{risk}: set {PREFIX}pre-stop-sleep to {needed}")
     if available < needed:
-        collector.warn(f"{risk}: set terminationGracePeriodSeconds to {needed + _SHUTDOWN_SECONDS}")
+        collector.advise(f"{risk}: set terminationGracePeriodSeconds to {needed + _SHUTDOWN_SECONDS}")
 
 
 def sleep_seconds(hook: Mapping[str, Any]) -> int:

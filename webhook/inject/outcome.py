@@ -40,6 +40,9 @@ class Outcome:
     record: Record | None = None
     """The record of what the operations add."""
 
+    advice: tuple[str, ...] = ()
+    """The warnings that a test of a policy does not have to expect."""
+
     def message(self) -> str:
         """Return the message for a refused pod: every problem with a link to the documentation."""
         count = len(self.problems)

@@ -127,7 +127,7 @@ def _port_action(
         has_shell = had_shell or _RELEASE_TAG.search(str(container.get("image")))
         if shell := _shell_of_command(container) or ("/bin/sh" if has_shell else None):
             return {"exec": {"command": [shell, "-c", script(service, [port], required=True)]}}
-        collector.warn(
+        collector.advise(
             f"{PREFIX}ready-port may only check a mesh's proxy: in an exported image, set command: [{ENTRYPOINT}]"
         )
     return {"tcpSocket": {"port": port}}

@@ -34,8 +34,8 @@ KIND = "PolicyTest"
 class Expected:
     """The expected result of a case. A field that is None is not checked.
 
-    `values` is keyed by option name. `problems`, `warnings` and `audit` are glob patterns. Each message must match a
-    pattern, and each pattern must match a message.
+    `values` is keyed by option name. `problems`, `warnings` and `audit` are glob patterns. Each pattern must match a
+    message, and each message must match a pattern, unless it is only advice.
     """
 
     decision: str | None = None
@@ -61,12 +61,14 @@ class Expected:
             if actual != value:
                 yield f"values.{name}", value, f"{actual} ({source})"
         yield from _pattern_differences("problems", self.problems, evaluation.problems)
-        yield from _pattern_differences("warnings", self.warnings, evaluation.outcome.warnings)
+        yield from _pattern_differences(
+            "warnings", self.warnings, evaluation.outcome.warnings, evaluation.outcome.advice
+        )
         yield from _pattern_differences("audit", self.audit, evaluation.outcome.audit)
 
 
 def _pattern_differences(
-    what: str, patterns: tuple[str, ...] | None, texts: tuple[str, ...]
+    what: str, patterns: tuple[str, ...] | None, texts: tuple[str, ...], optional: tuple[str, ...] = ()
 ) -> Iterator[tuple[str, str, str]]:
     if patterns is None:
         return
@@ -75,7 +77,7 @@ def _pattern_differences(
         if not any(map(glob.matches, texts)):
             yield what, str(glob), "\n".join(texts) or "none"
     for actual in texts:
-        if not any(glob.matches(actual) for glob in globs):
+        if actual not in optional and not any(glob.matches(actual) for glob in globs):
             yield what, "no such message", actual
 
 
@@ -154,7 +156,11 @@ _EXPECT = Object(
             "Values that the pod gets, as strings. Other options are not checked.",
         ),
         "problems": Key(_PATTERNS, "Patterns for the problems in the refusal. Each problem must match one."),
-        "warnings": Key(_PATTERNS, "Patterns for the warnings. Each warning must match one."),
+        "warnings": Key(
+            _PATTERNS,
+            "Patterns for the warnings. Each warning must match one, except for advice that an upgrade can add, such "
+            "as on the time for a handover.",
+        ),
         "audit": Key(_PATTERNS, "Patterns for the entries in the audit log. Each entry must match one."),
     },
     _build_expected,
