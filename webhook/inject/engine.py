@@ -143,8 +143,8 @@ def _inject_again(pod: Pod, stored: Record | None, context: InjectionContext) ->
     is_outdated = bool(operations) or stored is None or not stored.matches(outcome.record)
     operations += _annotation_operations(pod, annotations_of(desired), collector, rewrite_record=is_outdated)
     reason = Reason.INJECTED if operations else Reason.ALREADY_CURRENT
-    warnings, advice = tuple(collector.warnings), (*outcome.advice, *collector.advice)
-    return replace(outcome, reason=reason, operations=operations, warnings=warnings, advice=advice)
+    advice = (*outcome.advice, *collector.advice)
+    return replace(outcome, reason=reason, operations=operations, warnings=tuple(collector.warnings), advice=advice)
 
 
 def _container_named(pod: Pod, name: str) -> Mapping[str, Any]:
