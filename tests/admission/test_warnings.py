@@ -29,6 +29,8 @@ def with_update_strategy(kind: str, replicas: int, **strategy: Any) -> dict[str,
 
 
 DATA = {"habitat.sh/data-volume": "data"}
+CLAIMS = [{"metadata": {"name": "data"}}]
+VOUCHED = {"habitat.sh/checks-replication": "true"}
 
 
 def stateful(annotations: dict[str, str] | None = None, kind: str = "Deployment", **spec: Any) -> dict[str, Any]:
@@ -51,6 +53,9 @@ def already_injected(manifest: dict[str, Any]) -> dict[str, Any]:
         ("LeaderCanLoseData", stateful(DATA, pod={"volumes": [{"name": "data", "emptyDir": {}}]})),
         ("LeaderCanLoseData", already_injected(stateful())),
         ("LeaderCanLoseData", stateful(minReadySeconds=10)),
+        ("LeaderCanLoseData", stateful(DATA, "StatefulSet", volumeClaimTemplates=CLAIMS)),
+        ("LeaderPlanFails", CASES["a plan that fails as a leader group"]),
+        ("DataNotOnClaim", stateful(VOUCHED, "StatefulSet", volumeClaimTemplates=CLAIMS)),
         ("LeaderWithGatewayToken", CASES["a leader with a gateway token"]),
         ("LeaderWithOwnKey", CASES["a leader with its own key"]),
         ("JobNeverCompletes", CASES["a job"]),
@@ -74,8 +79,8 @@ def test_check_detects_a_namespace_that_is_not_enabled() -> None:
         *(workload(own={f"habitat.sh/{name}": "x"}) for name in ("injected", "peers", "unrelated-to-anything")),
         workload(own=SERVICE),
         already_injected(workload("StatefulSet", LEADER, replicas=3)),
-        stateful({"habitat.sh/data-claim": "data"}),
-        stateful(DATA, "StatefulSet", volumeClaimTemplates=[{"metadata": {"name": "data"}}]),
+        stateful(DATA | VOUCHED, "StatefulSet", volumeClaimTemplates=CLAIMS),
+        workload("StatefulSet", volumeClaimTemplates=CLAIMS),
         stateful(pod={"containers": [{"name": "web", "image": "i", "readinessProbe": {"exec": {"command": ["r"]}}}]}),
         workload(annotations=SERVICE | {"habitat.sh/gateway-auth-secret": "token"}),
         with_image("acme/web:1.3.2-20261020083000"),

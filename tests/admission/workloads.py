@@ -83,6 +83,13 @@ CASES: dict[str, dict[str, Any]] = {
     ),
     "a leader with a custom key": workload("StatefulSet", LEADER | {"habitat.sh/ring-key": "ours"}, replicas=3),
     "a leader that can lose data": workload(annotations=STATEFUL_LEADER, replicas=3),
+    "a plan that fails as a leader group": workload(
+        annotations=STATEFUL_LEADER | {"habitat.sh/service": "mysql", "habitat.sh/package": "core/mysql"}, replicas=3
+    ),
+    "a claim that is not mounted": workload(
+        annotations=STATEFUL_LEADER | {"habitat.sh/checks-replication": "true"},
+        pod={"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]},
+    ),
     "a leader with a gateway token": workload(annotations=LEADER | {"habitat.sh/gateway-auth-secret": "t"}, replicas=3),
     "a leader with its own key": workload(annotations=LEADER | {"habitat.sh/ring-key": "ours"}, replicas=3),
     "a job": workload("Job"),

@@ -20,6 +20,8 @@ from webhook.rings.healing.service_state import CrashingPods, GroupState
 
 PORT = {"ports": [{"containerPort": 6379}]}
 OWN_PROBE = {"readinessProbe": {"tcpSocket": {"port": 6379}}}
+OWN_COMMAND = {"readinessProbe": {"exec": {"command": ["/has-caught-up"]}}}
+VOUCHED = {"checks_replication": "true"}
 STARTED = "redis.default(SV): Starting service as user=hab, group=hab"
 CRASH_LOOP = GroupState(crashing=CrashingPods(NameSample(1, ("redis-0",)), "run", 6))
 BUDGET = {"metadata": {"namespace": "shop"}, "spec": {"selector": {"matchLabels": {"app": "redis"}}}}
@@ -205,11 +207,12 @@ def test_service_that_nothing_checks_gets_a_note(
         ((), {}, [BUDGET], ["DataAtRisk"]),
         ((), {}, 403, ["DataAtRisk"]),
         ((), {"stateless": "true"}, [], []),
-        ((), {"data_claim": "data"}, [BUDGET], []),
-        ((), {"container": OWN_PROBE}, [BUDGET], []),
-        (("suitability",), {}, [BUDGET], []),
-        (("health-check",), {}, [BUDGET | {"spec": {}}], ["NoDisruptionBudget"]),
-        (("health-check",), {}, [BUDGET | {"metadata": {"namespace": "other"}}], ["NoDisruptionBudget"]),
+        ((), {"data_claim": "data"}, [BUDGET], ["DataAtRisk"]),
+        ((), {"container": OWN_COMMAND}, [BUDGET], []),
+        (("suitability",), VOUCHED, [BUDGET], ["DataAtRisk"]),
+        (("health-check",), {}, [BUDGET], ["DataAtRisk"]),
+        (("health-check",), VOUCHED, [BUDGET | {"spec": {}}], ["NoDisruptionBudget"]),
+        (("health-check",), VOUCHED, [BUDGET | {"metadata": {"namespace": "other"}}], ["NoDisruptionBudget"]),
     ],
 )
 def test_leader_group_that_can_lose_data_gets_notes(
@@ -220,6 +223,13 @@ def test_leader_group_that_can_lose_data_gets_notes(
     result = api.run("status")
     assert (result.exit_code, "nothing is wrong" in result.stdout) == (0, not expected)
     assert ("PodDisruptionBudgets: not checked" in result.stdout) == (budgets == 403)
+
+
+def test_claim_that_is_not_at_the_data_folder_gets_a_note(api: FakeApiServer) -> None:
+    container = OWN_COMMAND | {"volumeMounts": [{"name": "logs", "mountPath": "/var/log"}]}
+    [pod] = pods(topology="leader", container=container)
+    pod["spec"]["volumes"].append({"name": "logs", "persistentVolumeClaim": {"claimName": "logs"}})
+    assert list(findings(api, GroupState(), pods=[pod])) == ["DataNotOnClaim"]
 
 
 def test_deleted_pod_is_not_named_as_a_leader(api: FakeApiServer) -> None:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from webhook.annotations.consistency import STOP_SECONDS
@@ -25,11 +26,12 @@ from webhook.images.habitat.release import release_number
 from webhook.images.oci.reference import ImageReference
 from webhook.inject import Outcome
 from webhook.inject.decide import INJECTION_LABEL, has_habitat_annotations
+from webhook.inject.patch import dry_run_patch
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.reasons import Reason
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
-from webhook.objects.volumes import any_persistent, writable_mounts
 from webhook.objects.workloads import KubeObject
+from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication, read_protection
 from webhook.text import closest_match, escape_controls
 
 _MIN_FAULT_TOLERANT_REPLICAS = 3
@@ -40,7 +42,7 @@ _MAX_SUGGESTIONS = 5
 """The maximum number of unknown names to find a suggestion for. Each takes a tenth of a millisecond."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class ReviewedWorkload:
     """A workload, its injection context, and the outcome of injecting its pod template."""
 
@@ -74,6 +76,12 @@ class ReviewedWorkload:
     def has_leader_topology(self) -> bool:
         """Whether the pods elect a leader."""
         return self.outcome.spec is not None and self.outcome.spec.options.topology == "leader"
+
+    @cached_property
+    def protection(self) -> Protection | None:
+        """What protects the data of the pods, or None if they are not injected."""
+        record, template = self.outcome.record, self.workload.template
+        return read_protection(dry_run_patch(template, self.outcome.operations), record) if record else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,17 +207,32 @@ def _check_gateway_token(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]
         yield {}
 
 
-def _check_data_protection(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    """Find a leader group whose manifest does nothing to protect its data. Hooks and budgets are not visible here."""
-    spec, record = reviewed.outcome.spec, reviewed.outcome.record
-    if spec is None or record is None or not reviewed.has_leader_topology or spec.options.stateless:
-        return
-    container, options = reviewed.container, spec.options
-    volumes = [*writable_mounts(container), *filter(None, [options.data_volume])]
-    has_volume = options.data_claim or any_persistent(mapping(reviewed.template, "spec"), volumes)
-    has_probe = container.get("readinessProbe") and not record.has_created("readinessProbe")
-    if not (has_volume or has_probe):
+def _replication(reviewed: ReviewedWorkload) -> Replication | None:
+    """Return what is known about replication, or None unless the pods are a leader group that may keep data."""
+    protection = reviewed.protection if reviewed.has_leader_topology else None
+    return protection.replication() if protection and protection.is_leader_group_with_data else None
+
+
+def _check_replication(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find a leader group whose new pods may be Ready without the data. A volume does not help: a new one is empty."""
+    if _replication(reviewed) in (Replication.UNKNOWN, Replication.UNCHECKED):
         yield {}
+
+
+def _check_plan(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    if _replication(reviewed) is Replication.BROKEN and reviewed.protection:
+        yield {"package": reviewed.protection.package}
+
+
+def _check_data_on_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find a service with data whose pods have a claim, but not for the data folder."""
+    volumes = sequence(mapping(reviewed.template, "spec"), "volumes")
+    has_claim = reviewed.context.claim_templates or any(
+        isinstance(volume, dict) and volume.get("persistentVolumeClaim") for volume in volumes
+    )
+    protection = reviewed.protection if has_claim else None
+    if protection and protection.needs_volume:
+        yield {"folder": protection.data_folder}
 
 
 def _has_external_peers(reviewed: ReviewedWorkload, options: Options) -> bool:
@@ -283,13 +306,27 @@ CHECKS: tuple[WorkloadCheck, ...] = (
     ),
     WorkloadCheck(
         "LeaderCanLoseData",
-        f"topology leader: a rollout can lose all data: add a readiness probe and a volume, or set {PREFIX}stateless",
-        "The manifest has no persistent volume, and no readiness probe of its own. Unless the "
-        "package has a `health-check` hook that waits for replication, a new pod is Ready before it has the data. "
-        "[Run a group that keeps data](leaders.md#run-a-group-that-keeps-data) says what to add. If the group keeps no "
-        'data, set `habitat.sh/stateless: "true"`. The webhook cannot see hooks or disruption budgets, so also run '
-        "[`habitat-webhook status`](diagnose.md#notes-about-risks).",
-        _check_data_protection,
+        f"topology leader: rollouts can lose all data: add a readiness command, or set {CHECKS_REPLICATION} or "
+        "/stateless",
+        "A new pod may be Ready before it has copied the data, even if it has a volume. Add a readiness probe whose "
+        "[command checks replication](leaders.md#run-a-group-that-keeps-data). If the package's `health-check` hook or "
+        f'your HTTP probe already does, set `{CHECKS_REPLICATION}: "true"`. If the group keeps no data, set '
+        '`habitat.sh/stateless: "true"`.',
+        _check_replication,
+    ),
+    WorkloadCheck(
+        "LeaderPlanFails",
+        "topology leader: {package} does not survive a change of leader: habitat-webhook status says why",
+        "The hooks of this public plan [are known to fail](leaders.md#what-is-known-about-replication) in a leader "
+        "group.",
+        _check_plan,
+    ),
+    WorkloadCheck(
+        "DataNotOnClaim",
+        f"no claim is mounted at {{folder}}, so data there is lost with the pod: set {PREFIX}data-volume",
+        "The pods have a claim, but not at or above the data folder of their service. Name the volume in "
+        "`habitat.sh/data-volume`. That does no harm if you have configured the service to use another folder.",
+        _check_data_on_claim,
     ),
     WorkloadCheck(
         "LeaderWithGatewayToken",

@@ -109,6 +109,15 @@ class Options:
         scope=("pod",),
         since="0.2",
     )
+    checks_replication: bool | None = option(
+        kinds.BOOLEAN,
+        "true: the package's health-check hook, or your own readiness probe, fails until a follower has caught up with "
+        "its leader. Unset: only a readiness probe that runs your own command is taken to do so.",
+        becomes="whether `status` calls Ready followers in sync, and whether you are warned that data can be lost",
+        example="true",
+        scope=("pod",),
+        since="0.2",
+    )
     license: str | None = option(
         kinds.choice("accept-no-persist", "accept"),
         "Accepts Chef's license. Without it, the Supervisor exits.",

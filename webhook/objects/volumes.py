@@ -1,28 +1,38 @@
-"""Distinguish volumes that outlive a pod from those that are deleted with it."""
+"""Find the volume that contains a folder, and distinguish volumes that outlive a pod from those that do not."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import posixpath
+from collections.abc import Mapping
 from typing import Any
 
-from webhook.objects.raw import sequence
+from webhook.objects.raw import mapping, sequence, string
 
 _EPHEMERAL = ("emptyDir", "ephemeral", "configMap", "secret", "downwardAPI", "projected", "image", "gitRepo")
 
 
-def any_persistent(pod_spec: Mapping[str, Any], names: Iterable[object]) -> bool:
-    """Return whether one of the named volumes outlives the pod.
+def data_folder(service: str) -> str:
+    """Return the folder that Habitat gives a service for its data."""
+    return f"/hab/svc/{service}/data"
+
+
+def mount_containing(container: Mapping[str, Any], folder: str) -> Mapping[str, Any]:
+    """Return the innermost mount at or above a folder, or {} if the folder is on the container's own file system."""
+    mounts = {
+        posixpath.normpath("/" + string(mount, "mountPath").lstrip("/")).rstrip("/") + "/": mount
+        for mount in sequence(container, "volumeMounts")
+    }
+    paths = [path for path in mounts if f"{folder}/".startswith(path)]
+    return mounts[max(paths, key=len)] if paths else {}
+
+
+def is_persistent(pod: Mapping[str, Any], mount: Mapping[str, Any]) -> bool:
+    """Return whether the volume of a mount outlives the pod.
 
     A name that the pod does not declare is a StatefulSet's claim template. A volume without a source is an emptyDir.
     """
-    ephemeral = {
-        str(volume.get("name"))
-        for volume in sequence(pod_spec, "volumes")
-        if len(volume) == 1 or any(volume.get(source) is not None for source in _EPHEMERAL)
-    }
-    return any(str(name) not in ephemeral for name in names)
-
-
-def writable_mounts(container: Mapping[str, Any]) -> list[object]:
-    """Return the names of the volumes to which a container can write."""
-    return [mount.get("name") for mount in sequence(container, "volumeMounts") if not mount.get("readOnly")]
+    return not any(
+        volume.get("name") == mount.get("name")
+        and (len(volume) == 1 or any(volume.get(source) is not None for source in _EPHEMERAL))
+        for volume in sequence(mapping(pod, "spec"), "volumes")
+    )

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.objects.raw import mapping, sequence
+from webhook.objects.volumes import data_folder
 
 _MAX_NAME_LENGTH = 253
 
@@ -22,12 +23,13 @@ class DataVolume:
 def data_volume(pod_spec: Mapping[str, Any], container: Mapping[str, Any], service: str) -> DataVolume | None:
     """Return the volume with the data, or None if the data is lost with the container.
 
-    Habitat gives each service the folder /hab/svc/NAME/data. A package may be configured to use another one, so a
-    claim counts wherever it is mounted.
+    A package may be configured to use another folder than Habitat's, so a claim counts wherever it is mounted: waiting
+    for a claim without data can be undone, but ignoring one with data cannot. What users are told is stricter
+    (webhook/plans/protection.py).
     """
     volumes = sequence(pod_spec, "volumes")
     claims = {volume.get("name"): mapping(volume, "persistentVolumeClaim").get("claimName") for volume in volumes}
-    folder = f"/hab/svc/{service}/data/"
+    folder = f"{data_folder(service)}/"
     mounts = [mount for mount in sequence(container, "volumeMounts") if not mount.get("readOnly")]
     at_folder = [mount for mount in mounts if folder.startswith(f"{str(mount.get('mountPath')).rstrip('/')}/")]
     for mount in (*at_folder, *mounts):

@@ -182,13 +182,25 @@ class RingCode(FindingKind, Enum):
         "DataAtRisk",
         Severity.NOTE,
         (
-            "A leader group has no volume, no health-check or suitability hook, and no readiness probe of its own. A "
-            "rollout can make an empty member the leader, which the others then copy."
+            "Nothing is known to keep a follower from being Ready before it has the data. A rollout can make an empty "
+            "member the leader, which the others then copy."
         ),
         (
-            "Add a readiness probe that fails until the member has caught up with its leader, and a volume for each "
-            f"pod. {_IF_STATELESS} See {_KEEP_DATA}"
+            "Add a readiness probe with a command that fails until the member has caught up with its leader. "
+            f"{_IF_STATELESS} See {_KEEP_DATA}"
         ),
+    )
+    PLAN_FAILS = (
+        "LeaderPlanFails",
+        Severity.NOTE,
+        "A leader group runs the hooks of a public plan that does not survive a change of leader.",
+        "Back up the data before the leader changes. The finding says how to get a working service.",
+    )
+    DATA_NOT_ON_CLAIM = (
+        "DataNotOnClaim",
+        Severity.NOTE,
+        "The pods of a service with data have a claim, but it is not mounted at or above the service's data folder.",
+        "Name the volume in habitat.sh/data-volume. That does no harm if the service uses another folder.",
     )
     NO_BUDGET = (
         "NoDisruptionBudget",

@@ -29,6 +29,7 @@ from webhook.inject.membership import (
 )
 from webhook.inject.startup import checked_ports
 from webhook.objects.raw import containers_of, controller_of, mapping, sequence
+from webhook.plans.protection import read_protection
 from webhook.rings.data_volume import DataVolume, data_volume
 from webhook.rings.gossip.message import GOSSIP_PORT
 from webhook.rings.service import HTTP_PORT, RING_LABEL
@@ -173,6 +174,8 @@ class RingPod:
     has_leader_topology: bool
     controller_picks_leader: bool = True
     stateless: bool = False
+    keeps_data: bool = False
+    """Whether there is evidence of data (`Protection.keeps_data`). A leader group without it may still have data."""
     data_volume: DataVolume | None = None
     unhealthy_after: float | None = None
     """The seconds after which an unhealthy leader is replaced, or None if it never is."""
@@ -294,7 +297,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         switchover_refused=_bounded_name(annotations.get(SWITCHOVER_REFUSED)),
         controller_picks_leader=labels.get(APPOINTMENT_LABEL) != "none",
         stateless=annotations.get(PREFIX + "stateless") == "true",
-        data_volume=data_volume(spec, target, labels.get(SELECTOR, "")) if has_leader_topology else None,
+        keeps_data=injection is not None and read_protection(pod, injection).keeps_data,
+        data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),
         unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
         resource_version=int(metadata.get("resourceVersion") or 0),
     )

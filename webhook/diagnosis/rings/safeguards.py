@@ -6,11 +6,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from webhook.annotations.keys import PREFIX
 from webhook.inject import record
 from webhook.inject.startup import checked_ports, required_port
 from webhook.objects.raw import annotations_of, containers_of, mapping
-from webhook.objects.volumes import any_persistent, writable_mounts
+from webhook.plans.protection import Protection, read_protection
 from webhook.rings.pods import RingPod
 
 
@@ -21,6 +20,7 @@ class Safeguards:
     container: str
     """The name of the Supervisor's container."""
 
+    protection: Protection
     has_own_readiness_probe: bool = False
     has_own_startup_probe: bool = False
     optional_ports: tuple[int, ...] | None = None
@@ -29,8 +29,6 @@ class Safeguards:
     required_port: int | None = None
     """The port that habitat.sh/ready-port names."""
 
-    has_persistent_volume: bool = False
-    stateless: bool = False
     labels: Mapping[str, str] = field(default_factory=dict)
     """The labels that disruption budgets select. To save memory, they are kept only for members of leader groups."""
 
@@ -55,11 +53,10 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     ports, required = checked_ports(startup), required_port(startup)
     return Safeguards(
         container=injection.container,
+        protection=read_protection(pod, injection),
         has_own_readiness_probe="readinessProbe" in own_probes,
         has_own_startup_probe="startupProbe" in own_probes,
         optional_ports=None if ports is None or required else tuple(ports),
         required_port=required,
-        has_persistent_volume=any_persistent(mapping(pod, "spec"), writable_mounts(container)),
-        stateless=annotations.get(PREFIX + "stateless") == "true",
         labels=mapping(mapping(pod, "metadata"), "labels") if ring_pod.has_leader_topology else {},
     )

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from webhook.diagnosis.rings.causes import Cause, UnreadyReason
+from webhook.diagnosis.rings.replication import describe_risk, has_health_hook
 from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog
 from webhook.objects.selectors import Selector
+from webhook.objects.volumes import data_folder
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.healing.health import NameSample
@@ -49,7 +51,7 @@ class Evidence:
 
     def may_keep_data(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""
-        return pod.has_leader_topology and pod.uid in self.safeguards and not self.safeguards[pod.uid].stateless
+        return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
 
 
 class ServiceExaminer:
@@ -95,7 +97,8 @@ class ServiceExaminer:
         for group, pods in sorted(self._groups.items()):
             yield from self._check_health_checks(group, pods)
             stateful = [pod for pod in pods if self._evidence.may_keep_data(pod)]
-            yield from self._check_data_protection(group, stateful)
+            yield from self._check_replication(group, stateful)
+            yield from self._check_claims(group, pods)
             yield from self._check_budgets(group, stateful)
 
     def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
@@ -160,16 +163,22 @@ class ServiceExaminer:
             )
             yield from self._note(RingCode.NO_HEALTH_CHECK, unchecked, message)
 
-    def _check_data_protection(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
-        if group in self._state and not self._state[group].hooks:
-            unprotected = self._with_safeguards(
-                pods, lambda guards: not (guards.has_persistent_volume or guards.has_own_readiness_probe)
-            )
-            message = (
-                f"a rollout can lose all data of {group}, because a new pod has no volume and is Ready before it has "
-                "copied the data"
-            )
-            yield from self._note(RingCode.DATA_AT_RISK, unprotected, message)
+    def _check_replication(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note for each reason why Ready followers may lack the data. During a rollout, there can be two."""
+        pods_by_risk: dict[Finding, list[RingPod]] = defaultdict(list)
+        for pod in pods:
+            protection = self._evidence.safeguards[pod.uid].protection
+            if risk := describe_risk(group, protection, has_health_hook=has_health_hook(self._state, group)):
+                pods_by_risk[risk].append(pod)
+        for risk, affected in pods_by_risk.items():
+            yield replace(self._finding(risk.kind, affected, risk.message), advice=risk.advice)
+
+    def _check_claims(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        with_claim = [pod for pod in pods if pod.data_volume and pod.data_volume.claim]
+        misplaced = self._with_safeguards(with_claim, lambda guards: guards.protection.needs_volume)
+        folder = data_folder(group.partition(".")[0])
+        message = f"no claim is mounted at {folder}, so the data that {group} keeps there is lost with the pod"
+        yield from self._note(RingCode.DATA_NOT_ON_CLAIM, misplaced, message)
 
     def _check_budgets(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         """Yield a note unless the group has one pod, which no budget can protect without blocking every drain."""

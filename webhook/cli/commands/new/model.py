@@ -48,8 +48,8 @@ class WorkloadOptions:
 
     @property
     def risks_data(self) -> bool:
-        """Whether a rollout of this leader group can lose all of its data."""
-        return self.leader and not self.storage and not self.ready_command
+        """Whether a rollout of this leader group can lose all of its data, with volumes or without."""
+        return self.leader and not self.ready_command
 
     def effective_config(self, description: Description) -> Config:
         """Return the package's default configuration with the user's settings applied."""

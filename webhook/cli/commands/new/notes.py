@@ -16,10 +16,10 @@ from webhook.text import list_names
 DATA_LOSS_WARNING = (
     "A rollout or a drain can lose all data of this group: a new pod is Ready before it has copied the data.",
     "Add --ready-command with a command that succeeds only when the pod has caught up with the leader.",
-    "--storage SIZE alone keeps old data, but can lose recent writes.",
+    'If its health-check hook already does that, set the annotation habitat.sh/checks-replication: "true".',
     'If the group keeps no data, set the annotation habitat.sh/stateless: "true".',
 )
-"""The warning for a leader group that has neither volumes nor a readiness command."""
+"""The warning for a leader group that has no readiness command."""
 
 
 def remaining_steps(description: Description, workload: WorkloadOptions, *, is_offline: bool) -> Iterator[str]:

@@ -1,0 +1,33 @@
+"""Say what is known about the replication in a leader group, for `status` and `switchover`."""
+
+from __future__ import annotations
+
+from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication
+from webhook.rings.finding_codes import RingCode
+from webhook.rings.gossip.reported import HEALTH_HOOK
+from webhook.rings.healing.service_state import ServiceState
+from webhook.runtime.findings import Finding
+
+
+def has_health_hook(state: ServiceState, group: str) -> bool | None:
+    """Return whether a group has a health-check hook, or None if the controller has not reported its hooks."""
+    return HEALTH_HOOK in state[group].hooks if group in state else None
+
+
+def describe_risk(group: str, protection: Protection, *, has_health_hook: bool | None) -> Finding | None:
+    """Return why a change of leader can damage a group with data, or None if its readiness checks replication."""
+    replication = protection.replication(has_health_hook=has_health_hook)
+    if replication is Replication.BROKEN and protection.plan:
+        message = f"{protection.package} does not work as a leader group: {protection.plan.defect}"
+        return Finding(RingCode.PLAN_FAILS, message, advice=protection.plan.remedy)
+    if replication is Replication.UNCHECKED:
+        message = f"a rollout can lose all data of {group}, because a new pod is Ready before it has copied the data"
+        return Finding(RingCode.DATA_AT_RISK, message)
+    if replication is Replication.UNKNOWN:
+        message = f"it is unknown whether a Ready follower of {group} has the data, so a rollout may lose all of it"
+        advice = (
+            "If the health-check hook or your readiness probe fails until a follower has caught up, set "
+            f'{CHECKS_REPLICATION}: "true". Otherwise: {RingCode.DATA_AT_RISK.advice}'
+        )
+        return Finding(RingCode.DATA_AT_RISK, message, advice=advice)
+    return None
