@@ -12,6 +12,7 @@ import pytest
 from testbed.installation import chart
 from testbed.installation.chart import CHART, CONTROLLER, RENDERED, SERVE, HelmError, Render, container, pods, template
 from testbed.installation.manifests import RENDERS, Document, install, named, parse, rendered
+from testbed.processes.command_line import run
 from tools.chart import added_values
 from webhook.cli.commands.controller import controller
 from webhook.cli.commands.image_builder import image_builder
@@ -231,17 +232,22 @@ def test_selectors_find_the_pods_of_one_role(objects: list[Document]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("value", "is_shortened"),
+    ("flags", "variables", "expected"),
     [
-        ("controller.replicas=2", True),
-        ("controller.extraArgs={--lease-renew=12}", False),
-        ("controller.env.HABITAT_WEBHOOK_LEASE_DURATION=sixty", False),
+        ((), {}, (10, 7, 1)),
+        (("--lease-renew=12",), {}, (15, 12, 2)),
+        (("--lease-duration=9",), {}, (9, 7, 1)),
+        (("--lease-duration=15",), {}, (15, 10, 2)),
+        ((), {"HABITAT_WEBHOOK_LEASE_DURATION": "60"}, (60, 10, 2)),
     ],
 )
-@pytest.mark.usefixtures("programs")
-def test_lease_is_shortened_unless_the_user_sets_one_of_its_times(value: str, is_shortened: bool) -> None:
-    args = container(parse(template("--set", value)), CONTROLLER)["args"]
-    assert ("--lease-duration=10" in args) is is_shortened
+def test_lease_is_short_unless_the_user_sets_one_of_its_times(
+    monkeypatch: pytest.MonkeyPatch, flags: tuple, variables: dict, expected: tuple
+) -> None:
+    started = []
+    monkeypatch.setattr("webhook.controller.run.run", started.append)
+    assert run(*container(install(), CONTROLLER)["args"], *flags, **variables).exit_code == 0
+    assert [(each.lease_duration, each.lease_renew, each.lease_retry) for each in started] == [expected]
 
 
 def test_serve_gets_its_certificate_and_time_to_drain(objects: list[Document]) -> None:

@@ -62,7 +62,7 @@ MESHES = {
 
 @pytest.mark.parametrize("mesh", MESHES.values(), ids=MESHES)
 @pytest.mark.parametrize(
-    ("container", "has_shell"), [({"image": EXPORTED}, True), ({"command": ["/init.sh"]}, True), ({}, False)]
+    ("container", "has_shell"), [({"image": EXPORTED}, False), ({"command": ["/init.sh"]}, True), ({}, False)]
 )
 def test_named_port_is_checked_behind_a_proxy_or_gets_a_warning(mesh, container, has_shell) -> None:
     pod = a_pod(with_redis(ready_port="http"), ports=[HTTP], **container)
@@ -74,7 +74,7 @@ def test_named_port_is_checked_behind_a_proxy_or_gets_a_warning(mesh, container,
 
 
 def test_named_port_is_checked_behind_a_proxy_that_is_added_later() -> None:
-    pod = patched(a_pod(with_redis(ready_port="http"), ports=[HTTP], image=EXPORTED))
+    pod = patched(a_pod(with_redis(ready_port="http"), ports=[HTTP], command=["/init.sh"]))
     add_proxy(pod)
     assert startup.checked_ports(probe_of(pod)) == [8080]
 

@@ -11,6 +11,8 @@ from webhook.annotations.kinds import ValueKind
 Scope = Literal["pod", "namespace", "policy", "workload"]
 """A place where an option can be set."""
 
+FIRST_VERSION = "0.1"
+
 EVERYWHERE: tuple[Scope, ...] = ("pod", "namespace", "policy")
 
 POD_OR_POLICY: tuple[Scope, ...] = ("pod", "policy")
@@ -85,7 +87,7 @@ def option(
     becomes: str = "",
     default: Any = None,
     scope: tuple[Scope, ...] = EVERYWHERE,
-    since: str = "0.1",
+    since: str = FIRST_VERSION,
     flag: Flag | None = None,
     secret: SecretEnv | None = None,
     off_value: str | None = None,

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Mapping
+from itertools import combinations
 from typing import NamedTuple
 
 import orjson
 
 from webhook.annotations.command_line import CommandLine
-from webhook.annotations.options import Options
+from webhook.annotations.context import ARGS
+from webhook.annotations.declaration import FIRST_VERSION
+from webhook.annotations.options import FLAG_OPTIONS, Options
 
 RING_DISCOVERY = frozenset({"managed", "dns"})
 """The kinds of discovery whose pods belong to a ring that the controller manages."""
@@ -53,5 +56,18 @@ class SupervisorSpec(NamedTuple):
 
     def digest(self) -> str:
         """Return a hash of all settings, which `explain` uses to show that they have changed."""
-        values = orjson.dumps([self.service, self.options.__dict__], option=orjson.OPT_SORT_KEYS)
-        return hashlib.sha256(values).hexdigest()[:16]
+        return _digest(self.service, self.options.__dict__)
+
+    def digests(self) -> set[str]:
+        """Return every digest that some version has recorded for these settings.
+
+        A version that did not have an option yet left it out, even if the pod's own args had its flag.
+        """
+        values = self.options.__dict__
+        newer = [o.field for o, _ in FLAG_OPTIONS if o.since != FIRST_VERSION and self.sources.get(o.field) == ARGS]
+        omissions = (names for count in range(len(newer) + 1) for names in combinations(newer, count))
+        return {_digest(self.service, {k: v for k, v in values.items() if k not in names}) for names in omissions}
+
+
+def _digest(service: str, values: Mapping[str, object]) -> str:
+    return hashlib.sha256(orjson.dumps([service, values], option=orjson.OPT_SORT_KEYS)).hexdigest()[:16]

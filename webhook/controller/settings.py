@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Collection
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 from certs.authority import CertificateError, subject_alternative_names
 from certs.rotation import RotationPolicy
@@ -28,6 +30,9 @@ from webhook.runtime.settings import (
 
 _MODES = ("managed", "none")
 
+SHORT_LEASE = {"lease_duration": 10.0, "lease_renew": 7.0, "lease_retry": 1.0}
+"""The times of --short-lease, which the chart sets."""
+
 
 @dataclass(frozen=True, slots=True)
 class ControllerSettings:
@@ -39,6 +44,9 @@ class ControllerSettings:
         10.0, "Seconds that a leader may act after a renewal. Must be less than --lease-duration."
     )
     lease_retry: float = setting(2.0, "Seconds between two attempts to acquire or renew the Lease.")
+    short_lease: bool = setting(
+        default=False, doc="Use 10, 7 and 1 seconds for the three times of the Lease, unless you set one of them."
+    )
     metrics_listen: str = setting(
         "0.0.0.0:8080",
         "Address for /livez, /readyz and /metrics in plain HTTP, as host:port. Port 0 selects a free port.",
@@ -140,6 +148,19 @@ class ControllerSettings:
         "", "Address of an image builder, which builds missing images, such as http://image-builder:8081."
     )
 
+    def with_lease_times(self, given: Collection[str]) -> ControllerSettings:
+        """Apply --short-lease. `given` names the fields that the user has set.
+
+        The three times depend on each other. If the user sets one, the others keep their defaults where these fit.
+        """
+        unset: dict[str, Any] = {name: seconds for name, seconds in SHORT_LEASE.items() if name not in given}
+        if not self.short_lease or (unset != SHORT_LEASE and self._has_ordered_lease_times()):
+            return self
+        return replace(self, **unset)
+
+    def _has_ordered_lease_times(self) -> bool:
+        return self.lease_retry < self.lease_renew < self.lease_duration
+
     def validate(self) -> None:
         """Raise SettingError for the first invalid setting."""
         parse_address(self.metrics_listen, "--metrics-listen")
@@ -147,7 +168,7 @@ class ControllerSettings:
         check_log_level(self.log_level)
         if self.namespace:
             check_namespace(self.namespace, "--namespace")
-        if not self.lease_retry < self.lease_renew < self.lease_duration:
+        if not self._has_ordered_lease_times():
             raise SettingError(
                 f"--lease-retry {self.lease_retry:g}, --lease-renew {self.lease_renew:g} and --lease-duration "
                 f"{self.lease_duration:g}: each must be less than the next"

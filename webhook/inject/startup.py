@@ -68,8 +68,6 @@ for port in @PORTS@; do
 done
 """
 _GIVE_UP = "[ $age -lt "
-_RELEASE_TAG = re.compile(r"-[0-9]{14}(?:@|$)")
-"""The end of the tag VERSION-RELEASE, which the images of Habitat packages have. All of them contain a shell."""
 
 _FIRST_LINE = _CHECK_PROCESS.partition("\n")[0]
 _PORT_LIST = re.compile(r"^for port in ((?:\d{1,5} )*\d{1,5});", re.MULTILINE)
@@ -119,13 +117,11 @@ def _port_action(
     """Return an action that requires a port.
 
     The proxy of a mesh accepts every connection, so the script replaces `tcpSocket` there. Users name a port because
-    their image has no shell, so the script needs evidence of one.
+    their image has no shell, so the script needs evidence of one. The image's name is none.
     """
     if has_proxy(pod):
-        # Another webhook may have replaced the tag with a digest since the script was injected.
         had_shell = checked_ports(earlier.startup_probe) and required_port(earlier.startup_probe)
-        has_shell = had_shell or _RELEASE_TAG.search(str(container.get("image")))
-        if shell := _shell_of_command(container) or ("/bin/sh" if has_shell else None):
+        if shell := _shell_of_command(container) or ("/bin/sh" if had_shell else None):
             return {"exec": {"command": [shell, "-c", script(service, [port], required=True)]}}
         collector.advise(
             f"{PREFIX}ready-port may only check a mesh's proxy: in an exported image, set command: [{ENTRYPOINT}]"

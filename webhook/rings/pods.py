@@ -152,6 +152,8 @@ class RingPod:
     node_lost: bool = False
     """Whether Kubernetes has marked it as not Ready because its kubelet no longer reports. It may still run."""
     terminating_or_finished: bool
+    deletion_deadline: float | None = None
+    """When the grace period of a pod that is being deleted ends."""
     finished: bool = False
     optional_ports: tuple[int, ...] = ()
     """The ports for which its startup probe waits only for a while, if the controller may connect to them."""
@@ -256,6 +258,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         created=_parse_time(metadata.get("creationTimestamp")) or 0.0,
         terminating_or_finished=metadata.get("deletionTimestamp") is not None
         or status.get("phase") in _FINISHED_PHASES,
+        deletion_deadline=_parse_time(metadata.get("deletionTimestamp")),
         finished=status.get("phase") in _FINISHED_PHASES,
         optional_ports=_optional_ports(spec, target),
         running_since=running,

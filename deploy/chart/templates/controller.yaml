@@ -56,13 +56,8 @@ spec:
             - --ca-days={{ $days.caDays }}
             - --leaf-days={{ $days.leafDays }}
             {{- end }}
-            {{- /* The three times depend on each other, so a user who sets one gets the defaults of the flags. */}}
-            {{- if not (regexMatch "(?i)lease[-_](duration|renew|retry)" (toJson .Values.controller)) }}
             # The standby has the Lease before a leader on the same dead node has had the time to step down.
-            - --lease-duration=10
-            - --lease-renew=7
-            - --lease-retry=1
-            {{- end }}
+            - --short-lease
             {{- if .Values.fullnameOverride }}
             - --service={{ $name }}
             - --keyless-rings={{ $name }}-keyless-rings

@@ -67,6 +67,8 @@ class StoredPod:
     """Whether the pod uses the managed key of its ring."""
     address: str = ""
     terminating: bool = False
+    deletion_deadline: float = 0.0
+    """When the grace period of a terminating pod ends."""
     running_since: float | None = None
     """When the container started, by the clock of its node."""
     ready: bool = False
@@ -132,7 +134,7 @@ class StoredPod:
             "managedFields": self._managed_fields(),
         }
         if self.terminating:
-            metadata["deletionTimestamp"] = timestamp(self.created)
+            metadata["deletionTimestamp"] = timestamp(self.deletion_deadline)
         container_status = {"name": CONTAINER, "state": state, "restartCount": self.restarts}
         if self.container_id:
             container_status["containerID"] = self.container_id

@@ -21,6 +21,8 @@ from webhook.annotations.rings import Ring
 
 MAX_REPORT_SECONDS = 1.5
 """The maximum delay until a change of a container appears in the pod's status."""
+GRACE_PERIOD_SECONDS = 30.0
+"""The default of terminationGracePeriodSeconds, which the API server adds to the time of a deletion."""
 BACK_OFF_SECONDS = 10.0
 """The delay before a container that has exited by itself is restarted."""
 
@@ -257,7 +259,7 @@ class Nodes(Network):
         if pod.stored.terminating:
             return
         if graceful:
-            self.server.update(pod.stored, terminating=True)
+            self.server.update(pod.stored, terminating=True, deletion_deadline=self.clock.now + GRACE_PERIOD_SECONDS)
             self._when(self.kubelet_syncs, self._run_pre_stop_hook, pod)
         else:
             self._stop(pod, clean=False)

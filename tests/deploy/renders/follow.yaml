@@ -624,9 +624,7 @@ spec:
             - --ca-days=365
             - --leaf-days=30
             # The standby has the Lease before a leader on the same dead node has had the time to step down.
-            - --lease-duration=10
-            - --lease-renew=7
-            - --lease-retry=1
+            - --short-lease
             - --adopt-keys=default
             - --follow
             - --follow-builder=https://bldr.example.com

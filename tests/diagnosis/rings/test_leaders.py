@@ -47,6 +47,28 @@ def test_group_without_the_label_is_an_error_and_has_no_leader(stored):
     assert not result.all_findings[0].kind.status_only
 
 
+@pytest.mark.parametrize(
+    "stored",
+    [
+        None,
+        LEADING,
+        replace(LEADING, phase=Phase.HANDING_OVER),
+        replace(LEADING, phase=Phase.HELD, obstacle=Obstacle.LEADER_TERMINATING),
+    ],
+)
+@pytest.mark.parametrize(("grace_left", "is_ok"), [(10, True), (-10, False)])
+def test_terminating_leader_explains_a_missing_one_only_during_its_grace_period(stored, grace_left, is_ok):
+    terminating = with_fields(A, terminating_or_finished=True, deletion_deadline=LATER + grace_left)
+    others = (with_fields(B, peers=(C.address,)), with_fields(C, peers=(B.address,)))
+    assert as_json(report(terminating, *others, stored=stored), LATER)["ok"] is is_ok
+
+
+@pytest.mark.parametrize(("age", "expected"), [(10, "RingChanging"), (20, "NoLeader")])
+def test_new_pods_explain_a_missing_leader_only_for_the_time_of_an_appointment(age, expected):
+    pods = (with_fields(member, created=LATER - age, running_since=LATER - age) for member in (A, B, C))
+    assert codes(report(*pods)) == [expected]
+
+
 def test_group_needs_no_label_if_the_controller_cannot_know_its_leader():
     assert codes(report(A, B, C, health=None)) == []
     guarded = RingHealth(unreachable={ProbeError.TOKEN: NameSample(3, ("a", "b", "c"))})

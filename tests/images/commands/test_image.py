@@ -122,3 +122,17 @@ def test_builder_comes_from_the_flag_then_the_variable_then_the_settings_of_hab(
 def test_unusable_builder_in_the_settings_of_hab_is_not_replaced_by_the_public_one(cli_toml, text):
     cli_toml.write_text(text)
     assert f"bldr_url in {cli_toml}" in error_of(run("image", "core/redis", "--output", "-"))
+
+
+@pytest.mark.parametrize("setting", ["bldr_url", "auth_token"])
+def test_unusable_settings_of_hab_stop_only_commands_that_need_builder(cli_toml, builder, origins, setting):
+    cli_toml.write_text(
+        'bldr_url = "a b"' if setting == "bldr_url" else f'bldr_url = "{builder.url}"\nauth_token = "a b"'
+    )
+    command = ("image", "core/redis", "--output", "-")
+    assert f"{setting} in {cli_toml}" in error_of(run(*command))
+    assert REDIS in packages_in(run(*command, "--from", origins.folder, "--offline"))
+    assert REDIS in packages_in(run(*command, "--from", origins.folder))
+    result = run("new", "core/redis", "--from", origins.folder, "--offline")
+    assert (result.exit_code, "core/redis" in result.stdout) == (0, True)
+    assert f"{setting} in {cli_toml}" in result.stderr

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from webhook.cli.errors import CommandError
 from webhook.cli.options.settings import build_settings, settings_options
@@ -29,7 +31,9 @@ def controller(**values: Any) -> None:
     Health and metrics are served over plain HTTP: /livez, /readyz, /metrics. The log on standard output has one JSON
     object per line.
     """
-    settings = build_settings(ControllerSettings, values)
+    source_of = click.get_current_context().get_parameter_source
+    given = [name for name in values if source_of(name) is not ParameterSource.DEFAULT]
+    settings = build_settings(ControllerSettings, asdict(ControllerSettings(**values).with_lease_times(given)))
     from webhook.controller.run import run
     from webhook.kube.errors import ConfigError
 

@@ -42,13 +42,14 @@ def checked_as(kind: ValueKind[str]) -> Callback:
     return checked_by(check)
 
 
-def _builder_url(context: click.Context, option: click.Parameter, value: str) -> str:
+def builder_url(value: str) -> str:
     """Take the URL from the flag, the variable, or the settings of `hab`, in the same order as `hab`.
 
-    See `bldr_url_from_env_load_or_default` in habitat-sh/habitat, components/hab/src/cli_v4/utils.rs.
+    `value` is that of --builder. Raises CommandError if the settings cannot be used. See
+    `bldr_url_from_env_load_or_default` in habitat-sh/habitat, components/hab/src/cli_v4/utils.rs.
     """
-    if context.get_parameter_source("builder") is not ParameterSource.DEFAULT:
-        return str(checked_by(parse_builder_url)(context, option, value))
+    if click.get_current_context().get_parameter_source("builder") is not ParameterSource.DEFAULT:
+        return value
     try:
         return configured_builder() or value
     except ValueError as error:
@@ -60,7 +61,7 @@ builder_options = combine_options(
         "--builder",
         default=PUBLIC_URL,
         envvar="HAB_BLDR_URL",
-        callback=_builder_url,
+        callback=checked_by(parse_builder_url),
         show_default=True,
         show_envvar=True,
         metavar="URL",
@@ -72,9 +73,16 @@ builder_options = combine_options(
 )
 
 
-def builder_client(url: str, target: str) -> BuilderClient:
-    """Return a client that uses $HAB_AUTH_TOKEN, or else the token of `hab`. Raises CommandError if it is malformed."""
+def builder_client(builder: str, target: str) -> BuilderClient:
+    """Return a client that uses $HAB_AUTH_TOKEN, or else the token of `hab`.
+
+    `builder` is the value of --builder. Raises CommandError if the address or the token cannot be used.
+    """
+    url = builder_url(builder)
+    token, setting = os.environ.get(_TOKEN_VARIABLE, ""), _TOKEN_VARIABLE
+    if _TOKEN_VARIABLE not in os.environ and (stored := configured_token(url)) and stored[0]:
+        token, setting = stored[0], f"auth_token in {stored[1]}"
     try:
-        return BuilderClient(url, os.environ.get(_TOKEN_VARIABLE, configured_token(url)).strip(), target)
+        return BuilderClient(url, token.strip(), target, setting=setting)
     except ValueError as error:
-        raise CommandError(f"{_TOKEN_VARIABLE}: {error}; copy it again from your profile in Builder") from None
+        raise CommandError(f"{setting}: {error}; copy it again from your profile in Builder") from None

@@ -13,7 +13,7 @@ from click.core import ParameterSource
 
 from webhook.annotations.kinds import CHANNEL, IDENT
 from webhook.cli.errors import CommandError
-from webhook.cli.options.builder import builder_client, builder_options, checked_as
+from webhook.cli.options.builder import builder_client, builder_options, builder_url, checked_as
 from webhook.cli.options.common import combine_options, parsed_by
 from webhook.cli.output.formats import note
 from webhook.cli.output.progress import progress
@@ -104,8 +104,10 @@ class PackageOptions:
         build = find_build(self.package) if isinstance(self.package, Path) else None
         sources = self.sources(pins, download_limit, build, _note_unreadable)
         if not download_limit:
-            folder = download_folder(cache_directory(), self.builder)
-            sources = replace(sources, downloads=LocalFolder(str(folder), folder.glob("*"), is_cache=True))
+            cache = cache_directory()
+            with self._builder_is_optional():
+                folder = download_folder(cache, builder_url(self.builder))
+                sources = replace(sources, downloads=LocalFolder(str(folder), folder.glob("*"), is_cache=True))
         if build:
             note(*filter(None, [build.warning]))
             return build.ident, sources
@@ -134,10 +136,22 @@ class PackageOptions:
         # hab's cache is searched only for local or offline builds. Otherwise, the same command would build different
         # images on different machines.
         folders += [hab_cache()] if self.is_local or not download_limit else []
-        depot = (
-            Depot(self.client(target), cache_directory(), pins, download_limit, progress) if download_limit else None
-        )
+        depot = None
+        if download_limit:
+            cache = cache_directory()
+            with self._builder_is_optional():
+                depot = Depot(self.client(target), cache, pins, download_limit, progress)
         return Sources(target, pins, folders, depot, {build.ident: build.file} if build else {})
+
+    @contextlib.contextmanager
+    def _builder_is_optional(self) -> Iterator[None]:
+        """Continue without Builder if its settings cannot be used, but the user has named local files."""
+        try:
+            yield
+        except CommandError as error:
+            if not self.is_local:
+                raise
+            note(f"only local files are used: {error.message}")
 
 
 def _note_unreadable(file: Path) -> None:

@@ -155,7 +155,7 @@ class Examiner:
             return DoctorCode.REFUSED_TODAY, "the webhook would refuse the pod today"
         if not comparison.differences:
             return None
-        if injection.digest != comparison.new_digest or is_same_build(injection.commit):
+        if not comparison.has_same_settings or is_same_build(injection.commit):
             return DoctorCode.STALE, "a new pod would be injected with different settings"
         injected_by, running = version_text(injection.version, injection.commit), self._dry_run.webhook_version
         if injected_by == running:  # only this program would inject the pod differently

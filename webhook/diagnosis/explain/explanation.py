@@ -128,6 +128,9 @@ class PodComparison:
     refused: bool = False
     """Whether a new pod would be refused."""
 
+    has_same_settings: bool = False
+    """Whether a new pod would get the settings that the record names, whichever version has written it."""
+
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
@@ -225,10 +228,11 @@ def _format_value(value: object) -> str:
 
 def _compare(pod: Pod, outcome: Outcome) -> PodComparison:
     injection = record.read(annotations_of(pod))
-    if outcome.record is None:
+    if outcome.record is None or outcome.spec is None:
         return PodComparison(injection, "", None, refused=bool(outcome.problems))
     differences = tuple(str(operation["path"]) for operation in outcome.operations)
-    return PodComparison(injection, outcome.record.digest, differences)
+    has_same_settings = injection is not None and injection.digest in outcome.spec.digests()
+    return PodComparison(injection, outcome.record.digest, differences, has_same_settings=has_same_settings)
 
 
 def _run_engine(pod: Pod, context: InjectionContext) -> Outcome:

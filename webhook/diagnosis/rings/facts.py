@@ -24,6 +24,9 @@ Secrets = Mapping[tuple[str, str], bool | None]
 START_SECONDS = 30.0
 """A pod gets this long to join its ring and learn who leads, until the controller reports that."""
 
+_REMOVAL_SECONDS = 5.0
+"""After its grace period, the kubelet gets this long to kill the containers of a pod and to remove it."""
+
 _PRESENCE = {True: Presence.PRESENT, False: Presence.MISSING, None: Presence.UNCHECKED}
 
 
@@ -68,6 +71,10 @@ class ClusterFacts:
         """Return whether a pod has just been created, or its container has just started."""
         return self.is_recent(pod.created, seconds) or self.is_recent(pod.running_since or 0.0, seconds)
 
+    def is_stuck(self, pod: RingPod) -> bool:
+        """Return whether a pod is still terminating after its grace period."""
+        return pod.deletion_deadline is not None and self.evidence.now > pod.deletion_deadline + _REMOVAL_SECONDS
+
 
 class RingFacts:
     """What is known about one ring."""
@@ -82,7 +89,7 @@ class RingFacts:
         """The pods that are injected, and are neither terminating nor finished."""
 
         terminating = (pod for pod in pods if pod.terminating_or_finished and not pod.finished and pod.address)
-        self.terminating_addresses = {pod.address: self.name(pod) for pod in terminating}
+        self.terminating_addresses = {pod.address: self.name(pod) for pod in terminating if not cluster.is_stuck(pod)}
         """The names of the terminating pods by address. Peer lists name them for a moment longer."""
 
         self.partial = cluster.scope.is_partial(ring)
@@ -117,10 +124,20 @@ class RingFacts:
         """Whether all Supervisors know each other, regardless of what their peer lists say."""
         return self.health is not None and self.health.whole and self.health.members >= len(self.graph.nodes)
 
-    def is_changing(self, pods: Iterable[RingPod]) -> bool:
-        """Return whether one of these pods is starting or terminating, as in a rollout."""
+    def is_changing(self, pods: Iterable[RingPod], start_seconds: float = START_SECONDS) -> bool:
+        """Return whether one of these pods is starting or terminating, as in a rollout, and has not used up its time.
+
+        A running container counts as starting for `start_seconds`.
+        """
+        cluster = self.cluster
+
+        def has_time_left(pod: RingPod) -> bool:
+            if pod.terminating_or_finished:
+                return not cluster.is_stuck(pod)
+            return cluster.is_new(pod, START_SECONDS if pod.running_since is None else start_seconds)
+
         working = (pod for pod in pods if pod.injected and not pod.finished and pod.node not in self.failed_nodes)
-        return any(pod.terminating_or_finished or self.cluster.is_new(pod) for pod in working)
+        return any(map(has_time_left, working))
 
     def waits_for_key(self, pod: RingPod) -> bool:
         """Return whether a pod cannot start because the Secret of its managed key is missing."""

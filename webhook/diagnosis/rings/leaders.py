@@ -41,14 +41,19 @@ class _Group:
     def changes_leader(self) -> bool:
         """Whether a first start, a handover, or the replacement of the leader's pod explains a missing leader."""
         facts, last = self.facts, self.record.leader
-        if self.record.phase is Phase.HANDING_OVER or self._has_new_leader:
+        if (self.record.phase is Phase.HANDING_OVER and not self._is_leader_stuck) or self._has_new_leader:
             return True
         if any(pod.workload in facts.cluster.moving_workloads for pod in self.active):
             return True  # The label stays with the workload's old pods, which are in another group.
         if last is None or self.record.phase is Phase.STARTING:
-            return facts.is_changing(self.pods)
+            return facts.is_changing(self.pods, _APPOINTMENT_SECONDS)
         is_replaced = all(facts.cluster.is_new(pod) for pod in self.active if pod.uid == last.uid)
-        return is_replaced and not self.has_failed_node and facts.is_changing(self.pods)
+        return is_replaced and not self.has_failed_node and facts.is_changing(self.pods, _APPOINTMENT_SECONDS)
+
+    @property
+    def _is_leader_stuck(self) -> bool:
+        last = self.record.leader
+        return any(last and pod.uid == last.uid and self.facts.cluster.is_stuck(pod) for pod in self.pods)
 
     @property
     def _has_new_leader(self) -> bool:
@@ -70,7 +75,7 @@ class _Group:
             is_planned = self.changes_leader or (
                 self.leader and not self.has_failed_node and self.facts.is_changing(self.pods)
             )
-            is_planned = is_planned or record.obstacle is Obstacle.LEADER_TERMINATING
+            is_planned = is_planned or (record.obstacle is Obstacle.LEADER_TERMINATING and not self._is_leader_stuck)
         elif self.leader is None and self.running and self._expects_label():
             finding = self._finding(RingCode.NO_LEADER, f"no working pod of {self.name} has the leader label")
             is_planned = self.changes_leader

@@ -18,15 +18,15 @@ from webhook.images.text_file import read_text
 _SETTINGS = "etc/cli.toml"
 
 
-def configured_token(builder_url: str) -> str:
-    """Return the token that `hab cli setup` stored for this Builder, or "" if there is none."""
+def configured_token(builder_url: str) -> tuple[str, Path] | None:
+    """Return the token that `hab cli setup` stored for this Builder and its file, or None if there is none."""
     for root in hab_roots():
         with suppress(OSError, rtoml.TomlParsingError):
             config = rtoml.loads(read_text(root / _SETTINGS))
             token, url = config.get("auth_token"), str(config.get("bldr_url") or PUBLIC_URL)
             if isinstance(token, str) and url.rstrip("/") == builder_url.rstrip("/"):
-                return token
-    return ""
+                return token, root / _SETTINGS
+    return None
 
 
 def configured_builder() -> str:
