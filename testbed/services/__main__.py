@@ -24,7 +24,7 @@ from testbed.image.product import cached_image
 from testbed.installation.chart import HelmError
 from testbed.node.machine import NodeError
 from testbed.servers.builder import fake_builder
-from testbed.services import availability, cuts, data, outage, redis, schedule, upgrade, volume, web
+from testbed.services import availability, cuts, data, operations, outage, schedule, upgrade, volume, web
 from testbed.services.connection import connected, require_tools
 from testbed.services.packages import HTTP_PORT, RECONFIGURING_REDIS, REDIS, REDIS_DEFAULTS, REDIS_PORT, WEB, packages
 from testbed.services.product import Product, tree_of
@@ -33,7 +33,7 @@ from testbed.services.scenario import Options, Run, Scenario, matches
 from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
-MODULES = (redis, cuts, web, volume, outage, data, availability, upgrade)
+MODULES = (operations, cuts, web, volume, outage, data, availability, upgrade)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 OPERATIONS = [operation for scenario in SCENARIOS for operation in scenario.operations]
 ERRORS = (

@@ -38,16 +38,16 @@ def _node_fails(run: Run, group: Group, result: Result, failure: Failure) -> Non
     _require_gap(result, FAILOVER_SECONDS)
 
 
-def _direct_writes(pod: Pod, clients: contextlib.ExitStack) -> Traffic:
+def _direct_writes(group: Group, pod: Pod, clients: contextlib.ExitStack) -> Traffic:
     """Write to a pod from its own network namespace, which no cut separates from it."""
     with containers.inside(pod):
-        return clients.enter_context(client(functools.partial(redis, "127.0.0.1", "SADD", "direct"), PER_SECOND))
+        return clients.enter_context(group.writes(PER_SECOND, "127.0.0.1"))
 
 
 def _cut_off(run: Run, group: Group, result: Result, failure: Failure) -> None:
     leader = group.workload.leader()
     with contextlib.ExitStack() as clients:
-        direct = {pod.uid: _direct_writes(pod, clients) for pod in group.pods()}
+        direct = {pod.uid: _direct_writes(group, pod, clients) for pod in group.pods()}
         _node_fails(run, group, result, failure)
     former = direct.pop(leader.uid).succeeded.values()
     successors = [moment for traffic in direct.values() for moment in traffic.succeeded.values()]

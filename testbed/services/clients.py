@@ -16,7 +16,7 @@ from typing import Any
 
 from testbed.services.packages import REDIS_PORT
 
-TIMEOUT_SECONDS = 2.0
+TIMEOUT_SECONDS, BULK_TIMEOUT_SECONDS = 2.0, 30.0
 MAX_DURATION_SECONDS = 30 * 60
 
 

@@ -17,7 +17,7 @@ from testbed.image import product
 from testbed.node.cluster import REGISTRY, running_cluster
 from testbed.node.machine import NodeError
 from testbed.node.requirements import unmet_requirement
-from testbed.services.packages import SUPERVISOR_PROGRAMS
+from testbed.services.packages import POSTGRESQL_FOLDER, SUPERVISOR_PROGRAMS
 from testbed.services.registry import Registry, running_registry, storage
 
 CLUSTER, WORKERS = "services", 3
@@ -25,6 +25,7 @@ CLUSTER, WORKERS = "services", 3
 _PACKAGES = {
     "redis-server": "redis-server",
     "redis-cli": "redis-tools",
+    f"{POSTGRESQL_FOLDER}/bin/postgres": f"postgresql-{POSTGRESQL_FOLDER.name}",
     "busybox": "busybox-static",
     "docker-registry": "docker-registry",
     "patchelf": "patchelf",

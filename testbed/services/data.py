@@ -72,7 +72,7 @@ def _scale_with_stale_volume(_: Run, group: Group, result: Result) -> None:
 def _kill_process(_: Run, group: Group, result: Result) -> None:
     leader = group.workload.leader()
     with group.writes(PER_SECOND) as result.traffic:
-        containers.kill(leader, "redis-server")
+        containers.kill(leader, group.database.PROGRAM)
         group.judge_recovery(result)
     if not result.misses:
         # A second crash in the same pod would count as a crash loop, which is another scenario.

@@ -1,4 +1,4 @@
-"""Run a small Redis group on chosen workers, and try a failure on it several times."""
+"""Run a small leader group on chosen workers, and try a failure on it several times."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ from pathlib import Path
 
 from testbed.controlplane.client import WaitError
 from testbed.services import nodes, replication
-from testbed.services.clients import Traffic, client, redis
+from testbed.services.clients import Traffic, client
+from testbed.services.databases import Database, database_of, has_entries, lost_writes
 from testbed.services.nodes import Failure
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
@@ -45,18 +46,21 @@ class Setup:
 
 @dataclass
 class Group:
-    """A Redis group, and the keys of the entries that it must keep."""
+    """A leader group, and the keys of the entries that it must keep."""
 
     workload: Workload
     layout: Sequence[int]
     replicas: int
+    database: Database
     keys: list[str] = field(default_factory=list)
+    clients: dict[str, Traffic] = field(default_factory=dict)
+    """The writes since the last judgment, by key."""
     reusable: bool = True
 
     @classmethod
     def create(cls, run: Run, setup: Setup, tree: Path | None = None) -> Group:
-        options = ["--topology=leader"]
-        options += [f"--ready-command={replication.READY_COMMAND}"] if setup.ready_command else []
+        database = database_of(setup.package)
+        options = ["--topology=leader", *(database.OPTIONS if setup.ready_command else ())]
         options += [f"--config={setup.config}"] if setup.config else []
         options += ["--storage=1Gi"] if setup.volumes else []
         workload = run.new(setup.package, *options, tree=tree)
@@ -65,8 +69,9 @@ class Group:
             workload.spec["template"]["spec"]["schedulerName"] = SCHEDULER
         if setup.volumes:
             run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
+        database.prepare(workload)
         workload.apply()
-        group = cls(workload, setup.layout, replicas)
+        group = cls(workload, setup.layout, replicas, database)
         group.settle()
         return group
 
@@ -86,7 +91,7 @@ class Group:
 
         def works() -> bool:
             pods = self.pods()
-            return len(pods) == self.replicas and replication.replicates(pods) and replication.is_master(address)
+            return len(pods) == self.replicas and self.database.replicates(pods) and self.database.is_master(address)
 
         return replication.settle(works, seconds, POLL_SECONDS)
 
@@ -110,7 +115,7 @@ class Group:
     def fill(self) -> None:
         """Write entries, and wait until all members have them. The key is new, so no older snapshot has it."""
         key = uuid.uuid4().hex
-        replication.write_entries(self.workload.leader().address, key, ENTRIES)
+        self.database.write_entries(self.workload.leader().address, key, ENTRIES)
         until("all members to have the entries", lambda: len(self._holders([key])) == self.replicas, 60)
         self.keys.append(key)
 
@@ -126,31 +131,37 @@ class Group:
         until(f"{pod.name} to end", lambda: all(p.uid != pod.uid for p in self.pods()), START_SECONDS, POLL_SECONDS)
 
     @contextlib.contextmanager
-    def writes(self, per_second: float) -> Iterator[Traffic]:
-        """Write through the leader's Service during the block."""
-        address = self.workload.address("-leader")
-        with client(functools.partial(redis, address, "SADD", "writes"), per_second) as traffic:
+    def writes(self, per_second: float, address: str = "") -> Iterator[Traffic]:
+        """Write to an address during the block, by default through the leader's Service."""
+        address, key = address or self.workload.address("-leader"), uuid.uuid4().hex
+        with client(functools.partial(self.database.add, address, key), per_second) as traffic:
+            self.clients[key] = traffic
             yield traffic
 
     def judge_recovery(self, result: Result) -> None:
-        """Require that the group serves again by itself, and that its leader has the old entries."""
+        """Require that the group serves again by itself, and that its leader has the writes that it must keep."""
         began, keys, self.keys = time.time(), self.keys, []
+        clients, self.clients = self.clients, {}
         try:
             result.seconds = max(0.0, self.settle(RECOVERY_SECONDS) - began)
         except WaitError:
             self.reusable = False
-            holders = ", ".join(pod.name for pod in self._holders(keys)) or "no running Redis"
+            holders = ", ".join(pod.name for pod in self._holders(keys)) or "no running member"
             result.misses.append(
                 f"the group did not serve again in {RECOVERY_SECONDS} s\nThe entries are in {holders}."
             )
             return
         address = self.workload.leader().address
-        lost = sum(ENTRIES - redis(address, "HLEN", key) for key in keys)
+        lost = sum(ENTRIES - self.database.count_entries(address, key) for key in keys)
         result.lost = lost, None
+        if self.database.SYNCHRONOUS:
+            acknowledged = sum(len(lost_writes(self.database, address, *writes)) for writes in clients.items())
+            result.lost = lost, acknowledged
+            result.require(not acknowledged, "acknowledged writes were lost")
         result.require(not lost, "old entries were lost")
 
     def _holders(self, keys: Sequence[str]) -> list[Pod]:
-        return [pod for pod in self.pods() if all(replication.has_entries(pod, key, ENTRIES) for key in keys)]
+        return [pod for pod in self.pods() if all(has_entries(self.database, pod, key, ENTRIES) for key in keys)]
 
 
 Try = Callable[[Run, Group, Result], None]

@@ -16,7 +16,7 @@ from testbed.samples.harts import BUSYBOX, CACERTS, GLIBC, Origins
 SUPERVISOR_PROGRAMS = {"hab": "hab", "hab-sup": "hab-sup", "hab-launcher": "hab-launch"}
 """The program of each package of the Supervisor."""
 RELEASE = "20260101000000"
-HTTP_PORT, REDIS_PORT = 8080, 6379
+HTTP_PORT, REDIS_PORT, POSTGRESQL_PORT = 8080, 6379, 5432
 SLOW_SECONDS, CRASH_SECONDS = 8, 4
 
 _LIBRARIES = f"/hab/pkgs/{GLIBC}/lib"
@@ -39,6 +39,11 @@ REDIS_DEFAULTS = f"port = {REDIS_PORT}\nsnapshots = true\nfenced = false\n"
 NO_SNAPSHOTS, FENCED = "snapshots = false", "fenced = true"
 """Settings for `--config`. A fenced Redis accepts writes only while it leads and the election is finished."""
 REDIS_SNAPSHOT = "/hab/svc/redis/data/dump.rdb"
+POSTGRESQL = f"core/postgresql15/15.0/{RELEASE}"
+"""It has the name of a public plan, so `new` replaces its hooks."""
+POSTGRESQL_FOLDER = Path("/usr/lib/postgresql/15")
+_POSTGRESQL_PROGRAMS = ("postgres", "initdb", "pg_ctl", "psql", "pg_basebackup", "pg_rewind")
+_POSTGRESQL_MODULES = ("plpgsql", "dict_snowball", "libpqwalreceiver")
 
 # The Supervisor renders templates during an open election, but runs no hook (sup/src/manager/service.rs, `tick`). So
 # the run hook watches a rendered file, which has the number of replicas that a write needs. No group has 99.
@@ -103,7 +108,9 @@ def packages(supervisor: Path) -> Packages:
     programs = {name: supervisor / name for name in SUPERVISOR_PROGRAMS.values()}
     programs |= {name: Path(shutil.which(name) or name) for name in ("redis-server", "redis-cli", "busybox")}
     version = _output(programs["hab-sup"], "--version").split()[1].partition("/")[0]
-    key = content_key([], [*programs.values(), Path(__file__), Path(harts.__file__)])
+    key = content_key(
+        [], [*programs.values(), POSTGRESQL_FOLDER / "bin/postgres", Path(__file__), Path(harts.__file__)]
+    )
     folder = make_once(f"services-{key}", lambda new: _build(new, programs, version), label="building packages")
     return Packages(folder, version)
 
@@ -129,6 +136,21 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     redis |= {"config/min-replicas": _MIN_REPLICAS, "default.toml": REDIS_DEFAULTS}
     _service(origins, REDIS, REDIS_PORT, _REDIS_RUN, redis)
     _service(origins, RECONFIGURING_REDIS, REDIS_PORT, _REDIS_RUN, redis | {"hooks/reconfigure": _RECONFIGURE})
+    _service(origins, POSTGRESQL, POSTGRESQL_PORT, "exit 1", _postgresql_files(folder))
+
+
+def _postgresql_files(scratch: Path) -> dict[str, str | bytes]:
+    """Keep Debian's layout below /usr, because the programs find their other files relative to themselves."""
+    shared = Path("/usr/share/postgresql", POSTGRESQL_FOLDER.name)
+    copied = [file for file in shared.rglob("*") if file.is_file() and "man" not in file.parts]
+    copied += [POSTGRESQL_FOLDER / "lib" / f"{name}.so" for name in _POSTGRESQL_MODULES]
+    files: dict[str, str | bytes] = {str(file.relative_to("/usr")): file.read_bytes() for file in copied}
+    for program in (POSTGRESQL_FOLDER / "bin" / name for name in _POSTGRESQL_PROGRAMS):
+        path = str(program.relative_to("/usr"))
+        files[path] = _relocated(program, scratch / program.name, f"{_LIBRARIES}:/hab/pkgs/{POSTGRESQL}/lib")
+        files[f"bin/{program.name}"] = f"-> ../{path}"
+        files |= {f"lib/{library.name}": library.read_bytes() for library in _libraries(program)}
+    return files
 
 
 def _service(origins: Origins, ident: str, port: int, run: str, files: Mapping[str, str | bytes]) -> None:
@@ -142,7 +164,7 @@ def _libraries(program: Path) -> list[Path]:
     return [Path(path) for path in re.findall(r"(/\S+) \(0x", listed)]
 
 
-def _relocated(program: Path, copy: Path) -> bytes:
+def _relocated(program: Path, copy: Path, search_path: str = _LIBRARIES) -> bytes:
     """Return a program that loads its libraries from their package, as the programs of Habitat packages do."""
     interpreter = next((library.name for library in _libraries(program) if library.name.startswith("ld-")), None)
     if interpreter is None:
@@ -150,7 +172,7 @@ def _relocated(program: Path, copy: Path) -> bytes:
     shutil.copyfile(program, copy)
     _output("patchelf", "--set-interpreter", f"{_LIBRARIES}/{interpreter}", copy)
     # Unlike RUNPATH, RPATH also applies to the libraries that libraries load.
-    _output("patchelf", "--force-rpath", "--set-rpath", _LIBRARIES, copy)
+    _output("patchelf", "--force-rpath", "--set-rpath", search_path, copy)
     content = copy.read_bytes()
     copy.unlink()
     return content

@@ -6,14 +6,15 @@ import contextlib
 import time
 from collections.abc import Callable, Sequence
 
-from testbed.services.clients import FAILURES, Redis, Traffic, redis
-from testbed.services.workload import LEADER, POLL_SECONDS, WAIT_SECONDS, Pod, until
+from testbed.services.clients import BULK_TIMEOUT_SECONDS, FAILURES, Redis, redis
+from testbed.services.workload import LEADER, POLL_SECONDS, WAIT_SECONDS, Pod, Workload, until
 
 READY_COMMAND = (
     'redis-cli ping | grep -q PONG && redis-cli info replication | grep -Eq "^(role:master|master_link_status:up)"'
 )
+PROGRAM, SYNCHRONOUS = "redis-server", False
+OPTIONS = [f"--ready-command={READY_COMMAND}"]
 STABLE_SECONDS = 3
-BULK_TIMEOUT_SECONDS = 30
 
 _BATCH = 20_000
 _FILL = "for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do redis.call('HSET', KEYS[1], 'field:' .. i, 'value:' .. i) end"
@@ -22,6 +23,14 @@ _FILL = "for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do redis.call('HSET', KEYS
 def info(address: str, *sections: str) -> dict[str, str]:
     lines = redis(address, "INFO", *sections).splitlines()
     return dict(line.split(":", 1) for line in lines if ":" in line)
+
+
+def prepare(workload: Workload) -> None:
+    """Leave the manifests as they are."""
+
+
+def server_id(address: str) -> str:
+    return info(address, "server")["run_id"]
 
 
 def is_master(address: str) -> bool:
@@ -62,13 +71,13 @@ def write_entries(address: str, key: str, entries: int) -> None:
             leader("EVAL", _FILL, 1, key, first, min(first + _BATCH, entries) - 1)
 
 
-def has_entries(pod: Pod, key: str, entries: int) -> bool:
-    with contextlib.suppress(*FAILURES):
-        return bool(pod.address and redis(pod.address, "HLEN", key) == entries)
-    return False
+def count_entries(address: str, key: str) -> int:
+    return int(redis(address, "HLEN", key, timeout=BULK_TIMEOUT_SECONDS))
 
 
-def lost_writes(address: str, key: str, traffic: Traffic) -> list[float]:
-    """Return when the writes that a set lacks were acknowledged."""
-    stored = set(map(int, redis(address, "SMEMBERS", key, timeout=BULK_TIMEOUT_SECONDS)))
-    return sorted(traffic.succeeded[number] for number in traffic.succeeded.keys() - stored)
+def add(address: str, key: str, number: int) -> None:
+    redis(address, "SADD", key, number)
+
+
+def numbers(address: str, key: str) -> set[int]:
+    return set(map(int, redis(address, "SMEMBERS", key, timeout=BULK_TIMEOUT_SECONDS)))

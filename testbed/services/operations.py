@@ -1,4 +1,4 @@
-"""Test that a Redis leader group keeps its data through rollouts, drains, and failovers."""
+"""Test that a leader group keeps its data through rollouts, drains, and failovers."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 
 from testbed.services import containers, replication
-from testbed.services.clients import FAILURES, Redis, Traffic, client, redis
+from testbed.services.clients import FAILURES, Redis, Traffic, client
+from testbed.services.databases import Database, database_of, has_entries, lost_writes
 from testbed.services.packages import RECONFIGURING_REDIS, REDIS
-from testbed.services.replication import BULK_TIMEOUT_SECONDS, READY_COMMAND, info
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import FOLLOWER, LEADER, Workload, host_volumes, until
@@ -56,32 +56,32 @@ _OPERATIONS: dict[str, tuple[Callable[[Workload], None], int]] = {
 """Each operation, and how often a full run repeats it."""
 
 
-def _settle(group: Workload) -> float:
-    return replication.settle(lambda: group.rolled_out() and replication.replicates(group.pods()))
+def _settle(database: Database, group: Workload) -> float:
+    return replication.settle(lambda: group.rolled_out() and database.replicates(group.pods()))
 
 
-def _old_entries(group: Workload) -> int:
-    return int(redis(group.address("-leader"), "HLEN", _OLD_ENTRIES_KEY, timeout=BULK_TIMEOUT_SECONDS))
+def _old_entries(database: Database, group: Workload) -> int:
+    return database.count_entries(group.address("-leader"), _OLD_ENTRIES_KEY)
 
 
-def _fill(group: Workload, entries: int) -> None:
+def _fill(database: Database, group: Workload, entries: int) -> None:
     """Write the old entries if any is missing, and wait until all members have them."""
-    if _old_entries(group) == entries:
+    if _old_entries(database, group) == entries:
         return
-    replication.write_entries(group.address("-leader"), _OLD_ENTRIES_KEY, entries)
+    database.write_entries(group.address("-leader"), _OLD_ENTRIES_KEY, entries)
     until(
         "all members to have the entries",
-        lambda: all(replication.has_entries(pod, _OLD_ENTRIES_KEY, entries) for pod in group.pods()),
+        lambda: all(has_entries(database, pod, _OLD_ENTRIES_KEY, entries) for pod in group.pods()),
     )
-    _settle(group)
+    _settle(database, group)
 
 
-def _lost(group: Workload, entries: int, key: str, traffic: Traffic) -> tuple[int, list[float]]:
+def _lost(database: Database, group: Workload, entries: int, key: str, traffic: Traffic) -> tuple[int, list[float]]:
     """Return how many old entries the leader lacks, and when the writes that it lacks were acknowledged."""
-    return entries - _old_entries(group), replication.lost_writes(group.address("-leader"), key, traffic)
+    return entries - _old_entries(database, group), lost_writes(database, group.address("-leader"), key, traffic)
 
 
-def _follower_problem(group: Workload) -> str:
+def _follower_problem(database: Database, group: Workload) -> str:
     """Check that the follower Service reaches every replica and never the master. Return "" if it does."""
     if not any(manifest["metadata"]["name"] == f"{group.name}-followers" for manifest in group.manifests):
         return "there is no follower Service"
@@ -89,25 +89,22 @@ def _follower_problem(group: Workload) -> str:
     if any(pod.labeled(FOLLOWER) == pod.labeled(LEADER) for pod in pods):
         return "the follower label is not on exactly the pods that do not lead"
 
-    def server(address: str) -> str:
-        return info(address, "server")["run_id"]
-
     try:
-        reached = {server(address) for _ in range(FOLLOWER_READS)}
-        replicas = {server(pod.address) for pod in pods if not pod.labeled(LEADER)}
+        reached = {database.server_id(address) for _ in range(FOLLOWER_READS)}
+        replicas = {database.server_id(pod.address) for pod in pods if not pod.labeled(LEADER)}
     except FAILURES as error:
         return f"a read through the follower Service failed: {error!r}"
     return "" if reached == replicas else "the follower Service does not reach exactly the replicas"
 
 
-def _measure(run: Run, group: Workload, name: str) -> None:
+def _measure(run: Run, database: Database, group: Workload, name: str) -> None:
     operation = name.rpartition("/")[2]
     entries, address = run.options.entries, group.address("-leader")
-    _fill(group, entries)
+    _fill(database, group, entries)
     key, kept_key, kept = uuid.uuid4().hex, uuid.uuid4().hex, None
     with contextlib.ExitStack() as clients:
-        traffic = clients.enter_context(client(lambda number: redis(address, "SADD", key, number), PER_SECOND))
-        if run.options.kept_connection:
+        traffic = clients.enter_context(client(functools.partial(database.add, address, key), PER_SECOND))
+        if run.options.kept_connection and database is replication:
             connection = clients.enter_context(contextlib.closing(Redis(address)))
             kept = clients.enter_context(
                 client(functools.partial(connection, "SADD", kept_key), PER_SECOND, serial=True)
@@ -115,41 +112,43 @@ def _measure(run: Run, group: Workload, name: str) -> None:
         time.sleep(1)
         began = time.time()
         _OPERATIONS[operation][0](group)
-        seconds = _settle(group) - began
-    old, acknowledged = _lost(group, entries, key, traffic)
+        seconds = _settle(database, group) - began
+    old, acknowledged = _lost(database, group, entries, key, traffic)
     result = Result(name, seconds, traffic, (old, len(acknowledged)))
     result.require(traffic.succeeded, "no write succeeded")
     result.require(not old, "old entries were lost")
     # Redis replicates asynchronously, so a crash can lose its last writes.
-    if acknowledged and operation != "kill-leader":
+    if acknowledged and (database.SYNCHRONOUS or operation != "kill-leader"):
         first, last = (
             f"{datetime.fromtimestamp(timestamp, UTC):%T.%f}" for timestamp in (acknowledged[0], acknowledged[-1])
         )
         result.misses.append(f"acknowledged writes were lost\nThey were acknowledged from {first} to {last}.")
     # This explains a loss that the order of a hand-over cannot prevent.
     if result.misses and any(_KILLED in group.kubectl("logs", pod.name) for pod in group.pods()):
-        result.misses.append("a Supervisor killed Redis after its shutdown timeout")
-    problem = _follower_problem(group)
+        result.misses.append("a Supervisor killed the service after its shutdown timeout")
+    problem = _follower_problem(database, group)
     result.require(not problem, problem)
     if kept:
-        lost = old, len(_lost(group, entries, kept_key, kept)[1])
+        lost = old, len(_lost(database, group, entries, kept_key, kept)[1])
         run.record(Result(f"{name} (kept connection)", seconds, kept, lost, judged=False))
     run.record(result)
 
 
-def _scenario(run: Run, kind: str) -> None:
-    storage = ["--storage=1Gi"] if kind == "statefulset" else []
-    package = RECONFIGURING_REDIS if kind == "reconfigure" else REDIS
-    group = run.new(package, "--topology=leader", f"--ready-command={READY_COMMAND}", *storage)
+def _scenario(run: Run, kind: str, package: str) -> None:
+    storage = ["--storage=1Gi"] if kind.endswith("/statefulset") else []
+    database = database_of(package)
+    group = run.new(package, "--topology=leader", *database.OPTIONS, *storage)
+    database.prepare(group)
     with host_volumes(group, run.scratch, 0o777) if storage else contextlib.nullcontext():
-        _settle(group.start())
+        _settle(database, group.start())
         for operation, (_, repeats) in _OPERATIONS.items():
-            if run.options.selects(name := f"redis/{kind}/{operation}"):
+            if run.options.selects(name := f"{kind}/{operation}"):
                 for _ in range(run.options.repeats(repeats)):
-                    _measure(run, group, name)
+                    _measure(run, database, group, name)
 
 
+_PACKAGES = {"redis/deployment": REDIS, "redis/statefulset": REDIS, "redis/reconfigure": RECONFIGURING_REDIS}
 SCENARIOS = [
-    Scenario(f"redis/{kind}", [f"redis/{kind}/{name}" for name in _OPERATIONS], functools.partial(_scenario, kind=kind))
-    for kind in ("deployment", "statefulset", "reconfigure")
+    Scenario(kind, [f"{kind}/{name}" for name in _OPERATIONS], functools.partial(_scenario, kind=kind, package=package))
+    for kind, package in _PACKAGES.items()
 ]
