@@ -55,6 +55,7 @@ def already_injected(manifest: dict[str, Any]) -> dict[str, Any]:
         ("LeaderCanLoseData", stateful(minReadySeconds=10)),
         ("LeaderCanLoseData", stateful(DATA, "StatefulSet", volumeClaimTemplates=CLAIMS)),
         ("LeaderPlanFails", CASES["a plan that fails as a leader group"]),
+        ("DataNotOnClaim", CASES["a claim that is not mounted"]),
         ("DataNotOnClaim", stateful(VOUCHED, "StatefulSet", volumeClaimTemplates=CLAIMS)),
         ("LeaderWithGatewayToken", CASES["a leader with a gateway token"]),
         ("LeaderWithOwnKey", CASES["a leader with its own key"]),
@@ -65,6 +66,12 @@ def already_injected(manifest: dict[str, Any]) -> dict[str, Any]:
 )
 def test_check_detects_its_case(code: str, manifest: dict[str, Any]) -> None:
     assert set(review_workload(manifest).decision.warning_codes) == {code}
+
+
+def test_template_without_labels_is_checked() -> None:
+    manifest = workload("Job", STATEFUL_LEADER)
+    manifest["spec"]["template"]["metadata"].pop("labels", None)
+    assert "LeaderCanLoseData" in review_workload(manifest).decision.warning_codes
 
 
 def test_check_detects_a_namespace_that_is_not_enabled() -> None:

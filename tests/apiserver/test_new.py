@@ -31,13 +31,14 @@ def new(installed: Installed, builder: FakeBuilder, namespace: str, *options: st
 
 def test_manifest_runs_as_it_is(installed: Installed, builder: FakeBuilder) -> None:
     with installed.namespace() as namespace:
-        result = new(
-            installed, builder, namespace, "--topology", "leader", "--accept-license", "--ready-command", "true"
-        )
-        assert result.stderr == ""
+        flags = ("--topology", "leader", "--accept-license")
+        result = new(installed, builder, namespace, *flags)
+        assert ["the Secret redis-passwords" in note for note in result.stderr.splitlines()] == [True]
         installed.cluster.apply(result.stdout)
         for pod in wait_for_pods(installed.cluster, namespace, 3):
             assert "habitat.sh/injected" in pod["metadata"]["annotations"]
+        assert new(installed, builder, namespace, *flags).output == result.output
+        assert "of Deployment/redis" in new(installed, builder, namespace, *flags, "--name", "cache").stderr
 
 
 def test_new_says_what_the_namespace_lacks(installed: Installed, builder: FakeBuilder) -> None:

@@ -232,6 +232,16 @@ def test_claim_that_is_not_at_the_data_folder_gets_a_note(api: FakeApiServer) ->
     assert list(findings(api, GroupState(), pods=[pod])) == ["DataNotOnClaim"]
 
 
+def test_workloads_that_share_a_leader_are_named(api: FakeApiServer) -> None:
+    group = pods(3, topology="leader", container=OWN_COMMAND)
+    for pod, owner, template_hash in zip(group, ("redis", "redis", "cache"), "abc", strict=True):
+        pod["metadata"]["labels"]["pod-template-hash"] = template_hash
+        pod["metadata"]["ownerReferences"][0]["name"] = f"{owner}-{template_hash}"
+    [finding] = report(api, GroupState(), pods=group, poddisruptionbudgets=[BUDGET])["findings"]
+    assert finding["message"].startswith("Deployment/cache and Deployment/redis form one group, redis.default")
+    assert api.run("status").exit_code == 0
+
+
 def test_deleted_pod_is_not_named_as_a_leader(api: FakeApiServer) -> None:
     health = RingHealth(2, leaders={"redis.default": "deleted", "web.default": "web-0", "db.default": ""})
     ring = report(api, None, health, pods=pods(2, topology="leader", stateless="true"))

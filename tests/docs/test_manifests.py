@@ -25,6 +25,7 @@ from testbed.servers.builder import fake_builder
 from testbed.services.replication import READY_COMMAND
 from tests.admission.workloads import warnings_at_apply
 from webhook.annotations.rings import Ring
+from webhook.plans.catalog import find_plan
 from webhook.rings import service
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing import service_state
@@ -47,7 +48,7 @@ def sources() -> Iterator[tuple[str, str]]:
         lines = [line for section in commands(str(page)).values() for line in section]
         printed = [line for line in lines if line.startswith("habitat-webhook new core/")]
         for number, text in enumerate([*(block for block in blocks if "apiVersion: apps/v1" in block), *printed]):
-            yield f"{page.name}-{number}", text.replace('"$READY"', shlex.quote(READY_COMMAND))
+            yield f"{page.name}-{number}", text
 
 
 SOURCES = dict(sources())
@@ -139,16 +140,19 @@ def test_manifest_of_a_page_is_accepted_by_an_api_server(name: str, cluster: Clu
     "name", [name for name, text in SOURCES.items() if "core/redis" in text and re.search("topology:? leader", text)]
 )
 def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> None:
-    """The readiness command is the one with which `make test-services` measures."""
+    """An example has the readiness command with which `make test-services` measures, and `new` has that of the plan."""
     template = next(document["spec"]["template"] for document in in_shop(name) if document["kind"] in WORKLOADS)
-    config = tomllib.loads(template["metadata"]["annotations"]["habitat.sh/config"])
-    assert (config["protected-mode"], config["min-slaves-to-write"]) == ("no", 1)
-    assert template["spec"]["containers"][0]["readinessProbe"]["exec"]["command"][-1] == READY_COMMAND
+    annotations, [container] = template["metadata"]["annotations"], template["spec"]["containers"]
+    config = tomllib.loads(annotations["habitat.sh/config"])
+    assert config["min-slaves-to-write"] == 1
+    assert config.get("protected-mode") == "no" or "habitat.sh/config-secret" in annotations
+    plan = find_plan("core", "redis")
+    assert plan is not None
+    assert container["readinessProbe"]["exec"]["command"][-1] in (READY_COMMAND, plan.leader.ready_command)
 
 
 def test_sources_include_the_readme_and_the_quick_start() -> None:
     assert {"README.md-0", "README.md-1", "quick-start.md-0"} <= SOURCES.keys()
-    assert f"READY='{READY_COMMAND}'" in (DOCS / "quick-start.md").read_text()
 
 
 def test_install_page_has_all_example_files() -> None:

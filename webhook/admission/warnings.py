@@ -80,7 +80,7 @@ class ReviewedWorkload:
     @cached_property
     def protection(self) -> Protection | None:
         """What protects the data of the pods, or None if they are not injected."""
-        record, template = self.outcome.record, self.workload.template
+        record, template = self.outcome.record, self.workload.pod
         return read_protection(dry_run_patch(template, self.outcome.operations), record) if record else None
 
 

@@ -1,18 +1,57 @@
 """Read the TOML files that describe public plans, and find the plan of a package.
 
-A file has the fields of `Plan` as its keys. Its facts come from the plan's folder in habitat-sh/core-plans.
+A file has the fields of `Plan` as its keys, and those of `LeaderSetup` in its table `[leader]`. Its facts come from the
+plan's folder in habitat-sh/core-plans.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from importlib.resources import files
+from typing import Any
 
 import rtoml
 
 _MAJOR_VERSION = re.compile(r"[0-9]{1,9}")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Setting:
+    """A setting that `new` adds to habitat.sh/config, unless the user sets it."""
+
+    path: str
+    """The name of the setting, with a dot after each table."""
+    value: Any
+    reason: str
+    """The clause that explains the setting in the manifest."""
+    min_replicas: int = 0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True, eq=False)
+class Password:
+    """A password that `new` generates and prints in a Secret, unless the user sets one of its settings."""
+
+    key: str
+    """The key of the Secret from which clients read it."""
+    settings: Sequence[str]
+    """The paths of the settings that get it, through habitat.sh/config-secret."""
+    variable: str = ""
+    """The variable that has it in the container, for the service's own client."""
+    unless: Mapping[str, Any] = field(default_factory=dict)
+    """The values of settings with which the service runs without this password."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LeaderSetup:
+    """What `new --topology leader` adds to the manifest."""
+
+    ready_command: str = ""
+    annotations: Mapping[str, str] = field(default_factory=dict)
+    """Further annotations of the pods, by their full names."""
+    settings: Sequence[Setting] = ()
+    passwords: Sequence[Password] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,6 +70,10 @@ class Plan:
     remedy: str = ""
     """How to get a working service despite the defect, as sentences."""
 
+    needs_empty_volume: bool = False
+    """Whether the service refuses to initialize a data folder that has the lost+found of a new file system."""
+    leader: LeaderSetup = field(default_factory=LeaderSetup)
+
     def covers(self, version: str) -> bool:
         """Return whether a version is within the limits. A version that does not begin with a number always is."""
         match = _MAJOR_VERSION.match(version)
@@ -39,9 +82,18 @@ class Plan:
         return self.min_version <= int(match[0]) and (self.max_version is None or int(match[0]) <= self.max_version)
 
 
+def parse_plan(text: str) -> Plan:
+    """Parse the TOML of one plan. An unknown or missing key raises TypeError."""
+    values = rtoml.loads(text)
+    leader = values.pop("leader", {})
+    leader["settings"] = [Setting(**entry) for entry in leader.get("settings", ())]
+    leader["passwords"] = [Password(**entry) for entry in leader.get("passwords", ())]
+    return Plan(**values, leader=LeaderSetup(**leader))
+
+
 def _read_plans() -> list[Plan]:
     paths = sorted((path for path in files(__package__).iterdir() if path.name.endswith(".toml")), key=str)
-    return [Plan(**rtoml.loads(path.read_text(encoding="utf-8"))) for path in paths]
+    return [parse_plan(path.read_text(encoding="utf-8")) for path in paths]
 
 
 PLANS = _read_plans()

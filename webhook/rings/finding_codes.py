@@ -202,6 +202,16 @@ class RingCode(FindingKind, Enum):
         "The pods of a service with data have a claim, but it is not mounted at or above the service's data folder.",
         "Name the volume in habitat.sh/data-volume. That does no harm if the service uses another folder.",
     )
+    SHARED_GROUP = (
+        "SharedGroup",
+        Severity.NOTE,
+        "The pods of several workloads are in one leader group, so each workload is a copy of the others.",
+        (
+            "That is right while you move a group to another workload. For separate services, delete the later "
+            "workload, and create it again with another habitat.sh/group."
+        ),
+        STATUS_ONLY,
+    )
     NO_BUDGET = (
         "NoDisruptionBudget",
         Severity.NOTE,

@@ -23,12 +23,10 @@ spec:
         habitat.sh/restart-delay: "10"
         habitat.sh/health-check-interval: "5"  # seconds between runs of a health-check hook
         habitat.sh/license: accept-no-persist  # accepts Chef's license for these pods
-        # To change a default, remove "# " from the next line, and from the setting with its [table]:
-        # habitat.sh/config: |
-          # port = 6379
-          # protected-mode = "no"
-          # [cluster]
-          # port = 16379
+        # min-slaves-to-write: a leader without a follower refuses writes, so it stops when it is cut off.
+        habitat.sh/config: |
+          min-slaves-to-write = 1
+        # To see the default configuration: habitat-webhook new core/redis --defaults
     spec:
       topologySpreadConstraints:  # prefer a different node for each pod
         - topologyKey: kubernetes.io/hostname

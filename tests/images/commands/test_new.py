@@ -92,7 +92,7 @@ def test_manifest_of_a_leader_group(builder: FakeBuilder) -> None:
 
 
 def test_leader_group_without_protection_names_the_data_loss(builder: FakeBuilder) -> None:
-    result = run_new(builder, *LEADER_GROUP, "--storage", "1Gi")
+    result = run_new(builder, "acme/web", "--topology", "leader", "--storage", "1Gi")
     for text in (result.stdout, result.stderr):
         assert "can lose all data" in text
         assert 'habitat.sh/checks-replication: "true"' in text
@@ -101,7 +101,7 @@ def test_leader_group_without_protection_names_the_data_loss(builder: FakeBuilde
 
 @pytest.mark.parametrize("topology", ["standalone", "leader"])
 def test_storage_makes_a_stateful_set(topology: str, builder: FakeBuilder) -> None:
-    workload, *_ = generate(builder, "core/redis", "--topology", topology, "--storage", "10Gi", "--ready-command=r")
+    workload, *_ = generate(builder, "core/redis", "--topology", topology, "--storage", "10Gi")
     spec = workload["spec"]
     assert (workload["kind"], spec["serviceName"], spec["podManagementPolicy"]) == ("StatefulSet", "redis", "Parallel")
     [claim] = spec["volumeClaimTemplates"]

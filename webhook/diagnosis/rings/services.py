@@ -54,6 +54,16 @@ class Evidence:
         return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
 
 
+def workload_names(pods: Iterable[RingPod]) -> list[str]:
+    """Return the workloads that own some pods, such as "Deployment/redis", in alphabetical order."""
+    names = set()
+    for pod in pods:
+        _, kind, name = pod.workload
+        if kind != "Pod" and not pod.terminating_or_finished:
+            names.add(f"{'Deployment' if kind == 'ReplicaSet' and pod.template_hash else kind}/{name}")
+    return sorted(names)
+
+
 class ServiceExaminer:
     """Examines the services of injected pods that are not terminating.
 
@@ -99,6 +109,7 @@ class ServiceExaminer:
             stateful = [pod for pod in pods if self._evidence.may_keep_data(pod)]
             yield from self._check_replication(group, stateful)
             yield from self._check_claims(group, pods)
+            yield from self._check_workloads(group, stateful)
             yield from self._check_budgets(group, stateful)
 
     def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
@@ -179,6 +190,13 @@ class ServiceExaminer:
         folder = data_folder(group.partition(".")[0])
         message = f"no claim is mounted at {folder}, so the data that {group} keeps there is lost with the pod"
         yield from self._note(RingCode.DATA_NOT_ON_CLAIM, misplaced, message)
+
+    def _check_workloads(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note if several workloads elect one leader. Pods without a ring elect none together."""
+        members = [pod for pod in pods if pod.ring]
+        if len(names := workload_names(members)) > 1:
+            message = f"{join_names(names)} form one group, {group}, so they have one leader and the same data"
+            yield Finding(RingCode.SHARED_GROUP, message, tuple(map(full_name, members)))
 
     def _check_budgets(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         """Yield a note unless the group has one pod, which no budget can protect without blocking every drain."""

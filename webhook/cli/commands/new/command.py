@@ -12,8 +12,9 @@ from typing import Any
 import click
 import rtoml
 
-from webhook.annotations.kinds import BIND, CONFIG
-from webhook.cli.cluster.preflight import preflight_warnings
+from webhook.annotations.kinds import BIND, CONFIG, GROUP
+from webhook.cli.cluster.preflight import preflight_warnings, read_secret
+from webhook.cli.commands.new.known_plan import with_known_plan, with_stored_passwords
 from webhook.cli.commands.new.manifest import render_manifest
 from webhook.cli.commands.new.model import WorkloadOptions, bind_names, bind_placeholders, leader_service_name
 from webhook.cli.commands.new.notes import remaining_steps
@@ -111,6 +112,13 @@ def _parse_config(lines: tuple[str, ...]) -> str:
     help="leader: the pods elect a leader. Adds Services for the leader and the followers, and a disruption budget.",
 )
 @click.option(
+    "--group",
+    default="",
+    callback=checked_as(GROUP),
+    metavar="NAME",
+    help="Service group. Workloads of one package in the same group share one leader.  [default: default]",
+)
+@click.option(
     "--storage",
     default="",
     callback=checked_by(_check_size),
@@ -158,7 +166,8 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     """Print a Deployment or a StatefulSet, and Services, for a Habitat package.
 
     Ports, binds, and the default configuration come from the package. Comments in the manifest say what is left to fill
-    in. The command creates nothing in the cluster, and builds no image: use `habitat-webhook image` for that.
+    in. A leader group of a known public package gets its readiness command, its settings, and a Secret with passwords.
+    The command creates nothing in the cluster, and builds no image: use `habitat-webhook image` for that.
     """
     package_flags = PackageOptions(**{field.name: values.pop(field.name) for field in fields(PackageOptions)})
     with package_errors():
@@ -174,11 +183,18 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
         )
     kubeconfig, context = values.pop("kubeconfig"), values.pop("context")
     source = escape_controls(shlex.quote(str(package_flags.package))) if isinstance(package_flags.package, Path) else ""
-    workload = _workload_options(description, source=source, **values)
+    workload = with_known_plan(description, _workload_options(description, source=source, **values))
     if workload.leader:
         with package_errors():
             obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
         workload = replace(workload, restart_delay_obstacle=obstacle)
+    secret_notes: tuple[str, ...] = ()
+    try:
+        if workload.passwords and not offline:
+            stored = read_secret(workload.secret_name, workload.namespace, kubeconfig, context)
+            workload = with_stored_passwords(workload, stored)
+    except CommandError as error:
+        secret_notes = (f"the passwords are new, and replace those of an existing Secret: {error.message}",)
     text = render_manifest(description, workload)
     click.echo(text, nl=False)
     try:
@@ -186,7 +202,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     except CommandError as error:
         cluster_notes = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
         offline = True
-    note(*remaining_steps(description, workload, is_offline=offline), *cluster_notes)
+    note(*remaining_steps(description, workload, is_offline=offline), *secret_notes, *cluster_notes)
 
 
 def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Description:

@@ -7,6 +7,7 @@ fill in.
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 
 import rtoml
@@ -22,7 +23,7 @@ from webhook.cli.commands.new.model import (
     named_ports,
     required_port,
 )
-from webhook.cli.commands.new.notes import DATA_LOSS_WARNING
+from webhook.cli.commands.new.notes import data_warning
 from webhook.cli.commands.new.supervisor import RESTART_DELAY_SECONDS, RESTART_DELAY_VERSION
 from webhook.cli.group import PROGRAM
 from webhook.diagnosis.formatting import truncate
@@ -33,10 +34,11 @@ from webhook.images.naming import default_repository
 from webhook.images.oci.reference import ImageReference
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.manifests.scalars import render_scalar
-from webhook.manifests.write import entry_lines
+from webhook.manifests.write import entry_lines, item_lines
 from webhook.text import escape_controls
 
 _ANNOTATIONS_INDENT = 8
+_COMMAND_INDENT = 16
 _MAX_DEFAULT_CONFIG_LINES = 20
 _MAX_COMMENT_WIDTH = 110
 _MIN_UNPRIVILEGED_PORT = 1024
@@ -46,9 +48,11 @@ _NODE_ARCHITECTURES = {"aarch64-linux": "arm64"}
 
 
 def render_manifest(description: Description, workload: WorkloadOptions) -> str:
-    """Return a workload, its Services if the package has ports, and the disruption budget of a leader group."""
+    """Return a workload with the objects that it needs: a Secret, Services, and a disruption budget."""
     ports = named_ports(description, workload)
     parts = [_workload_lines(description, workload, ports)]
+    if workload.passwords:
+        parts.append(_secret(workload))
     if ports:
         parts.append(_service(workload, ports, workload.name))
         if workload.leader:
@@ -64,8 +68,8 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     package, release = description.package, description.release
     yield f"# {package.origin}/{package.name} {release.version}, release {release.number}."
     yield "# The image must contain Habitat. The webhook configures its Supervisor, ports, probes, and volumes."
-    if workload.risks_data:
-        yield from (f"# {sentence}" for sentence in DATA_LOSS_WARNING)
+    for sentence in data_warning(description, workload):
+        yield from (f"# {line}" for line in textwrap.wrap(sentence, _MAX_COMMENT_WIDTH))
     if description.keeps_data and not workload.storage:
         yield "# The pods have no volumes, so their data is lost when all of them stop. --storage SIZE adds volumes."
     if description.hooks is None:
@@ -89,18 +93,18 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     if workload.leader:
         yield from _topology_spread(workload)
     yield from _pod_security(description, workload, ports)
+    if workload.storage and workload.plan and workload.plan.needs_empty_volume:
+        yield from _volume_cleaner(workload)
     yield "      containers:"
     yield f"        - name: {name}"
     if workload.image == f"{default_repository(package)}:{release.tag}":
         yield "          # The nodes need this image. To pull it from your registry, write the registry before it."
     yield f"          image: {render_scalar(workload.image)}"
     yield from _container_ports(ports)
+    yield from _password_variables(workload)
     if workload.ready_command:
         yield from _readiness_probe(workload.ready_command)
-    if workload.restricted:
-        yield "          securityContext:"
-        yield "            allowPrivilegeEscalation: false"
-        yield "            capabilities: {drop: [ALL]}"
+    yield from _container_security(workload)
     if workload.storage:
         yield "  volumeClaimTemplates:"
         yield "    - metadata: {name: data}"
@@ -108,6 +112,43 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
         yield "        accessModes: [ReadWriteOnce]"
         yield "        resources:"
         yield f"          requests: {{storage: {render_scalar(workload.storage)}}}"
+
+
+def _volume_cleaner(workload: WorkloadOptions) -> Iterator[str]:
+    yield "      initContainers:"
+    yield "        # The service initializes only an empty folder. This keeps a lost+found that has recovered files."
+    yield "        - name: remove-lost-found"
+    yield f"          image: {render_scalar(workload.image)}"
+    yield '          command: [/bin/sh, -c, "rmdir /data/lost+found || true"]'
+    yield "          volumeMounts:"
+    yield "            - {name: data, mountPath: /data}"
+    yield from _container_security(workload)
+
+
+def _container_security(workload: WorkloadOptions) -> Iterator[str]:
+    if workload.restricted:
+        yield "          securityContext:"
+        yield "            allowPrivilegeEscalation: false"
+        yield "            capabilities: {drop: [ALL]}"
+
+
+def _password_variables(workload: WorkloadOptions) -> Iterator[str]:
+    passwords = [password for password in workload.passwords if password.variable]
+    if passwords:
+        yield "          env:"
+    for password in passwords:
+        yield f"            - name: {password.variable}"
+        yield "              valueFrom:"
+        yield f"                secretKeyRef: {{name: {workload.secret_name}, key: {password.key}}}"
+
+
+def _secret(workload: WorkloadOptions) -> Iterator[str]:
+    yield "# Keep this Secret out of Git. The service reads user.toml, and clients read the other keys."
+    yield "apiVersion: v1"
+    yield "kind: Secret"
+    yield from _metadata(workload, workload.secret_name)
+    values = {password.key: value for password, value in workload.passwords.items()}
+    yield from entry_lines("stringData", values | {"user.toml": rtoml.dumps(dict(workload.secret_config))}, 0)
 
 
 def _pod_security(description: Description, workload: WorkloadOptions, ports: Sequence[NamedPort]) -> Iterator[str]:
@@ -194,7 +235,8 @@ def _readiness_probe(command: str) -> Iterator[str]:
     yield "          readinessProbe:"
     yield "            exec:"
     yield "              command:"
-    yield from (f"                - {render_scalar(word)}" for word in ("/bin/sh", "-c", command))
+    for word in ("/bin/sh", "-c", command):
+        yield from item_lines(word, _COMMAND_INDENT)
     yield "            periodSeconds: 1"
     yield f"            timeoutSeconds: {PROBE_TIMEOUT_SECONDS}"
     yield "            failureThreshold: 2"
@@ -241,13 +283,18 @@ def _metadata(workload: WorkloadOptions, name: str) -> Iterator[str]:
 def _annotations(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     yield f"habitat.sh/service: {render_scalar(description.package.name)}"
     package, image = description.package, ImageReference.parse(workload.image)
-    if release_number(image.tag) and str(image.package) != default_repository(package):
+    # `follow` needs the origin to find releases, and `status` needs it to warn about a defect.
+    if (release_number(image.tag) or workload.defect) and str(image.package) != default_repository(package):
         ident = render_scalar(f"{package.origin}/{package.name}")
         yield f"habitat.sh/package: {ident}  # the name of the image does not say it"
+    if workload.group:
+        yield f"habitat.sh/group: {render_scalar(workload.group)}"
     if workload.leader:
         yield "habitat.sh/topology: leader  # the pods elect a leader"
         yield 'habitat.sh/shutdown-timeout: "60"  # seconds to save its data when a new leader restarts the service'
         yield from _restart_delay(workload)
+        for name, text in workload.plan.leader.annotations.items() if workload.plan else ():
+            yield from entry_lines(name, text, 0)
     if port := required_port(description, workload):
         where = "; remove this if only the leader listens" if workload.leader else ""
         value = f'"{port.number}"' if port.name in ("auto", "none") else render_scalar(port.name)
@@ -307,6 +354,9 @@ def _config(description: Description, workload: WorkloadOptions) -> Iterator[str
     comments when the user uncomments the annotation.
     """
     defaults_command = f"{PROGRAM} new {workload.source or description.package} --defaults"
+    if workload.passwords:
+        yield f"habitat.sh/config-secret: {workload.secret_name}"
+    yield from (f"# {setting.path}: {setting.reason}." for setting in workload.added_settings)
     if workload.config:
         yield from entry_lines("habitat.sh/config", workload.config.rstrip("\n") + "\n", 0)
     if workload.config or description.config is None:

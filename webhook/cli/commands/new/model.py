@@ -5,12 +5,15 @@ from __future__ import annotations
 import hashlib
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Any
 
 import rtoml
 
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import Config, Port, merge_config, port_settings, split_words
+from webhook.plans.catalog import Password, Plan, Setting
+from webhook.plans.protection import CHECKS_REPLICATION
 
 _MAX_PORT_NAME_LENGTH = 15
 _MAX_SERVICE_NAME_LENGTH = 63
@@ -32,6 +35,8 @@ class WorkloadOptions:
     """The namespace to write into the manifest, or "" to let kubectl choose it."""
     leader: bool = False
     """Whether the group has the leader topology."""
+    group: str = ""
+    """The service group, or "" for the default."""
     license: bool = False
     """Whether the user accepts Chef's license."""
     restricted: bool = False
@@ -45,15 +50,41 @@ class WorkloadOptions:
     """The path of a local build, quoted for a shell, or "" if the package was given by its identifier."""
     restart_delay_obstacle: str = ""
     """Why the image's Supervisor may not support `habitat.sh/restart-delay`, or "" if it does."""
+    plan: Plan | None = None
+    """The public plan of the package, if it is known."""
+    added_settings: tuple[Setting, ...] = ()
+    """The settings in `config` that come from the plan."""
+    passwords: Mapping[Password, str] = field(default_factory=dict)
+    """The value of each password in the workload's Secret."""
+
+    @property
+    def secret_name(self) -> str:
+        """The name of the Secret with the passwords."""
+        return f"{self.name}-passwords"
+
+    @property
+    def secret_config(self) -> Config:
+        """The settings that have one of the passwords."""
+        config: Config = {}
+        for password, value in self.passwords.items():
+            for path in password.settings:
+                config = merge_config(config, nested_setting(path, value))
+        return config
+
+    @property
+    def defect(self) -> str:
+        """What is known to go wrong in this leader group, or ""."""
+        return self.plan.defect if self.plan and self.leader else ""
 
     @property
     def risks_data(self) -> bool:
         """Whether a rollout of this leader group can lose all of its data, with volumes or without."""
-        return self.leader and not self.ready_command
+        is_vouched_for = self.plan is not None and self.plan.leader.annotations.get(CHECKS_REPLICATION) == "true"
+        return self.leader and not self.ready_command and not is_vouched_for
 
     def effective_config(self, description: Description) -> Config:
         """Return the package's default configuration with the user's settings applied."""
-        return merge_config(description.config or {}, rtoml.loads(self.config))
+        return merge_config(merge_config(description.config or {}, rtoml.loads(self.config)), self.secret_config)
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +95,12 @@ class NamedPort:
     number: int
     protocol: str
     is_disabled: bool
+
+
+def nested_setting(path: str, value: Any) -> Config:
+    """Return the configuration that has only one setting, such as "superuser.password"."""
+    key, _, rest = path.partition(".")
+    return {key: nested_setting(rest, value) if rest else value}
 
 
 def leader_service_name(name: str) -> str:

@@ -13,13 +13,20 @@ from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import loopback_settings
 from webhook.text import list_names
 
-DATA_LOSS_WARNING = (
+_DATA_LOSS_WARNING = (
     "A rollout or a drain can lose all data of this group: a new pod is Ready before it has copied the data.",
     "Add --ready-command with a command that succeeds only when the pod has caught up with the leader.",
     'If its health-check hook already does that, set the annotation habitat.sh/checks-replication: "true".',
     'If the group keeps no data, set the annotation habitat.sh/stateless: "true".',
 )
 """The warning for a leader group that has no readiness command."""
+
+
+def data_warning(description: Description, workload: WorkloadOptions) -> tuple[str, ...]:
+    """Return the sentences that say how a leader group can lose its data, or ()."""
+    if workload.defect and workload.plan:
+        return (f"{description.package} does not work as a leader group: {workload.defect}.", workload.plan.remedy)
+    return _DATA_LOSS_WARNING if workload.risks_data else ()
 
 
 def remaining_steps(description: Description, workload: WorkloadOptions, *, is_offline: bool) -> Iterator[str]:
@@ -48,12 +55,22 @@ def remaining_steps(description: Description, workload: WorkloadOptions, *, is_o
             f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
             f"{workload.restart_delay_obstacle}"
         )
-    if workload.risks_data:
-        yield " ".join(DATA_LOSS_WARNING)
+    if workload.passwords:
+        yield _password_note(workload, is_offline=is_offline)
+    if warning := data_warning(description, workload):
+        yield " ".join(warning)
     elif description.keeps_data and not workload.storage and not workload.leader:
         yield f"{description.package} keeps data, which is lost when a pod is replaced: add --storage SIZE"
     if workload.restricted and description.user == "root":
         yield f"{description.package} runs its service as root, and may not work with --restricted"
+
+
+def _password_note(workload: WorkloadOptions, *, is_offline: bool) -> str:
+    keys = list_names([password.key for password in workload.passwords])
+    text = f"the manifest has the Secret {workload.secret_name}, so keep it out of Git. Clients need its key {keys}"
+    if workload.plan and workload.ready_command != workload.plan.leader.ready_command:
+        text += ", and so may your readiness command"
+    return f"{text}. Each run without a cluster generates new values" if is_offline else text
 
 
 def _reachability_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:

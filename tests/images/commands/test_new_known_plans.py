@@ -1,0 +1,203 @@
+"""`habitat-webhook new` for public plans that it knows, and beside what already runs in the namespace."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import tomllib
+from base64 import b64encode
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from testbed.processes.command_line import inject_with_engine, parse_yaml_stream, run, template
+from testbed.samples.ring_pods import stored
+from testbed.servers.apiserver import FakeApiServer, fake_api_server
+from testbed.servers.builder import FakeBuilder
+from testbed.supervisor.startup.expansion import expand
+from tests.admission.workloads import warnings_at_apply
+from tests.images.commands.test_new import LEADER_GROUP, READY, generate, pod, run_new
+from webhook.plans import catalog
+
+RELEASE = "20261102120000"
+OPEN = ("--config", 'protected-mode = "no"')
+
+
+@pytest.fixture
+def builder(builder: FakeBuilder) -> FakeBuilder:
+    defaults = 'port = 6379\nprotected-mode = "yes"\nrequirepass = ""\nmin-slaves-to-write = false'
+    builder.publish(f"core/redis/4.0.14/{RELEASE}", "pkg_exposes=(port)", defaults, (6379,))
+    for package in ("core/mysql/5.7.35", "core/postgresql/9.6.24", "acme/mysql/5.7.35"):
+        builder.publish(f"{package}/{RELEASE}", "pkg_exposes=(port)", "port = 3306", (3306,))
+    return builder
+
+
+@pytest.fixture
+def api(tmp_path: Path) -> Iterator[FakeApiServer]:
+    with fake_api_server(tmp_path) as server:
+        server["namespaces/shop"]["metadata"]["labels"] = {"habitat.sh/injection": "enabled"}
+        server["mutatingwebhookconfigurations"] = 403  # The default settings are then assumed.
+        yield server
+
+
+def secret_of(documents: list[dict[str, Any]]) -> dict[str, Any] | None:
+    return next((document for document in documents if document["kind"] == "Secret"), None)
+
+
+def test_redis_group_gets_a_password_that_only_its_secret_has(builder: FakeBuilder) -> None:
+    documents = generate(builder, *LEADER_GROUP)
+    (annotations, spec), secret = pod(documents[0]), secret_of(documents)
+    assert secret is not None
+    password = secret["stringData"]["password"]
+    assert tomllib.loads(secret["stringData"]["user.toml"]) == {"requirepass": password, "masterauth": password}
+    assert annotations["habitat.sh/config-secret"] == secret["metadata"]["name"]
+    [variable] = spec["containers"][0]["env"]
+    assert variable["valueFrom"]["secretKeyRef"] == {"name": secret["metadata"]["name"], "key": "password"}
+    assert password not in str(documents[0])
+    again = run_new(builder, *LEADER_GROUP)
+    assert password not in again.stdout
+    assert ("generates new values" in again.stderr, "protected mode" in again.stderr) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "config", "has_secret"),
+    [
+        ((), {"min-slaves-to-write": 1}, True),
+        (("--replicas", "1"), {}, True),
+        (("--config", "min-slaves-to-write = false"), {"min-slaves-to-write": False}, True),
+        (("--config", 'protected-mode = "yes"'), {"protected-mode": "yes", "min-slaves-to-write": 1}, True),
+        (OPEN, {"protected-mode": "no", "min-slaves-to-write": 1}, False),
+        (("--replicas=1", "--config", 'requirepass = "a"'), {"requirepass": "a", "masterauth": "a"}, False),
+        (("--topology", "standalone"), {}, False),
+    ],
+)
+def test_flags_win_over_the_settings_of_a_plan(
+    arguments: tuple[str, ...], config: dict[str, Any], has_secret: bool, builder: FakeBuilder
+) -> None:
+    documents = generate(builder, *LEADER_GROUP, *arguments)
+    assert tomllib.loads(pod(documents[0])[0].get("habitat.sh/config", "")) == config
+    assert (secret_of(documents) is not None) == has_secret
+
+
+def test_command_that_sets_everything_gets_nothing_added(builder: FakeBuilder, monkeypatch: pytest.MonkeyPatch) -> None:
+    arguments = (*LEADER_GROUP, *OPEN, "--config", "min-slaves-to-write = 1  # fence", "--ready-command", READY)
+    with_plan = run_new(builder, *arguments).output
+    monkeypatch.setattr(catalog, "PLANS", [])
+    assert run_new(builder, *arguments).output == with_plan
+
+
+def test_plan_applies_to_its_versions_and_sets_tables(builder: FakeBuilder, monkeypatch: pytest.MonkeyPatch) -> None:
+    text = """
+        origin = "acme"
+        names = ["mysql"]
+        min_version = 5
+        max_version = 5
+        [leader]
+        annotations = {"habitat.sh/checks-replication" = "true"}
+        settings = [{path = "replication.mode", value = "sync", reason = "it waits"}]
+        passwords = [{key = "root", settings = ["users.root"]}]
+    """
+    monkeypatch.setattr(catalog, "PLANS", [catalog.parse_plan(text)])
+    workload, secret, *_ = generate(builder, "acme/mysql", "--topology=leader", "--config", "[replication]\nlag = 1")
+    assert tomllib.loads(pod(workload)[0]["habitat.sh/config"]) == {"replication": {"lag": 1, "mode": "sync"}}
+    assert tomllib.loads(secret["stringData"]["user.toml"]) == {"users": {"root": secret["stringData"]["root"]}}
+    assert "can lose all data" not in run_new(builder, "acme/mysql", "--topology=leader").output
+    assert [bool(catalog.find_plan("acme", "mysql", version)) for version in ("4.9", "5.7", "10")] == [
+        False,
+        True,
+        False,
+    ]
+
+
+MASTER, SYNCED, COPYING = "role:master", "role:slave\nmaster_link_status:up", "role:slave\nmaster_link_status:down"
+FOLLOWS = "slaveof 10.0.0.1 7000"
+
+
+@pytest.mark.parametrize(
+    ("line", "info", "is_ready"),
+    [
+        ("", MASTER, True),
+        (FOLLOWS, SYNCED, True),
+        (FOLLOWS, COPYING, False),
+        (FOLLOWS, MASTER, False),
+        (f"# slaveof <masterip> <masterport>{FOLLOWS}", MASTER, False),  # Supervisor 2 renders this.
+    ],
+)
+def test_redis_is_ready_only_in_the_role_of_its_configuration(
+    line: str, info: str, is_ready: bool, builder: FakeBuilder, tmp_path: Path
+) -> None:
+    (tmp_path / "redis/config").mkdir(parents=True)
+    config = f"port 7000\n# slaveof <masterip> <masterport>\n{line}\n# requirepass foobared\nrequirepass a*b\n"
+    (tmp_path / "redis/config/redis.config").write_text(config)
+    client = tmp_path / "redis-cli"
+    client.write_text(
+        f"#!/bin/sh\ncase $* in '-p 7000 -a a*b ping') echo PONG ;; '-p 7000 -a a*b info'*) echo '{info}' ;; esac"
+    )
+    client.chmod(0o755)
+    *shell, script = pod(generate(builder, *LEADER_GROUP)[0])[1]["containers"][0]["readinessProbe"]["exec"]["command"]
+    command = [*shell, expand(script, {}).replace("/hab/svc", str(tmp_path))]
+    result = subprocess.run(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, check=False)
+    assert (result.returncode == 0) == is_ready
+
+
+@pytest.mark.parametrize(("package", "effect"), [("core/mysql", "lose all data"), ("core/postgresql", "standbys")])
+def test_plan_that_fails_as_a_leader_group_gets_a_warning(package: str, effect: str, builder: FakeBuilder) -> None:
+    result = run_new(builder, package, "--topology=leader", "--accept-license", "--image=mirror/db:1")
+    assert result.exit_code == 0
+    assert f"{package} does not work as a leader group" in result.stdout
+    assert (effect in result.stderr, "--ready-command" in result.stderr) == (True, False)
+    assert [package in warning for warning in warnings_at_apply(result.stdout)] == [True]
+    assert "does not work" not in run_new(builder, package).output
+
+
+def test_lost_and_found_is_removed_only_for_a_plan_that_needs_an_empty_volume(builder: FakeBuilder) -> None:
+    _, spec = pod(generate(builder, "core/mysql", "--storage=1Gi", "--restricted")[0])
+    [cleaner], [service] = spec["initContainers"], spec["containers"]
+    assert f"rmdir {cleaner['volumeMounts'][0]['mountPath']}/lost+found" in cleaner["command"][-1]
+    assert (cleaner["image"], cleaner["securityContext"]) == (service["image"], service["securityContext"])
+    for arguments in (("core/mysql",), ("acme/mysql", "--storage=1Gi")):
+        assert "initContainers" not in pod(generate(builder, *arguments)[0])[1]
+
+
+def in_cluster(api: FakeApiServer, builder: FakeBuilder, *arguments: str) -> Any:
+    result = run("new", *LEADER_GROUP, *arguments, "--kubeconfig", api.kubeconfig, HAB_BLDR_URL=builder.url)
+    assert result.exit_code == 0, result.stderr
+    return result
+
+
+def test_second_run_keeps_the_password(api: FakeApiServer, builder: FakeBuilder) -> None:
+    first = in_cluster(api, builder).stdout
+    values = parse_yaml_stream(first)[1]["stringData"]
+    api["secrets/redis-passwords"] = {"data": {key: b64encode(text.encode()).decode() for key, text in values.items()}}
+    assert in_cluster(api, builder).stdout == first
+    api["secrets/redis-passwords"] = 403
+    assert "the passwords are new, and replace those of an existing Secret" in in_cluster(api, builder).stderr
+
+
+def test_stateful_set_is_checked_with_its_claim_templates(api: FakeApiServer, builder: FakeBuilder) -> None:
+    assert in_cluster(api, builder, *OPEN, "--storage=1Gi").stderr == ""
+
+
+@pytest.mark.parametrize(
+    ("arguments", "ring", "is_noticed"),
+    [
+        (("--name=cache",), "default", True),
+        (("--name=cache", "--topology=standalone"), "default", True),
+        (("--name=cache", "--group=cache"), "default", False),
+        (("--name=cache",), "other", False),
+        ((), "default", False),
+    ],
+)
+def test_other_workload_in_the_same_group_is_noticed(
+    arguments: tuple[str, ...], ring: str, is_noticed: bool, api: FakeApiServer, builder: FakeBuilder
+) -> None:
+    running = template(topology="leader", ring=ring) | {"apiVersion": "v1", "kind": "Pod"}
+    running["metadata"] |= {"name": "redis-abc-1", "namespace": "shop"}
+    api["pods"] = [stored(inject_with_engine(running), owner="redis-abc", labels={"pod-template-hash": "abc"})]
+    notes = in_cluster(api, builder, *arguments).stderr
+    assert ("group redis.default of Deployment/redis" in notes, "add --group cache" in notes) == (
+        is_noticed,
+        is_noticed,
+    )
