@@ -6,5 +6,8 @@ Names and defaults: `facts` describes a source tree as a set of sentences. For t
 Behavior: `documented` collects the commands, Helm values, and example files of a release. `behavior` runs them with any
 source tree, through `driver`, in each of the `situations`. `results` describes the images and manifests that come out.
 
-`make record-release` runs `__main__`, which stores both in tests/compatibility/releases.
+Users' own setups: `setups` tries `sample_pods`, broken rings, patched flags and broken settings of `hab`. `warnings`
+finds the warnings that users' policy tests depend on.
+
+`make record-release` runs `__main__`, which stores the results in tests/compatibility/releases.
 """

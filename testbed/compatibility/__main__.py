@@ -12,24 +12,27 @@ from testbed import ROOT
 from testbed.compatibility.behavior import runner_for
 from testbed.compatibility.facts import RELEASES, chart_values, collect_facts
 from testbed.compatibility.links import write_links
+from testbed.compatibility.setups import try_setups, write_pods
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.cluster import ControlPlane
 
 
 def record(commit: str, cluster: Cluster) -> Path:
-    """Record the facts, the behavior, the links, and the default Helm values of a commit, and return their folder."""
+    """Record the facts, behavior, links, pods, and default Helm values of a commit, and return their folder."""
     folder = RELEASES / commit
     with tempfile.TemporaryDirectory() as directory:
         archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
         subprocess.run(["tar", "-x", "-C", directory], input=archive, check=True)
         tree = Path(directory)
         facts, values = collect_facts(tree), chart_values(tree)
+        setup_facts, pods = try_setups(tree)
         with runner_for(tree, cluster) as runner:
             behavior = runner.record()
         folder.mkdir(exist_ok=True)
         write_links(tree, folder)
     behavior.write(folder)
-    (folder / "facts.txt").write_text("".join(f"{fact}\n" for fact in sorted(facts)))
+    write_pods(pods, folder)
+    (folder / "facts.txt").write_text("".join(f"{fact}\n" for fact in sorted(facts | setup_facts)))
     (folder / "values.json").write_text(json.dumps(values, indent=1) + "\n")
     return folder
 

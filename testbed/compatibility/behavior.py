@@ -88,12 +88,24 @@ class Record:
         return ((f"the chart with {origin}", values) for origin, values in self.values.items())
 
 
+@dataclass(frozen=True, slots=True)
+class Driver:
+    """A process that has imported a source tree, and runs its commands."""
+
+    process: subprocess.Popen[str]
+
+    def send(self, run: Run) -> list[Any]:
+        """Return the exit code, the output and the messages of a command."""
+        assert self.process.stdin
+        assert self.process.stdout
+        print(json.dumps(asdict(run)), file=self.process.stdin, flush=True)
+        return json.loads(self.process.stdout.readline())
+
+
 class Runner:
     """Runs commands and renders the chart of one source tree."""
 
-    def __init__(
-        self, tree: Path, driver: subprocess.Popen[str], around: Surroundings, checker: ManifestChecker
-    ) -> None:
+    def __init__(self, tree: Path, driver: Driver, around: Surroundings, checker: ManifestChecker) -> None:
         self._tree, self._driver, self._surroundings, self._checker = tree, driver, around, checker
         self._chart = tree / "deploy" / "chart"
         self._version = yaml.safe_load((self._chart / "Chart.yaml").read_text())["appVersion"]
@@ -135,7 +147,7 @@ class Runner:
         registry = self._surroundings.registry
         registry.restore(pushed)
         run = self._surroundings.prepare(arguments, situation, examples)
-        exit_code, output, messages = self._send(run)
+        exit_code, output, messages = self._driver.send(run)
         result = {
             EXIT_CODE: str(exit_code),
             **self._checker.describe(output, self._version),
@@ -144,12 +156,6 @@ class Runner:
         for archive in Path(run.directory).glob("*.tar"):
             result |= describe_archive(archive)
         return Outcome(result, messages)
-
-    def _send(self, run: Run) -> list[Any]:
-        assert self._driver.stdin
-        assert self._driver.stdout
-        print(json.dumps(asdict(run)), file=self._driver.stdin, flush=True)
-        return json.loads(self._driver.stdout.readline())
 
     def _render(self, values: Mapping[str, Any]) -> Outcome:
         key = json.dumps(values, sort_keys=True)
@@ -171,15 +177,22 @@ def _compare(name: str, recorded: Result, outcome: Outcome) -> Iterator[Differen
 
 
 @contextmanager
+def running_driver(tree: Path) -> Iterator[Driver]:
+    """Start a process that imports the tree."""
+    variables = {"PATH": os.environ["PATH"], "PYTHONPATH": str(tree), "NO_PROXY": "*", "SSL_CERT_FILE": os.devnull}
+    with subprocess.Popen(
+        [sys.executable, "-P", _DRIVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=variables
+    ) as process:
+        yield Driver(process)
+
+
+@contextmanager
 def runner_for(tree: Path, cluster: Cluster) -> Iterator[Runner]:
     """Start the stand-ins, and a process that imports the tree. `cluster` validates manifests."""
-    variables = {"PATH": os.environ["PATH"], "PYTHONPATH": str(tree), "NO_PROXY": "*", "SSL_CERT_FILE": os.devnull}
     with (
         tempfile.TemporaryDirectory() as directory,
         surroundings(Path(directory)) as around,
         cluster.namespace() as namespace,
-        subprocess.Popen(
-            [sys.executable, "-P", _DRIVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=variables
-        ) as driver,
+        running_driver(tree) as driver,
     ):
         yield Runner(tree, driver, around, ManifestChecker(cluster, namespace))

@@ -4,29 +4,47 @@ from __future__ import annotations
 
 import shutil
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import yaml
 
 from testbed import ROOT
 from testbed.compatibility.facts import RELEASES, collect_facts, possible_event_reasons
+from testbed.compatibility.setups import read_pods, try_setups
 from testbed.compatibility.warnings import warning_outlines
 from testbed.controlplane.client import Cluster
 from testbed.installation.chart import CHART, helm, template
 from testbed.installation.manifests import parse
+from webhook.diagnosis.doctor.examine import Examiner
+from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
 from webhook.inject import EngineSettings
+from webhook.objects.namespaces import Namespace
+from webhook.runtime.findings import Severity
 
 RECORDED = sorted(folder.name for folder in RELEASES.iterdir())
 ACCEPTED = Path(__file__).with_name("accepted.yaml")
 
 
 def test_nothing_that_a_release_offered_has_disappeared_or_changed() -> None:
-    current = collect_facts(ROOT) | possible_event_reasons(ROOT)
+    current = collect_facts(ROOT) | possible_event_reasons(ROOT) | try_setups(ROOT)[0]
     recorded = {fact for name in RECORDED for fact in (RELEASES / name / "facts.txt").read_text().splitlines()}
     accepted = set(yaml.safe_load(ACCEPTED.read_text()))
     broken = "\n".join(sorted(recorded - current - accepted))
     assert not broken, f"Users rely on these. Restore them, or see CONTRIBUTING.md#keep-compatibility:\n{broken}"
     assert accepted <= recorded - current, "these facts hold again; remove them from accepted.yaml"
+
+
+@pytest.mark.parametrize("release", RECORDED)
+def test_doctor_finds_no_error_in_the_pods_that_a_release_has_injected(release: str) -> None:
+    shop = Namespace("shop", {"habitat.sh/injection": "enabled"}, {})
+    dry_run = SimpleNamespace(webhook_version="today", restart_obstacle="")
+    examiner = Examiner([], DEFAULT_INSTALLATION, {"shop": shop}, dry_run, injects_like_webhook=True)
+    pods = read_pods(RELEASES / release)
+    for name, pod in pods.items():
+        examiner.examine_pod(pod | {"metadata": pod["metadata"] | {"name": name}})
+    assert pods
+    assert [finding.message for finding in examiner.findings if finding.kind.severity is Severity.ERROR] == []
 
 
 def test_policy_tests_have_to_expect_the_same_warnings_as_before() -> None:
