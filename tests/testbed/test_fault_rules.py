@@ -10,13 +10,14 @@ import pytest
 from testbed.rings.faults.history import History
 from testbed.rings.faults.rules import RELABEL_SECONDS, WARNING_SECONDS, Excuse, Rule
 from testbed.rings.faults.runner import Run
-from testbed.rings.model.apiserver import ApiClient
+from testbed.rings.model.apiserver import Event
 from testbed.rings.model.cluster import Setup
-from testbed.rings.model.controllers import Controller
 from testbed.supervisor.running.election import Election, Status
 from testbed.supervisor.running.gossip import ELECTION
 from testbed.supervisor.running.service import Package
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.controller.rings.controller import RingController
+from webhook.controller.rings.gossip.loop import HealingLoop
 
 Start = Callable[..., Run]
 
@@ -31,7 +32,8 @@ def start(monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
         run.cluster.run(45)
         assert run.judge.old
         assert not run.judge.violations
-        monkeypatch.setattr(Controller, "_round", lambda *_: None)
+        monkeypatch.setattr(HealingLoop, "_heal", lambda *_: None)
+        monkeypatch.setattr(RingController, "_reconcile", lambda *_: None)
         return run
 
     with ExitStack() as clusters:
@@ -97,6 +99,6 @@ def test_loss_of_the_last_copy_needs_a_warning(start: Start, event_type: str) ->
     for pod in run.cluster.nodes.pods:
         pod.running.service.entries = set()
     run.cluster.run(2)
-    ApiClient(run.cluster.server, lambda: True).create_event(event_type, "DataLost", "")
+    run.cluster.server.events.append(Event(run.cluster.clock.now, event_type, "DataLost", ""))
     run.cluster.run(WARNING_SECONDS)
     assert (Rule.WARNING in run.judge.violations) is (event_type == "Normal")

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from testbed.rings.model.cluster import Cluster
-from testbed.rings.model.group import PROXY_SECONDS
+from testbed.rings.model.cluster import PROXY_SECONDS, Cluster
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.service import Service
 

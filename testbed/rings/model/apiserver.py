@@ -1,7 +1,8 @@
-"""Simulate an API server that stores pods, the annotations of each ring's Service, and Events."""
+"""Simulate an API server that stores pods, claims, Events, and the objects of the controllers."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -12,10 +13,12 @@ from typing import Any
 from testbed.supervisor.running.clock import Clock
 from webhook.annotations.keys import INJECTED, PEERS, PREFIX
 from webhook.annotations.rings import Ring
+from webhook.controller.settings import ControllerSettings
 from webhook.inject.env import RING_KEY
 from webhook.inject.membership import LEADER_LABEL, PEERS_VOLUME
 from webhook.inject.record import Record
 from webhook.kube.errors import ApiError
+from webhook.rings import keys, service
 from webhook.rings.pods import DELETION_COST, PEERS_MANAGER, SELECTOR
 from webhook.rings.service import RING_LABEL
 
@@ -23,12 +26,18 @@ EPOCH = 1_760_000_000
 """The wall-clock time at which a run begins."""
 
 CONTAINER = "app"
-LABELS = {SELECTOR: "web", PREFIX + "group": "default", PREFIX + "topology": "leader"}
+PORT = 6379
+NAMESPACE = "habitat-webhook"
+"""The namespace of the controllers."""
 SHARED = frozenset({"shared.infra"})
 """The rings that pods of other namespaces may join."""
 
 DATA_PATH = "/hab/svc/web/data"
 DATA_VOLUME = "data"
+
+MASTER_KEY = keys.MasterKey(datetime.fromtimestamp(EPOCH, UTC).strftime("%Y%m%d%H%M%S"), bytes(keys.KEY_BYTES))
+
+Object = dict[str, Any]
 
 _RECORD = Record("0.1.0", CONTAINER, "digest").text()
 
@@ -69,6 +78,8 @@ class StoredPod:
     terminating: bool = False
     deletion_deadline: float = 0.0
     """When the grace period of a terminating pod ends."""
+    final_phase: str = ""
+    """This is Failed or Succeeded once its node has terminated it for good."""
     running_since: float | None = None
     """When the container started, by the clock of its node."""
     ready: bool = False
@@ -77,17 +88,23 @@ class StoredPod:
     """Only the kubelet writes this condition. The node controller changes `ready` alone."""
     container_id: str = ""
     restarts: int = 0
-    peers: str | None = None
     peers_written_at: float | None = None
     template: str = "1"
     owner_kind: str = "ReplicaSet"
     volume: Volume = Volume.NONE
+    group: str = "default"
+    elects_leader: bool = True
+    startup_probe: Mapping[str, Any] | None = None
     labels: dict[str, str] = field(default_factory=dict)
     """The labels that were added after its creation."""
     annotations: dict[str, str] = field(default_factory=dict)
     cost_manager: str = ""
     """The field manager that has written the deletion cost."""
     version: int = 0
+
+    @property
+    def peers(self) -> str | None:
+        return self.annotations.get(PEERS)
 
     @property
     def leader_label(self) -> str:
@@ -109,19 +126,28 @@ class StoredPod:
 
     def shares_leader_with(self, other: StoredPod) -> bool:
         """Return whether at most one of the two pods may have the leader label."""
-        return self.ring == other.ring or (self.namespace, self.workload) == (other.namespace, other.workload)
+        same_group = (self.ring, self.group) == (other.ring, other.group)
+        return same_group or (self.namespace, self.workload) == (other.namespace, other.workload)
 
-    def json(self) -> dict[str, Any]:
+    def json(self) -> Object:
         """Return the pod as the API server would send it."""
         state = {"waiting": {"reason": "ContainerCreating"}}
         if self.running_since is not None:
             state = {"running": {"startedAt": timestamp(self.running_since)}}
+        if self.final_phase:
+            state = {"terminated": {"exitCode": 0 if self.final_phase == "Succeeded" else 137}}
+        phase = self.final_phase or ("Running" if self.restarts or self.running_since is not None else "Pending")
         in_replica_set = self.owner_kind == "ReplicaSet"
         template_label = "pod-template-hash" if in_replica_set else "controller-revision-hash"
-        labels = LABELS | {RING_LABEL: self.ring.label_in(self.namespace), template_label: self.template}
+        labels = {
+            SELECTOR: "web",
+            PREFIX + "group": self.group,
+            PREFIX + "topology": "leader" if self.elects_leader else "standalone",
+            RING_LABEL: self.ring.label_in(self.namespace),
+            template_label: self.template,
+        }
         owner_name = f"{self.workload}-{self.template}" if in_replica_set else self.workload
         owner = {"apiVersion": "apps/v1", "kind": self.owner_kind, "name": owner_name, "uid": f"uid-{owner_name}"}
-        annotations = self.annotations | {INJECTED: _RECORD} | ({} if self.peers is None else {PEERS: self.peers})
         metadata = {
             "namespace": self.namespace,
             "name": self.name,
@@ -130,7 +156,7 @@ class StoredPod:
             "resourceVersion": str(self.version),
             "labels": labels | self.labels,
             "ownerReferences": [owner | {"controller": True}],
-            "annotations": annotations,
+            "annotations": self.annotations | {INJECTED: _RECORD},
             "managedFields": self._managed_fields(),
         }
         if self.terminating:
@@ -142,7 +168,7 @@ class StoredPod:
             "metadata": metadata,
             "spec": self._spec(),
             "status": {
-                "phase": "Running" if self.restarts or self.running_since is not None else "Pending",
+                "phase": phase,
                 "podIPs": [{"ip": self.address}] if self.address else [],
                 "conditions": [
                     {
@@ -156,8 +182,8 @@ class StoredPod:
             },
         }
 
-    def _managed_fields(self) -> list[dict[str, Any]]:
-        entries: list[dict[str, Any]] = []
+    def _managed_fields(self) -> list[Object]:
+        entries: list[Object] = []
         if self.peers_written_at is not None:
             entries.append({"manager": PEERS_MANAGER, "time": timestamp(self.peers_written_at)})
         if self.cost_manager and DELETION_COST in self.annotations:
@@ -165,29 +191,38 @@ class StoredPod:
             entries.append({"manager": self.cost_manager, "fieldsV1": owned})
         return entries
 
-    def _spec(self) -> dict[str, Any]:
-        container: dict[str, Any] = {"name": CONTAINER, "env": [self._key_variable()] if self.keyed else []}
-        volumes: list[dict[str, Any]] = [{"name": PEERS_VOLUME, "downwardAPI": {}}]
+    def _spec(self) -> Object:
+        container: Object = {"name": CONTAINER, "env": [self._key_variable()] if self.keyed else []}
+        container |= {"ports": [{"containerPort": PORT}], "startupProbe": self.startup_probe}
+        volumes: list[Object] = [{"name": PEERS_VOLUME, "downwardAPI": {}}]
         if self.volume is not Volume.NONE:
             source = {"claimName": self.claim} if self.volume is Volume.CLAIM else {}
             volumes.append({"name": DATA_VOLUME, self.volume.value: source})
             container["volumeMounts"] = [{"name": DATA_VOLUME, "mountPath": DATA_PATH}]
         return {"nodeName": self.node, "containers": [container], "volumes": volumes}
 
-    def _key_variable(self) -> dict[str, Any]:
+    def _key_variable(self) -> Object:
         name, key = RING_KEY
         reference = {"name": self.ring.key_secret_in(self.namespace), "key": key}
         return {"name": name, "valueFrom": {"secretKeyRef": reference}}
 
 
-@dataclass(eq=False, frozen=True, slots=True)
+@dataclass(eq=False, slots=True)
 class WatchEvent:
-    """One version of a pod, as a watch reports it."""
+    """One version of an object, as a watch reports it."""
 
     key: str
+    uid: str
     version: int
-    body: dict[str, Any] | None
-    """This is None if the pod was deleted."""
+    body: Object | None
+    """This is None if the object was deleted."""
+    _projection: Any = None
+
+    def projection(self, project: Callable[[Object], Any]) -> Any:
+        """Return what an informer keeps of the object. All controllers get the same events, so they share that."""
+        if self._projection is None and self.body is not None:
+            self._projection = project(self.body)
+        return self._projection
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,25 +237,64 @@ class Event:
 
 @dataclass(slots=True)
 class ApiServer:
-    """Stores objects. It notifies `watchers` of every change of a pod at once, so a watcher adds its own lag."""
+    """Stores objects. It notifies `watchers` of every change at once, so a watcher adds its own lag."""
 
     clock: Clock
     pods: dict[str, StoredPod] = field(default_factory=dict)
-    watchers: list[Callable[[WatchEvent], None]] = field(default_factory=list)
+    objects: dict[str, dict[str, Object]] = field(default_factory=lambda: defaultdict(dict))
+    """The Services, Secrets, and Leases, by resource and then by "namespace/name"."""
+    watchers: dict[str, list[Callable[[WatchEvent], None]]] = field(default_factory=lambda: defaultdict(list))
     on_peers_changed: Callable[[StoredPod], None] = lambda pod: None
     version: int = 0
     available: bool = True
     """This is False during an outage. Clients check it, so that a test can still read and change objects."""
-    services: dict[Ring, tuple[int, dict[str, str]]] = field(default_factory=dict)
-    """The version and the annotations of each ring's Service."""
     events: list[Event] = field(default_factory=list)
     claims_created: dict[str, float] = field(default_factory=dict)
     """When each PersistentVolumeClaim was created."""
+    claims_deleted: dict[str, float] = field(default_factory=dict)
+    """When each claim was deleted that is still Terminating, because a pod uses it."""
+    on_claim_removed: Callable[[str], object] = lambda name: None
+    peers_writes: int = 0
     leader_history: list[str] = field(default_factory=list)
     """The uids of the pods that have received the leader label, in order."""
     duplicate_leaders: list[str] = field(default_factory=list)
     """A message for each time that two pods of a group or of a workload had the leader label."""
-    _history: dict[str, list[tuple[float, WatchEvent]]] = field(default_factory=dict)
+    _history: dict[tuple[str, str], list[tuple[float, WatchEvent]]] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        name = ControllerSettings().ring_keys_secret
+        self.store("secrets", f"{NAMESPACE}/{name}", keys.master_secret(NAMESPACE, name, MASTER_KEY))
+
+    @property
+    def services(self) -> dict[Ring, tuple[int, dict[str, str]]]:
+        """The version and the annotations of each ring's Service."""
+        stored = ((service.ring_of(body), body["metadata"]) for body in self.objects["services"].values())
+        return {ring: (int(metadata["resourceVersion"]), metadata.get("annotations", {})) for ring, metadata in stored}
+
+    def store(self, resource: str, key: str, body: Object | None) -> Object | None:
+        """Create, replace, or delete an object other than a pod, and return it as it is stored."""
+        self.version += 1
+        old = self.objects[resource].pop(key, None)
+        uid = old["metadata"]["uid"] if old else f"uid-{self.version}"
+        if body is not None:
+            metadata = body["metadata"] | {"uid": uid, "resourceVersion": str(self.version)}
+            body = self.objects[resource][key] = body | {"metadata": metadata}
+        if resource == "services":
+            self._notify(resource, WatchEvent(key, uid, self.version, body))
+        return body
+
+    def delete_claim(self, name: str) -> None:
+        """Delete a claim. The finalizer kubernetes.io/pvc-protection keeps it until no pod uses it."""
+        if name in self.claims_created:
+            self.claims_deleted.setdefault(name, self.clock.now)
+            self._release_claims()
+
+    def _release_claims(self) -> None:
+        used = {pod.claim for pod in self.pods.values() if pod.volume is Volume.CLAIM}
+        for name in self.claims_deleted.keys() - used:
+            del self.claims_deleted[name]
+            self.claims_created.pop(name, None)
+            self.on_claim_removed(name)
 
     def create(self, pod: StoredPod) -> None:
         assert pod.key not in self.pods
@@ -242,22 +316,10 @@ class ApiServer:
         if self.pods.get(pod.key) is pod:
             del self.pods[pod.key]
             self._changed(pod)
+            self._release_claims()
 
-    def patch_peers(self, key: str, uid: str, old: str | None, text: str) -> bool:
-        """Write a peer list if the uid and the old list are as the controller saw them. Return whether they were."""
-        pod = self.pods.get(key)
-        if pod is None or (pod.uid, pod.peers) != (uid, old):
-            return False
-        pod.peers, pod.peers_written_at = text, self.clock.now
-        self._changed(pod)
-        self.on_peers_changed(pod)
-        return True
-
-    def patch(self, key: str, operations: Sequence[Mapping[str, Any]], manager: str) -> bool:
-        """Apply a JSON Patch to the labels and annotations of a pod. Return whether it exists and all tests held."""
-        pod = self.pods.get(key)
-        if pod is None:
-            return False
+    def patch(self, pod: StoredPod, operations: Sequence[Mapping[str, Any]], manager: str) -> bool:
+        """Apply a JSON Patch to the labels and annotations of a pod. Return whether all its tests held."""
         labels, annotations = dict(pod.labels), dict(pod.annotations)
         metadata = {"uid": pod.uid, "resourceVersion": str(pod.version), "labels": labels, "annotations": annotations}
         if not all(_apply(metadata, operation) for operation in operations):
@@ -266,6 +328,10 @@ class ApiServer:
             return True  # A write that changes nothing keeps the version.
         if annotations.get(DELETION_COST) != pod.annotations.get(DELETION_COST):
             pod.cost_manager = manager
+        if annotations.get(PEERS) != pod.peers:
+            pod.peers_written_at = self.clock.now
+            self.peers_writes += 1
+            self.on_peers_changed(pod)
         was_labeled, pod.labels, pod.annotations = pod.is_labeled, labels, annotations
         self._changed(pod)
         if pod.is_labeled and not was_labeled:
@@ -278,27 +344,32 @@ class ApiServer:
     def _changed(self, pod: StoredPod) -> None:
         self.version += 1
         pod.version = self.version
-        event = WatchEvent(pod.key, self.version, pod.json() if pod.key in self.pods else None)
-        self._history.setdefault(pod.key, []).append((self.clock.now, event))
-        for watcher in self.watchers:
+        self._notify("pods", WatchEvent(pod.key, pod.uid, self.version, pod.json() if pod.key in self.pods else None))
+
+    def _notify(self, resource: str, event: WatchEvent) -> None:
+        self._history.setdefault((resource, event.key), []).append((self.clock.now, event))
+        for watcher in self.watchers[resource]:
             watcher(event)
 
-    def list(self, path: str, *, labels: str) -> Iterator[tuple[list[dict[str, Any]], str]]:
-        """Return all pods, or those of a namespace, as the API client does. Every pod matches the labels."""
-        assert labels == ",".join(f"{name}={LABELS[name]}" for name in (SELECTOR, PREFIX + "group"))
-        all_namespaces = path == "/api/v1/pods"
-        matching = [p for p in self.pods.values() if all_namespaces or path == f"/api/v1/namespaces/{p.namespace}/pods"]
-        yield [pod.json() for pod in matching], str(self.version)
+    def list(self, path: str, *, labels: str = "", fields: str = "", **_: bool) -> Iterator[tuple[list[Object], str]]:
+        """Return the objects of a collection that have these labels, or this name, as the API client does."""
+        *scope, resource = path.split("/")[3:]
+        prefix, name = f"{scope[1]}/" if scope else "", fields.removeprefix("metadata.name=")
+        stored = self.pods if resource == "pods" else self.objects[resource]
+        found = [item for key, item in stored.items() if (key == prefix + name if name else key.startswith(prefix))]
+        if resource == "pods":
+            wanted = dict(term.split("=") for term in labels.split(",") if term).items()
+            found = [body for body in map(StoredPod.json, found) if wanted <= body["metadata"]["labels"].items()]
+        yield found, str(self.version)
 
-    def snapshot(self, as_of: float) -> Iterator[WatchEvent]:
-        """Yield the pods as they were at an earlier time, which is what a stale replica would list."""
-        for history in self._history.values():
-            earlier = [event for time, event in history if time <= as_of]
-            if earlier:
-                yield earlier[-1]
+    def snapshot(self, resource: str, as_of: float) -> Iterator[WatchEvent]:
+        """Yield the objects as they were at an earlier time, which is what a stale replica would list."""
+        for (its_resource, _), history in self._history.items():
+            if its_resource == resource and history[0][0] <= as_of:
+                yield next(event for time, event in reversed(history) if time <= as_of)
 
 
-def _apply(metadata: dict[str, Any], operation: Mapping[str, Any]) -> bool:
+def _apply(metadata: Object, operation: Mapping[str, Any]) -> bool:
     """Apply one operation of a JSON Patch whose path starts with /metadata, and return whether it succeeded."""
     _, _, *parents, name = operation["path"].split("/")
     target, name = metadata[parents[0]] if parents else metadata, name.replace("~1", "/")
@@ -312,40 +383,65 @@ def _apply(metadata: dict[str, Any], operation: Mapping[str, Any]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class ApiClient:
-    """One process's access to the API server. Each request raises ApiError while `is_connected` returns False."""
+    """One process's access to the API server, with the methods of `webhook.kube.client.Client`.
+
+    Each request raises ApiError while `is_connected` returns False. `wait_for_write` blocks until a write has arrived.
+    """
 
     server: ApiServer
     is_connected: Callable[[], bool]
+    wait_for_write: Callable[[], None] = lambda: None
 
-    def _connect(self) -> ApiServer:
+    def _connect(self, path: str, *, writes: bool = False) -> tuple[str, str]:
+        """Return the resource of a path, and the "namespace/name" of its object."""
         if not self.is_connected():
             raise ApiError(503, "ServiceUnavailable", "the API server does not answer")
-        return self.server
+        if writes:
+            self.wait_for_write()
+        *_, namespace, resource, name = path.split("/")
+        return resource, f"{namespace}/{name}"
 
-    def list(self, path: str, *, labels: str) -> Iterator[tuple[list[dict[str, Any]], str]]:
-        return self._connect().list(path, labels=labels)
+    def _find(self, resource: str, key: str, **preconditions: str) -> Object:
+        found = self.server.objects[resource].get(key)
+        if found is None:
+            raise ApiError(404, "NotFound", key)
+        if not preconditions.items() <= found["metadata"].items():
+            raise ApiError(409, "Conflict", key)
+        return found
 
-    def get(self, path: str) -> dict[str, Any]:
-        """Return a PersistentVolumeClaim."""
-        created = self._connect().claims_created.get(path.rpartition("/")[2])
-        if created is None:
-            raise ApiError(404, "NotFound", path)
-        return {"metadata": {"creationTimestamp": timestamp(created)}}
+    def list(self, path: str, **selectors: Any) -> Iterator[tuple[list[Object], str]]:
+        self._connect(path)
+        return self.server.list(path, **selectors)
 
-    def patch(self, key: str, operations: Sequence[Mapping[str, Any]], manager: str) -> bool:
-        return self._connect().patch(key, operations, manager)
+    def get(self, path: str, **_: object) -> Object:
+        resource, key = self._connect(path)
+        name = key.partition("/")[2]
+        if resource != "persistentvolumeclaims" or name not in self.server.claims_created:
+            return self._find(resource, key)
+        times = {"creationTimestamp": self.server.claims_created, "deletionTimestamp": self.server.claims_deleted}
+        return {"metadata": {field: timestamp(by_name[name]) for field, by_name in times.items() if name in by_name}}
 
-    def read_service(self, ring: Ring) -> tuple[int, dict[str, str]]:
-        """Return the version and the annotations of a ring's Service."""
-        version, annotations = self._connect().services.get(ring, (0, {}))
-        return version, dict(annotations)
+    def create(self, path: str, body: Object, *, dry_run: bool = False, **_: object) -> Object:
+        resource, key = self._connect(f"{path}/{body['metadata']['name']}")
+        if key in self.server.objects[resource]:
+            raise ApiError(409, "AlreadyExists", key)
+        return body if dry_run else self.server.store(resource, key, body)
 
-    def write_service(self, ring: Ring, version: int, annotations: Mapping[str, str]) -> bool:
-        """Replace the annotations of a ring's Service if it still has this version. Return whether it had."""
-        if self.read_service(ring)[0] != version:
-            return False
-        self.server.services[ring] = version + 1, dict(annotations)
-        return True
+    def replace(self, path: str, body: Object, **_: object) -> Object:
+        resource, key = self._connect(path, writes=True)
+        self._find(resource, key, resourceVersion=body["metadata"]["resourceVersion"])
+        return self.server.store(resource, key, body)
 
-    def create_event(self, event_type: str, reason: str, note: str) -> None:
-        self._connect().events.append(Event(self.server.clock.now, event_type, reason, note))
+    def delete(self, path: str, *, uid: str) -> None:
+        resource, key = self._connect(path, writes=True)
+        self._find(resource, key, uid=uid)
+        self.server.store(resource, key, None)
+
+    def patch(self, path: str, operations: Sequence[Mapping[str, Any]], *, manager: str) -> Object:
+        """Apply a JSON Patch to a pod."""
+        _, key = self._connect(path, writes=True)
+        if (pod := self.server.pods.get(key)) is None:
+            raise ApiError(404, "NotFound", key)
+        if not self.server.patch(pod, operations, manager):
+            raise ApiError(422, "Invalid", key)
+        return pod.json()

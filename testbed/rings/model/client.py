@@ -107,9 +107,9 @@ class ModelClient:
         process = self.connect(target)
         return process if isinstance(process, ProbeError) else parse_census_leader(process.census(), group)
 
-    def refuses_ports(self, _: RingPod) -> bool:
-        """Return False, because the pods of the model declare no ports."""
-        return False
+    def refuses_ports(self, target: RingPod) -> bool:
+        process = self.supervisor_at(target.address)
+        return process is None or not process.service.listens
 
     def can_send(self, _: RingPod) -> bool:
         return True

@@ -1,42 +1,42 @@
-"""Simulate a cluster with one leader group, in which nodes, controllers, and the API server can fail."""
+"""Simulate a cluster in which nodes, controllers, and the API server can fail."""
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import partial
 from random import Random
+from typing import Any
 
 from testbed.rings.model.apiserver import EPOCH, ApiServer, Volume
 from testbed.rings.model.connections import Link, Losses
 from testbed.rings.model.controllers import Controller
 from testbed.rings.model.kubelet import Nodes, Pod, Template
-from testbed.rings.model.workload import Workload
+from testbed.rings.model.runtime import VirtualTime
+from testbed.rings.model.workload import NAME, RING, Workload
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.service import HEALTHY, Package
 
 WORKERS = ("n0", "n1", "n2")
-"""The nodes that run the group. Controllers may run on other nodes, too."""
+"""The nodes that run the workloads. Controllers may run on other nodes, too."""
 
 TICK_SECONDS = 0.5
-"""The interval of the Kubernetes controllers, and of the attempts to renew or acquire the Lease."""
-RENEW_DEADLINE_SECONDS = 10.0
-LEASE_SECONDS = 15.0
-VACANT_SECONDS = 4.0
+"""The interval of the Kubernetes controllers."""
+PROXY_SECONDS = 1.0
+"""kube-proxy applies a change at once, unless it has applied another one within this time."""
 CONTROLLER_START_SECONDS = 3.0
 NODE_GRACE_SECONDS = 50.0
 """The silence after which the node controller marks the pods of a node as not Ready."""
 TOLERATION_SECONDS = 300.0
 """The time from that mark until the pods are deleted."""
+SHUTDOWN_SECONDS = 30.0
+"""The kubelet's shutdownGracePeriod. A node that shuts down is off sooner if all its pods have ended."""
 MIN_READY_SECONDS = 10.0
-
-_template = cache(Template.injected)
 
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """A group and where it runs. Its readiness probe knows about replication, unless it is `stateless`."""
+    """A workload and where it runs. Its readiness probe knows about replication, unless it is `stateless`."""
 
     placement: tuple[str, ...] = WORKERS
     """The node of each of the first pods."""
@@ -50,6 +50,9 @@ class Setup:
     stateless: bool = False
     keeps_connection: bool = False
     """Whether the client stays with a pod until a write fails, even if the pod has left the leader's Service."""
+    elects_leader: bool = True
+    probes_replication: bool = True
+    min_ready_seconds: float = MIN_READY_SECONDS
 
     @property
     def has_data(self) -> bool:
@@ -59,52 +62,88 @@ class Setup:
 class Cluster:
     """A cluster in virtual time. All of its random delays follow from `seed`. Call `close` at the end.
 
-    `log` receives the node of a controller, and then the arguments of its log lines.
+    `log` receives the node of a controller, and then the arguments of its log lines. Without `gossip`, the controllers
+    only write peer lists. `Nodes` explains the other options.
     """
 
-    def __init__(self, setup: Setup, seed: int, log: Callable[..., None] = lambda *_, **__: None) -> None:
-        self.setup, self._log = setup, log
+    def __init__(
+        self,
+        setup: Setup,
+        seed: int,
+        log: Callable[..., None] = lambda *_, **__: None,
+        *,
+        gossip: bool = True,
+        **options: Any,
+    ) -> None:
+        self.setup, self.gossip, self._log = setup, gossip, log
         self.clock = Clock(EPOCH)
         self.server = ApiServer(self.clock)
-        self.nodes = Nodes(self.clock, self.server, Random(seed), keyed=True, elects_leader=True)
-        template = _template(setup.package, elects_leader=True, probes_replication=not setup.stateless)
-        self.workload = Workload(
+        self.nodes = Nodes(self.clock, self.server, Random(seed), **options)
+        self.nodes.controllers_know = lambda *query: any(c.knows_address(*query) for c in self.controllers.values())
+        self.workloads: list[Workload] = []
+        self.workload = self.add_workload(NAME, setup)
+        """The workload of `setup`."""
+        self.losses = Losses()
+        self.controllers: dict[str, Controller] = {}
+        """The controller processes that run, by node."""
+        self._time = VirtualTime(self.clock, self.nodes.random)
+        self._links: list[Link] = []
+        self._down_until = dict.fromkeys(setup.controllers, 0.0)
+        self._heartbeats = dict.fromkeys(WORKERS, 0.0)
+        self.clock.after(0, self._tick)
+
+    def add_workload(self, name: str, setup: Setup, namespace: str = RING.namespace, **fields: Any) -> Workload:
+        """Create a workload. `fields` are those of its `Template` that a setup does not have, such as the ring."""
+        template = Template(
+            package=setup.package,
+            elects_leader=setup.elects_leader,
+            probes_replication=setup.probes_replication and not setup.stateless,
+            volume=setup.volume,
+            stateless=setup.stateless,
+            **({"ring": RING} | fields),
+        )
+        workload = Workload(
             self.nodes,
             WORKERS,
             template,
             replicas=len(setup.placement),
             is_stateful_set=setup.stateful_set,
-            volume=setup.volume,
-            stateless=setup.stateless,
-            min_ready_seconds=MIN_READY_SECONDS,
+            min_ready_seconds=setup.min_ready_seconds,
             placement=list(setup.placement),
             deletes_unavailable=setup.deletes_unavailable,
+            namespace=namespace,
+            name=name,
         )
-        self.losses = Losses()
-        self.controllers: dict[str, Controller] = {}
-        """The controller processes that run, by node."""
-        self._links: list[Link] = []
-        self._down_until = dict.fromkeys(setup.controllers, 0.0)
-        self._holder: Controller | None = None
-        self._renewed_at = -math.inf
-        self._heartbeats = dict.fromkeys(WORKERS, 0.0)
-        self.clock.after(0, self._tick)
+        self.workloads.append(workload)
+        return workload
 
     def close(self) -> None:
-        for link in self._links:
-            link.close()
+        with self._time.installed():
+            for link in self._links:
+                link.close()
 
     def run(self, seconds: float) -> None:
-        self.clock.run_until(self.clock.now + seconds)
+        with self._time.installed():
+            self.clock.run_until(self.clock.now + seconds)
+
+    def wait(self, condition: Callable[[], object], seconds: float = 120, step: float = 0.25) -> bool:
+        """Run until a condition holds, and return whether it did in time."""
+        deadline = self.clock.now + seconds
+        while not condition():
+            if self.clock.now >= deadline:
+                return False
+            self.run(step)
+        return True
 
     @property
     def active(self) -> Controller | None:
         """The controller that has the Lease."""
-        return self._holder if self._holder is not None and self._holder.leading else None
+        return next((controller for controller in self.controllers.values() if controller.leading), None)
 
     @property
     def labeled(self) -> Pod | None:
-        return next((pod for pod in self.nodes.pods if pod.stored.is_labeled), None)
+        """The pod of `workload` that has the leader label."""
+        return next((pod for pod in self.nodes.pods if pod.stored.is_labeled and self.workload.owns(pod.stored)), None)
 
     # -- failures -----------------------------------------------------------------------------------------------------
     def power_off(self, node: str) -> None:
@@ -112,8 +151,20 @@ class Cluster:
         self.nodes.power_off(node)
 
     def power_on(self, node: str) -> None:
+        """Boot a node. A shutdown that is still in progress ends first."""
+        if node in self.nodes.shutting_down:
+            self.power_off(node)
         self.kill_controller(node, CONTROLLER_START_SECONDS)
         self.nodes.power_on(node)
+
+    def shut_down(self, node: str) -> None:
+        """Shut a node down gracefully. It stays off until `power_on`. Without a kubelet, it only loses its power."""
+        if not self.nodes.kubelet_runs(node):
+            self.power_off(node)
+        elif node not in self.nodes.shutting_down:
+            if node in self.controllers:
+                self.controllers.pop(node).stop(releases_lease=True)
+            self.nodes.shut_down(node, SHUTDOWN_SECONDS)
 
     def kill_controller(self, node: str, seconds: float) -> None:
         """End the controller on a node without releasing its Lease, and keep it from starting for some time."""
@@ -125,39 +176,18 @@ class Cluster:
     # -- Kubernetes ---------------------------------------------------------------------------------------------------
     def _tick(self) -> None:
         self._start_controllers()
-        for controller in self.controllers.values():
-            self._update_lease(controller)
         self._monitor_nodes()
         if self.server.available:
-            self.workload.reconcile()
+            for workload in self.workloads:
+                workload.reconcile()
         self.clock.after(TICK_SECONDS, self._tick)
 
     def _start_controllers(self) -> None:
         for node, down_until in self._down_until.items():
-            if node not in self.controllers and self.clock.now >= down_until and self.nodes.kubelet_syncs(node):
-                link = Link(self.nodes, node)
-                link.losses = self.losses
+            if node not in self.controllers and self.clock.now >= down_until and self.nodes.starts_pods(node):
+                link = Link(self.nodes, node, self.losses)
                 self._links.append(link)
-                self.controllers[node] = Controller(link, gossip=True, reliable=True, log=partial(self._log, node))
-
-    def _update_lease(self, controller: Controller) -> None:
-        """Stall or restart the controller's watch, and let it renew, acquire, or lose the Lease."""
-        age = self.clock.now - self._renewed_at
-        controller.lease_is_vacant = age > VACANT_SECONDS or not controller.link.reaches_api()
-        if not controller.link.reaches_api():
-            if controller.connected:
-                controller.disconnect()
-            if controller.leading and age >= RENEW_DEADLINE_SECONDS:
-                controller.leading = False
-                controller.log("info", "lost the Lease")
-            return
-        if not controller.connected:
-            controller.connect()
-        if controller is self._holder or age >= LEASE_SECONDS:
-            self._holder, self._renewed_at = controller, self.clock.now
-            if not controller.leading:
-                controller.start_leading()
-                controller.log("info", "acquired the Lease")
+                self.controllers[node] = Controller(link, self._time, partial(self._log, node), gossip=self.gossip)
 
     def _monitor_nodes(self) -> None:
         """Mark the pods of silent nodes, and delete them later. They remain until their kubelet confirms that."""
@@ -165,13 +195,15 @@ class Cluster:
             silence = self.clock.now - heartbeat
             if self.nodes.kubelet_syncs(node):
                 self._heartbeats[node] = self.clock.now
-                self.workload.not_ready_nodes.discard(node)
+                if node not in self.nodes.shutting_down:
+                    self.nodes.not_ready.discard(node)
             elif not self.server.available:
                 self._heartbeats[node] += TICK_SECONDS  # The node controller does not run either.
             elif silence >= NODE_GRACE_SECONDS:
-                self.workload.not_ready_nodes.add(node)
-                for pod in [pod for pod in self.nodes.pods if pod.stored.node == node]:
-                    if pod.stored.ready:
-                        self.server.update(pod.stored, ready=False)
-                    if silence >= NODE_GRACE_SECONDS + TOLERATION_SECONDS:
-                        self.workload.delete(pod)
+                self.nodes.not_ready.add(node)
+                for workload in self.workloads:
+                    for pod in [pod for pod in workload.all_pods if pod.stored.node == node]:
+                        if pod.stored.ready:
+                            self.server.update(pod.stored, ready=False)
+                        if silence >= NODE_GRACE_SECONDS + TOLERATION_SECONDS:
+                            workload.delete(pod)

@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
 from testbed.rings.model.kubelet import Nodes
-from testbed.rings.model.tasks import Task
+from testbed.rings.model.tasks import Task, sleep
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.annotations.rings import Ring
+from webhook.rings.pods import RingPod
 
 CONNECT_SECONDS = 1.0
 """The time that a connection to a silent address takes to fail."""
+STALL_SECONDS = 30.0
+"""The time that a write takes to arrive when a process or the network stalls."""
 
 
 @dataclass(slots=True)
 class Losses:
-    """The connections that time out although the network is whole."""
+    """The connections that time out although the network is whole, and the writes that are slow."""
 
     rate: float = 0.0
     probes: dict[str, int] = field(default_factory=dict)
@@ -28,6 +32,10 @@ class Losses:
     """Whether all gossip messages time out."""
     blocked_nodes: set[str] = field(default_factory=set)
     """The nodes whose pods reach each other and the API server, but no controller on another node."""
+    max_write_seconds: float = 0.0
+    """A controller's write takes up to this long to reach the API server. It arrives even after a crash."""
+    stall_rate: float = 0.0
+    """The fraction of those writes that take STALL_SECONDS instead."""
 
     def takes_next(self, address: str, *, is_message: bool) -> bool:
         """Count a connection, and return whether it is the one that is lost."""
@@ -40,43 +48,47 @@ class Losses:
         return countdowns[address] < 0 and bool(countdowns.pop(address))
 
 
+_NO_LOSSES = Losses()
+
+
 class Link:
-    """The network of one controller process, which manages one ring if it runs on a node.
+    """The network of one controller process on a node."""
 
-    Without a `node`, the process is outside the cluster: it reaches everything, and its losses take no time.
-    """
-
-    def __init__(self, nodes: Nodes, node: str | None = None, *, loss_rate: float = 0.0) -> None:
-        self.nodes, self.node, self.losses = nodes, node, Losses(loss_rate)
+    def __init__(self, nodes: Nodes, node: str, losses: Losses) -> None:
+        self.nodes, self.node, self.losses = nodes, node, losses
         self.is_up = True
-        self._task: Task | None = None
+        self._tasks: list[Task] = []
         self._timeouts: int | None = None  # This counts while probes run in parallel.
 
     def reaches_api(self) -> bool:
-        return self.is_up and (self.node is None or self.nodes.reaches_api(self.node))
+        return self.is_up and self.nodes.reaches_api(self.node)
 
     def reaches(self, address: str) -> bool:
         """Return whether packets arrive at an address. One that no pod has refuses connections."""
         pod = self.nodes.by_address.get(address)
-        if self.node is None or not self.is_up:
-            return self.is_up
-        if pod and pod.stored.node in self.losses.blocked_nodes - {self.node}:
+        if not self.is_up or (pod and pod.stored.node in self.losses.blocked_nodes and pod.stored.node != self.node):
             return False
         return self.nodes.connects(self.node, pod.stored.node) if pod else self.node not in self.nodes.isolated
 
-    def run(self, call: Callable[[], None]) -> None:
-        """Make a call that may connect to pods. It needs a task only if a connection can time out."""
+    def run(self, call: Callable[[], None], *, connects: bool = True) -> None:
+        """Make a call that writes, and possibly `connects` to pods. It gets a task only if it may have to wait."""
         nodes, losses = self.nodes, self.losses
-        if self.node is not None and (nodes.off or nodes.isolated or losses != Losses()):
-            self._task = Task(nodes.clock, call)
-            self._task.resume()
+        if losses.max_write_seconds or (connects and (nodes.off or nodes.isolated or losses != _NO_LOSSES)):
+            self._tasks = [*(task for task in self._tasks if not task.done), Task(nodes.clock, call)]
+            self._tasks[-1].resume()
         else:
             call()
 
     def close(self) -> None:
-        """End the call that is waiting for a timeout, if there is one."""
-        if self._task is not None:
-            self._task.cancel()
+        """End the calls that are waiting."""
+        for task in self._tasks:
+            task.cancel()
+
+    def wait_for_write(self) -> None:
+        """Block until a write has reached the API server."""
+        losses, random = self.losses, self.nodes.random
+        if losses.max_write_seconds:
+            sleep(STALL_SECONDS if random.random() < losses.stall_rate else random.uniform(0, losses.max_write_seconds))
 
     def connect(self, address: str, *, is_message: bool) -> bool:
         """Return whether a connection gets any answer. If not, this blocks until the timeout."""
@@ -85,7 +97,7 @@ class Link:
         if self.reaches(address) and not is_lost and not (losses.rate and self.nodes.random.random() < losses.rate):
             return True
         if self._timeouts is None:
-            self._wait_for_timeout()
+            sleep(CONNECT_SECONDS)
         else:
             self._timeouts += 1
         return False
@@ -98,61 +110,57 @@ class Link:
             longest, self._timeouts = max(longest, self._timeouts), 0
         self._timeouts = None
         for _ in range(longest):
-            self._wait_for_timeout()
+            sleep(CONNECT_SECONDS)
         return results
-
-    def _wait_for_timeout(self) -> None:
-        if self._task is not None and not self._task.done:
-            self._task.sleep(CONNECT_SECONDS)
 
 
 class IdleConnections:
-    """A controller's idle connections to the members of a ring, by pod uid.
+    """A controller's idle connections to the members of its rings.
 
     A connection closes at once when its process ends and the news can arrive. Otherwise it closes after `keepalive`
-    seconds of silence. `on_closed` is called in both cases.
+    seconds of silence. `on_closed` is called with the ring in both cases.
     """
 
-    def __init__(self, link: Link, keepalive: float, on_closed: Callable[[], None]) -> None:
+    def __init__(self, link: Link, keepalive: float, on_closed: Callable[[Ring], None]) -> None:
         self._link, self._keepalive, self._on_closed = link, keepalive, on_closed
-        self._open: dict[str, Supervisor] = {}
-        self._closed_at: dict[str, float] = {}
+        self._open: dict[tuple[Ring, str], Supervisor] = {}
+        self._closed_at: dict[Ring, dict[str, float]] = {}
         link.nodes.on_network_changed.append(self._start_keepalive)
 
-    def update(self, addresses: Mapping[str, str], unreachable: Collection[str] = ()) -> None:
-        """Keep a connection to each of these pods, and close the others unless they are unreachable."""
-        self._open = {uid: process for uid, process in self._open.items() if uid in addresses or uid in unreachable}
-        for uid, address in addresses.items():
-            process = self._link.nodes.supervisor_at(address)
-            if uid not in self._open and process is not None and process.listening and self._link.reaches(address):
-                self._open[uid] = process
-                process.on_ended.append(partial(self._on_ended, uid, process))
+    def update(self, ring: Ring, pods: Collection[RingPod], unreachable: Collection[str] = ()) -> None:
+        """Keep a connection to each of these pods of a ring, and close the others unless they are unreachable."""
+        kept = {pod.uid for pod in pods}.union(unreachable)
+        self._open = {key: process for key, process in self._open.items() if key[1] in kept or key[0] != ring}
+        for pod in pods:
+            key, process = (ring, pod.uid), self._link.nodes.supervisor_at(pod.address)
+            if key not in self._open and process is not None and process.listening and self._link.reaches(pod.address):
+                self._open[key] = process
+                process.on_ended.append(partial(self._on_ended, key, process))
 
-    def pop_closed(self) -> dict[str, float]:
-        """Return the pods that have lost their connection since the last call, and how long ago."""
-        closed_at, self._closed_at = self._closed_at, {}
-        return {uid: self._link.nodes.clock.now - moment for uid, moment in closed_at.items()}
+    def pop_closed(self, ring: Ring) -> dict[str, float]:
+        """Return the pods of a ring that have lost their connection since the last call: how long ago, by uid."""
+        return {uid: self._link.nodes.clock.now - moment for uid, moment in self._closed_at.pop(ring, {}).items()}
 
-    def _on_ended(self, uid: str, process: Supervisor) -> None:
+    def _on_ended(self, key: tuple[Ring, str], process: Supervisor) -> None:
         if self._link.reaches(process.address):
-            self._close(uid, process)
+            self._close(key, process)
 
     def _start_keepalive(self) -> None:
-        for uid, process in self._open.items():
+        nodes = self._link.nodes
+        for key, process in self._open.items():
             if self._is_silent(process):
-                self._link.nodes.clock.after(
-                    self._keepalive + self._link.nodes.random.random(), self._on_keepalive_timeout, uid, process
-                )
+                nodes.clock.after(self._keepalive + nodes.random.random(), self._on_keepalive_timeout, key, process)
 
     def _is_silent(self, process: Supervisor) -> bool:
         return not process.running or not self._link.reaches(process.address)
 
-    def _on_keepalive_timeout(self, uid: str, process: Supervisor) -> None:
+    def _on_keepalive_timeout(self, key: tuple[Ring, str], process: Supervisor) -> None:
         if self._is_silent(process):
-            self._close(uid, process)
+            self._close(key, process)
 
-    def _close(self, uid: str, process: Supervisor) -> None:
-        if self._open.get(uid) is process:
-            del self._open[uid]
-            self._closed_at[uid] = self._link.nodes.clock.now
-            self._on_closed()
+    def _close(self, key: tuple[Ring, str], process: Supervisor) -> None:
+        if self._open.get(key) is process:
+            ring, uid = key
+            del self._open[key]
+            self._closed_at.setdefault(ring, {})[uid] = self._link.nodes.clock.now
+            self._on_closed(ring)

@@ -1,65 +1,61 @@
-"""Simulate a controller with a lagging informer, delayed writes, and a lossy network. Its plans are the real ones."""
+"""Run the real ring controller and its election as a process on a simulated node, with the settings of the chart."""
 
 from __future__ import annotations
 
-import math
-from collections.abc import Callable
-from functools import lru_cache, partial
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import cache, partial
+from typing import Any
 
-from testbed.rings.model.apiserver import SHARED, ApiClient, WatchEvent, epoch
+from testbed.installation.manifests import install, named
+from testbed.rings.model.apiserver import NAMESPACE, SHARED, ApiClient, Event
 from testbed.rings.model.client import ModelClient
 from testbed.rings.model.connections import IdleConnections, Link
-from testbed.rings.model.labels import LabelWriter
+from testbed.rings.model.runtime import VirtualInformer, VirtualQueue, VirtualTime
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.gossip.loop import LEADER_SWEEP_SECONDS
-from webhook.controller.rings.staleness import claim_created, healing_fields, match_api_server
+from webhook.cli.commands.controller import controller as command
+from webhook.controller.manager import ControllerContext
+from webhook.controller.rings.controller import RingController, Runtime
+from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.settings import ControllerSettings
+from webhook.kube.election import LeaseElection
 from webhook.rings.gossip.message import Rumor
 from webhook.rings.gossip.reported import ReportedState, parse_reported_state
-from webhook.rings.healing.healer import Healer
 from webhook.rings.healing.observer import SILENCE_SECONDS
-from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.observation.registry import ProbeError
-from webhook.rings.peers import plan_peers
-from webhook.rings.pods import RingPod, full_name, ring_pod
-from webhook.rings.service import LEADER_RECORDS
+from webhook.rings.pods import RingPod
 
-MAX_LAG_SECONDS = 0.5
-"""The maximum delay of a watch event. Each has its own delay, so the events of two pods can arrive out of order."""
-DUPLICATE_RATE = 0.1
-"""The fraction of events that are delivered a second time, up to MAX_DUPLICATE_DELAY_SECONDS later."""
-MAX_DUPLICATE_DELAY_SECONDS = 5.0
-DEBOUNCE_SECONDS = 0.2
-WRITE_SECONDS = 0.2
-RETRY_SECONDS = 1.0
-HEAL_SECONDS = 0.05
-MAX_PROBE_SECONDS = 0.2
-SWEEP_SECONDS = 30.0
+MAX_RECONCILE_SECONDS = 0.1
+MAX_ROUND_SECONDS = 0.2
+"""These stand for the time that requests take if none of them stalls or times out."""
 MAX_SKEW_SECONDS = 2.0
 """The maximum difference between the clocks of a controller and of the API server."""
-CATCH_UP_SECONDS = 3.0
-"""How long a controller works with a list from a stale replica."""
-LOSS_RATE = 0.1
-"""The fraction of probes and messages that do not arrive."""
+
+_metrics = cache(ControllerMetrics)
+"""All controllers share their metrics, which are slow to create, and which the model does not read."""
 
 
-@lru_cache(maxsize=1024)
-def _project(event: WatchEvent) -> RingPod | None:
-    """Return the pod of an event. Both controllers get the same events, so they share the result."""
-    return ring_pod(event.body) if event.body is not None else None
+@cache
+def chart_settings() -> ControllerSettings:
+    """Return the times with which the chart's default values run the controller."""
+    pod = named(install(), "Deployment", "habitat-webhook-controller")["spec"]["template"]["spec"]
+    values = command.make_context("controller", pod["containers"][0]["args"][1:]).params
+    return ControllerSettings(**{name: value for name, value in values.items() if isinstance(value, float)})
 
 
 class LinkClient(ModelClient):
     """A client whose probes and messages take a controller's link, where they may time out."""
 
-    def __init__(self, link: Link, log: Callable[..., None]) -> None:
-        super().__init__(link.nodes.supervisor_at, lambda pod: link.nodes.key_of(pod.ring))
+    def __init__(self, link: Link, log: Callable[..., None], key_of: Callable[[RingPod], bytes | None]) -> None:
+        super().__init__(link.nodes.supervisor_at, key_of)
         self.link = link
         self._log, self._sending = log, False
         self._parsed: dict[Supervisor, tuple[object, ReportedState]] = {}
 
     def connect(self, target: RingPod) -> Supervisor | ProbeError:
-        arrives = self.link.connect(target.address, is_message=self._sending)
+        is_message, self._sending = self._sending, False
+        arrives = self.link.connect(target.address, is_message=is_message)
         return super().connect(target) if arrives else ProbeError.UNREACHABLE
 
     def fetch_state(self, target: RingPod) -> ReportedState | ProbeError:
@@ -71,215 +67,171 @@ class LinkClient(ModelClient):
             self._parsed[process] = process.shown, parse_reported_state(process.butterfly())
         return self._parsed[process][1]
 
+    def refuses_ports(self, target: RingPod) -> bool:
+        """Return whether the service refuses connections, with or without its Supervisor. A timeout is no refusal."""
+        if not self.link.connect(target.address, is_message=False):
+            return False
+        pod = self.link.nodes.by_address.get(target.address)
+        return not (pod and pod.process and pod.process.service.listens)
+
+    def can_send(self, target: RingPod) -> bool:
+        return not target.key.present or self.key_of(target) is not None
+
     def send(self, target: RingPod, *rumors: Rumor) -> ProbeError | None:
+        if not self.can_send(target):
+            return ProbeError.KEY
         self._sending = True
         error = super().send(target, *rumors)
-        self._sending = False
         self._log("debug", "not sent" if error else "sent", to=target.name, rumor=rumors[-1])
         return error
 
 
-class Controller:
-    """One controller process, which writes while it leads.
+class _HealingWorkers:
+    """Stands in for the threads and the sockets on which the real controller heals rings."""
 
-    Without `gossip`, it cannot reach Supervisors and only writes peer lists. If it is `reliable`, none of its writes is
-    suspended. `log` takes a level, a message, and fields, as the real logger does.
+    def __init__(self, owner: Controller, process: Callable[[Ring], None], on_closed: Callable[[Ring], None]) -> None:
+        self.queue = owner.new_queue(MAX_ROUND_SECONDS, process, connects=True)
+        self.connections = IdleConnections(owner.link, SILENCE_SECONDS, on_closed)
+        self.map_in_parallel = owner.link.in_parallel
+
+
+class _Recorder:
+    """Keeps Events until the API server can be reached. One that is about several objects is written once."""
+
+    def __init__(self, link: Link) -> None:
+        self._link = link
+        self._pending: dict[tuple[str, str, str], None] = {}
+
+    def event(self, regarding: Mapping[str, str], *fields: str) -> None:
+        self._pending[fields] = None
+
+    def flush(self) -> None:
+        if self._pending and self._link.reaches_api():
+            server = self._link.nodes.server
+            server.events += [Event(server.clock.now, *fields) for fields in self._pending]
+            self._pending = {}
+
+
+class Controller:
+    """One controller process. `log` takes a level, a message, and fields, as the real logger does.
+
+    The real controller logs an exception and continues. Here, it ends the run.
     """
 
-    def __init__(
-        self, link: Link, *, gossip: bool, reliable: bool, log: Callable[..., None] = lambda *_, **__: None
-    ) -> None:
-        self.link, self.log, nodes = link, log, link.nodes
-        self.clock, self.server, self.random = clock, server, random = nodes.clock, nodes.server, nodes.random
-        self.skew = random.uniform(-1, 1) * MAX_SKEW_SECONDS
-        self.client = LinkClient(link, log) if gossip else None
-        self.api = ApiClient(server, link.reaches_api)
-        self._labels = LabelWriter(clock, self.api, random, reliable=reliable)
-        self._sweep_seconds = LEADER_SWEEP_SECONDS if reliable else SWEEP_SECONDS
-        self._cluster = Cluster(
-            partial(match_api_server, self.api, log, SHARED), partial(claim_created, self.api, log), log
+    def __init__(self, link: Link, time: VirtualTime, log: Callable[..., None], *, gossip: bool) -> None:
+        self.link, self.clock, self.random = link, link.nodes.clock, link.nodes.random
+        self._time, self._log = time, log
+        self.skew = self.random.uniform(-1, 1) * MAX_SKEW_SECONDS
+        self.leading = self.connected = False
+        self.watch_hangs = False
+        """Whether its watches deliver nothing, although its other requests succeed."""
+        self.informers: dict[str, VirtualInformer] = {}
+        self._queues: list[VirtualQueue] = []
+        self._events = _Recorder(link)
+        # With one writer, the writes to pods need no threads.
+        self.settings = settings = replace(
+            chart_settings(), shared_rings=",".join(SHARED), gossip="managed" if gossip else "none", workers=1
         )
-        self._connections: dict[Ring, IdleConnections] = {}
-        self._healers: dict[Ring, Healer] = {}
-        self._due: dict[Ring, float] = {}
-        self._healing: set[Ring] = set()
-        self.cache: dict[str, WatchEvent] = {}
-        self._records: dict[Ring, str] = {}
-        self._quiet: set[Ring] = set()
-        self.leading = self.lease_is_vacant = False
-        self.writes = 0
-        self._connection = 0  # Events from an earlier connection are dropped.
-        self.connected = False
-        self._stale_until = 0.0
-        self._queued: set[Ring] = set()
-        server.watchers.append(self._watch)
+        self.election = election = LeaseElection(
+            ApiClient(link.nodes.server, link.reaches_api),
+            NAMESPACE,
+            settings.lease,
+            f"{link.node}_{self.clock.now}",
+            duration=settings.lease_duration,
+            renew_deadline=settings.lease_renew,
+            retry_period=settings.lease_retry,
+            on_started_leading=self._on_started_leading,
+            on_stopped_leading=self._on_stopped_leading,
+            log=self.log,
+        )
+        api, metrics = ApiClient(link.nodes.server, link.reaches_api, link.wait_for_write), _metrics()
+        context = ControllerContext(
+            api,
+            settings,
+            NAMESPACE,
+            lambda: link.is_up and election.leading,
+            election.identity,
+            metrics.exposition,
+            self.log,
+            lambda: election.vacant,
+        )
+        runtime = Runtime(
+            informer=self._new_informer,
+            queue=partial(self.new_queue, MAX_RECONCILE_SECONDS, self._reconcile),
+            recorder=lambda _context, _name: self._events,
+            gossip_client=lambda key_of, _on_probe: LinkClient(link, self.log, key_of),
+            healing_workers=partial(_HealingWorkers, self),
+        )
+        self.rings = RingController(context, metrics, runtime)
+        self._tick()
 
-    # -- the informer -------------------------------------------------------------------------------------------------
-    def start_leading(self) -> None:
-        """Start leading, without the decisions of an earlier term."""
-        self.leading = True
-        for healer in self._healers.values():
-            healer.forget_leaders()
-        for ring in self._rings():
-            self._enqueue(ring)
+    def log(self, level: str, message: str, **fields: Any) -> None:
+        if "exception" in fields:
+            raise RuntimeError(message)
+        self._log(level, message, **fields)
 
-    def now(self) -> float:
-        """Return the time on this controller's clock, in seconds since the epoch."""
-        return epoch(self.clock.now + self.skew)
-
-    def stop(self) -> None:
-        """End the process."""
+    def stop(self, *, releases_lease: bool = False) -> None:
+        """End the process. It releases its Lease only if it has got SIGTERM."""
+        if releases_lease:
+            self.election._release()
         self.leading = self.link.is_up = False
         self.disconnect()
-        self.server.watchers.remove(self._watch)
+        for queue in self._queues:
+            queue.shutdown()
 
     def connect(self, behind: float = 0.0) -> None:
-        """List the pods, and then watch them.
-
-        The list is `behind` seconds stale, or empty if that is math.inf. A stale list is replaced as a whole after
-        CATCH_UP_SECONDS, so the cache is never partly stale.
-        """
-        self._connection += 1
+        """Start the watches again. The list of pods is `behind` seconds stale."""
         self.connected = True
-        self.cache = {event.key: event for event in self.server.snapshot(self.clock.now - behind)}
-        for ring in self._rings():
-            self._enqueue(ring)
-        self._stale_until = self.clock.now + CATCH_UP_SECONDS if behind else 0.0
-        if behind:
-            self.clock.after(CATCH_UP_SECONDS, self._catch_up, self._connection)
+        for name, informer in self.informers.items():
+            informer.connect(behind if name == "pods" else 0.0)
 
     def disconnect(self) -> None:
-        """Stop receiving events. The controller continues with its stale cache."""
-        self._connection += 1
         self.connected = False
-
-    def _catch_up(self, connection: int) -> None:
-        if connection == self._connection:
-            self.connect()
-
-    def _watch(self, event: WatchEvent) -> None:
-        if not self.connected or self.clock.now < self._stale_until:
-            return
-        self.clock.after(self.random.uniform(0.005, MAX_LAG_SECONDS), self._receive, event, self._connection)
-        if self.random.random() < DUPLICATE_RATE:
-            self.clock.after(
-                self.random.uniform(0, MAX_DUPLICATE_DELAY_SECONDS), self._receive, event, self._connection
-            )
-
-    def _receive(self, event: WatchEvent, connection: int) -> None:
-        """Update the cache, unless it already has a newer version of the pod."""
-        cached = self.cache.get(event.key)
-        if connection != self._connection or (cached is not None and cached.version > event.version):
-            return
-        self.cache[event.key] = event
-        old, new = _project(cached) if cached else None, _project(event)
-        for pod in filter(None, (old, new)):
-            self._plan_soon(pod.ring)
-            if old is None or new is None or old.ring != new.ring or healing_fields(old) != healing_fields(new):
-                self._heal_now(pod.ring)
-
-    # -- the reconciler -----------------------------------------------------------------------------------------------
-
-    def _enqueue(self, ring: Ring) -> None:
-        self._plan_soon(ring)
-        self._heal_now(ring)
-
-    def _heal_now(self, ring: Ring) -> None:
-        self._quiet.discard(ring)
-        self._heal_soon(ring, HEAL_SECONDS)
-
-    def _plan_soon(self, ring: Ring, seconds: float = 0.0) -> None:
-        if ring not in self._queued:
-            self._queued.add(ring)
-            self.clock.after(seconds + self.random.uniform(0.01, DEBOUNCE_SECONDS), self._plan, ring)
-
-    def _plan(self, ring: Ring) -> None:
-        self._queued.discard(ring)
-        if self.leading:
-            self.reconcile_peers(ring)
-
-    def reconcile_peers(self, ring: Ring) -> None:
-        """Plan the peer lists of a ring, and start writing them."""
-        pods = {pod.uid: pod for pod in self._pods_of(ring)}
-        for uid, peers in plan_peers(pods.values(), self.now()).items():
-            self.clock.after(self.random.uniform(0.005, WRITE_SECONDS), self._write, pods[uid], peers)
-
-    def reconcile_all(self) -> None:
-        """Reconcile and heal every ring in the cache once."""
-        for ring in self._rings():
-            self.reconcile_peers(ring)
-            self._heal(ring)
-
-    def _pods(self) -> list[RingPod]:
-        return [pod for pod in map(_project, self.cache.values()) if pod is not None]
-
-    def _rings(self) -> list[Ring]:
-        return sorted({pod.ring for pod in self._pods()})
-
-    def _pods_of(self, ring: Ring) -> list[RingPod]:
-        return [pod for pod in self._pods() if pod.ring == ring]
-
-    # -- gossip -------------------------------------------------------------------------------------------------------
-    def _heal_soon(self, ring: Ring, seconds: float) -> None:
-        """Schedule a round, unless one is due earlier, as the real work queue does."""
-        due = self.clock.now + seconds + self.random.uniform(0, MAX_PROBE_SECONDS)
-        if self.client is not None and due < self._due.get(ring, math.inf):
-            self._due[ring] = due
-            self.clock.at(due, self._start_round, ring, due)
-
-    def _start_round(self, ring: Ring, due: float) -> None:
-        if self._due.get(ring) == due and ring not in self._healing and self.link.is_up:
-            del self._due[ring]
-            self._healing.add(ring)
-            self.link.run(partial(self._round, ring))
-
-    def _round(self, ring: Ring) -> None:
-        """Run one round. The clock advances while a probe waits for its timeout."""
-        # A standby outside the nodes stands for a controller that does not run.
-        stands_by = self.link.node is not None and (ring not in self._quiet or self.lease_is_vacant)
-        self._quiet.add(ring)
-        requeue_after = self._heal(ring) if self.leading or stands_by else None
-        if requeue_after is not None:
-            self._quiet.discard(ring)
-        self._healing.discard(ring)
-        if self._due.get(ring, math.inf) <= self.clock.now:  # The ring was queued during the round.
-            self.clock.after(0, self._start_round, ring, self._due[ring])
-        elif self._pods_of(ring):
-            self._heal_soon(ring, self._sweep_seconds if requeue_after is None else max(requeue_after, HEAL_SECONDS))
-
-    def _heal(self, ring: Ring) -> float | None:
-        if self.client is None:
-            return None
-        if ring not in self._healers:
-            self._healers[ring] = Healer(self.client, self.link.in_parallel, self._may_send, self._cluster)
-        if ring not in self._connections:
-            self._connections[ring] = IdleConnections(self.link, SILENCE_SECONDS, partial(self._heal_now, ring))
-        if self.connected:
-            self._records[ring] = self.server.services.get(ring, (0, {}))[1].get(LEADER_RECORDS, "")
-        connections, standby = self._connections[ring], not self._may_send()
-        result = self._healers[ring].heal(
-            self._pods_of(ring),
-            self.now(),
-            records=self._records.get(ring, ""),
-            disconnected=connections.pop_closed(),
-            standby=standby,
-        )
-        if not standby and self._may_send():
-            self._labels.reconcile(ring, self._pods(), result.leadership)
-        connections.update({pod.uid: pod.address for pod in result.watched}, result.unreachable)
-        return result.requeue_after
-
-    def _may_send(self) -> bool:
-        """Return whether it has the Lease. A controller outside the nodes acts once more after it has lost that."""
-        return self.leading or self.link.node is None
-
-    def _write(self, pod: RingPod, peers: tuple[str, ...]) -> None:
-        old = None if pod.peers is None else "\n".join(pod.peers)
-        if self.link.reaches_api() and self.server.patch_peers(full_name(pod), pod.uid, old, "\n".join(peers)):
-            self.writes += 1
-        else:
-            self._plan_soon(pod.ring, RETRY_SECONDS)
+        for informer in self.informers.values():
+            informer.disconnect()
 
     def knows_address(self, address: str, ring: Ring) -> bool:
         """Return whether the cache has a live pod of the ring at this address."""
-        return any(pod.live and pod.address == address for pod in self._pods_of(ring))
+        return any(
+            pod.live and (pod.address, pod.ring) == (address, ring) for pod in self.informers["pods"].store.values()
+        )
+
+    def new_queue(self, max_delay: float, process: Callable[[Ring], None], *, connects: bool = False) -> VirtualQueue:
+        """Return a queue whose rings are processed in this controller's time. `connects` is that of `Link.run`."""
+
+        def work(ring: Ring) -> None:
+            self._time.skew = self.skew
+            process(ring)
+            self._events.flush()
+
+        queue = VirtualQueue(
+            self.clock, self.random, max_delay, lambda ring: self.link.run(partial(work, ring), connects=connects)
+        )
+        self._queues.append(queue)
+        return queue
+
+    def _new_informer(self, *arguments: Any, name: str, **options: Any) -> VirtualInformer:
+        self.informers[name] = VirtualInformer(self.link.nodes.server, self.random, *arguments, name=name, **options)
+        return self.informers[name]
+
+    def _reconcile(self, ring: Ring) -> None:
+        self.rings.process(ring)
+
+    def _tick(self) -> None:
+        """Stall or restart the watches, and take one turn of `LeaseElection.run`."""
+        if not self.link.is_up:
+            return
+        if self.connected != (self.link.reaches_api() and not self.watch_hangs):
+            (self.disconnect if self.connected else self.connect)()
+        self._events.flush()
+        self.election._try_acquire_or_renew()
+        self.election._notify()
+        self.clock.after(self.random.uniform(0.8, 1.0) * self.settings.lease_retry, self._tick)
+
+    def _on_started_leading(self) -> None:
+        self.leading = True
+        self.rings.on_started_leading()
+
+    def _on_stopped_leading(self) -> None:
+        self.leading = False
+        self.rings.on_stopped_leading()

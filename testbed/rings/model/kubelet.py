@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from hashlib import sha256
+from functools import cache
 from itertools import count
 from random import Random
 from typing import Any
 
 from testbed.kubelet.timing import FILE_SECONDS, PROBE_SECONDS
-from testbed.rings.model.apiserver import ApiServer, StoredPod, Volume
+from testbed.rings.model.apiserver import MASTER_KEY, PORT, ApiServer, StoredPod, Volume
 from testbed.samples.pods import a_pod, injected, with_redis
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.network import Network
@@ -29,27 +29,34 @@ BACK_OFF_SECONDS = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Template:
-    """The parts of a pod's spec that decide when it is Ready and when it stops."""
+    """One revision of a workload's pod template. Its probes and its preStop hook are those of the real webhook."""
 
-    package: Package
-    probes_replication: bool
+    ring: Ring
+    group: str = "default"
+    elects_leader: bool = True
+    package: Package = HEALTHY
+    probes_replication: bool = False
     """Whether the container has its own readiness probe, which passes once the service has caught up."""
-    startup_probe: Mapping[str, Any]
-    failure_threshold: int
-    pre_stop_seconds: int
+    volume: Volume = Volume.NONE
+    stateless: bool = False
+    start_delay: float = 0.0
+    """The extra seconds between the assignment of a pod's address and the start of its container."""
+    max_file_delay: float = 0.0
+    """The maximum seconds that an annotation takes to reach its file, or 0 for the usual delay."""
 
-    @classmethod
-    def injected(cls, package: Package = HEALTHY, *, elects_leader: bool, probes_replication: bool = False) -> Template:
-        """Return the template that the real webhook produces for a container with one port."""
-        readiness = (
-            {"readinessProbe": {"exec": {"command": ["caught-up"]}, "failureThreshold": 2}}
-            if probes_replication
-            else {}
-        )
-        annotations = with_redis(topology="leader" if elects_leader else "standalone")
-        container, _ = injected(a_pod(annotations, ports=[{"containerPort": 6379}], **readiness))
-        threshold, sleep = container["readinessProbe"]["failureThreshold"], container["lifecycle"]["preStop"]["sleep"]
-        return cls(package, probes_replication, container["startupProbe"], threshold, sleep["seconds"])
+    @property
+    def container(self) -> Mapping[str, Any]:
+        return _injected_container(self.elects_leader, self.probes_replication)
+
+
+@cache
+def _injected_container(elects_leader: bool, probes_replication: bool) -> Mapping[str, Any]:
+    own = {"readinessProbe": {"exec": {"command": ["caught-up"]}, "failureThreshold": 2}} if probes_replication else {}
+    annotations = with_redis(topology="leader" if elects_leader else "standalone")
+    return injected(a_pod(annotations, ports=[{"containerPort": PORT}], **own))[0]
+
+
+_key_of = cache(MASTER_KEY.key_of)
 
 
 @dataclass(eq=False, slots=True)
@@ -57,10 +64,6 @@ class Pod:
     """The actual state of a pod on its node. The API server's copy, `stored`, lags behind it."""
 
     stored: StoredPod
-    start_delay: float
-    """The extra seconds between the assignment of its address and the start of its container."""
-    max_file_delay: float
-    """The maximum seconds that an annotation takes to reach its file, or 0 for the usual delay."""
     template: Template
     address: str = ""
     process: Supervisor | None = None
@@ -98,14 +101,14 @@ class Pod:
 class Nodes(Network):
     """All kubelets, the network between their nodes, and the assignment of addresses.
 
-    With `elects_leader`, every service has the leader topology. With `keyed`, every ring has its own key.
+    With `keyed`, every ring has its own key.
 
     Without keys, an address does not go to another ring while a file, a Supervisor, or a controller still has it in the
     old ring. `reuse_after` replaces this rule: a released address goes to any pod after that many seconds.
     """
 
     controllers_know: Callable[[str, Ring], bool]
-    """Returns whether a controller still has an address in a ring. `World` sets it, because nodes cannot see that."""
+    """Returns whether a controller still has an address in a ring. `Cluster` sets it, because nodes cannot see that."""
 
     def __init__(
         self,
@@ -113,12 +116,11 @@ class Nodes(Network):
         server: ApiServer,
         random: Random,
         *,
-        keyed: bool,
-        elects_leader: bool,
+        keyed: bool = True,
         reuse_after: float | None = None,
     ) -> None:
         self.clock, self.server, self.random = clock, server, random
-        self.keyed, self.elects_leader = keyed, elects_leader
+        self.keyed = keyed
         super().__init__()
         self.free: list[str] = []
         self._unused_addresses = (f"10.0.{n >> 8}.{n & 255}" for n in count(1))
@@ -135,10 +137,17 @@ class Nodes(Network):
         """The nodes that reach neither another node nor the API server."""
         self.hanging: set[str] = set()
         """The nodes whose kubelet does nothing, while their containers keep running."""
+        self.shutting_down: set[str] = set()
+        self.not_ready: set[str] = set()
+        """The nodes that Kubernetes knows to be unusable."""
+        self.draining: set[str] = set()
+        self.numbers = count(1)
+        """This numbers the pods of all workloads."""
         self.on_started: Callable[[Pod, Supervisor], None] = lambda pod, process: None
         self.on_network_changed: list[Callable[[], None]] = []
         self._postponed: list[tuple[Callable[[str], bool], Callable[..., None], Pod, tuple[Any, ...]]] = []
         server.on_peers_changed = self._project
+        server.on_claim_removed = lambda name: self.claims.pop(name, None)
 
     def supervisor_at(self, address: str) -> Supervisor | None:
         """Return the Supervisor that runs at an address, whether it can be reached or not."""
@@ -146,7 +155,7 @@ class Nodes(Network):
         return pod.running if pod is not None else None
 
     def key_of(self, ring: Ring) -> bytes | None:
-        return sha256(str(ring).encode()).digest() if self.keyed else None
+        return _key_of(ring).material if self.keyed else None
 
     def reach(self, sender: str, address: str) -> Supervisor | None:
         pod = self.by_address.get(address)
@@ -172,9 +181,47 @@ class Nodes(Network):
     def kubelet_syncs(self, node: str) -> bool:
         return self.reaches_api(node) and node not in self.hanging
 
+    def starts_pods(self, node: str) -> bool:
+        return self.kubelet_syncs(node) and node not in self.shutting_down
+
+    def shut_down(self, node: str, grace_period: float) -> None:
+        """Terminate the pods of a node without deleting them, and then turn it off.
+
+        See https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/#graceful-node-shutdown.
+        """
+        self.shutting_down.add(node)
+        if self.kubelet_syncs(node):
+            self.not_ready.add(node)
+        for pod in self.pods:
+            if pod.stored.node == node and not pod.stored.terminating:
+                self.clock.after(self._pre_stop_seconds(pod) if pod.running else 0, self._finish, pod)
+        self._complete_shutdown(node, self.clock.now + grace_period)
+
+    def _finish(self, pod: Pod) -> None:
+        """End a pod of a node that shuts down. If its kubelet cannot report that, it starts again with the node."""
+        stored = pod.stored
+        if stored.node not in self.shutting_down or stored.terminating or not self.kubelet_runs(stored.node):
+            return
+        phase = self.random.choice(("Succeeded", "Failed")) if pod.running else "Failed"
+        self._stop(pod, clean=True)
+        if self.kubelet_syncs(stored.node):
+            pod.terminated = True
+            self.pods.remove(pod)
+            self._release(pod)
+            self._report(pod, final_phase=phase, running_since=None, ready=False)
+
+    def _complete_shutdown(self, node: str, deadline: float, *, is_empty: bool = False) -> None:
+        """Turn a node off once its last pod has ended, and its kubelet has had the time to report that."""
+        if node in self.shutting_down and (is_empty or self.clock.now >= deadline):
+            self.power_off(node)
+        elif node in self.shutting_down:
+            is_empty = not any(pod.stored.node == node for pod in self.pods)
+            self.clock.after(MAX_REPORT_SECONDS, lambda: self._complete_shutdown(node, deadline, is_empty=is_empty))
+
     def power_off(self, node: str) -> None:
         """Stop a node without a word. Its volumes remain."""
         self.off.add(node)
+        self.shutting_down.discard(node)
         for pod in self.pods:
             if pod.stored.node == node and pod.address:
                 self._stop(pod, clean=False)
@@ -216,13 +263,13 @@ class Nodes(Network):
             pod.volume = Storage()
         self.pods.append(pod)
         self.server.create(pod.stored)
-        self.clock.after(self.random.uniform(0.1, 2), self._when, self.kubelet_syncs, self._create_sandbox, pod)
+        self.clock.after(self.random.uniform(0.1, 2), self._when, self.starts_pods, self._create_sandbox, pod)
 
     def _create_sandbox(self, pod: Pod) -> None:
         if pod.terminated or pod.stored.terminating:
             return
         self._assign_address(pod)
-        self.clock.after(pod.start_delay + self.random.uniform(0.1, 3), self._start, pod)
+        self.clock.after(pod.template.start_delay + self.random.uniform(0.1, 3), self._start, pod)
 
     def _assign_address(self, pod: Pod) -> None:
         """Assign the address that was released last, which is the worst that an IPAM can do."""
@@ -272,8 +319,11 @@ class Nodes(Network):
         self._remove(pod)
 
     def _run_pre_stop_hook(self, pod: Pod) -> None:
-        seconds = pod.template.pre_stop_seconds + self.random.uniform(0, 2)
+        seconds = self._pre_stop_seconds(pod)
         self.clock.after(seconds, self._when, self.kubelet_runs, self._terminate, pod, self.random.uniform(0, 1))
+
+    def _pre_stop_seconds(self, pod: Pod) -> float:
+        return pod.template.container["lifecycle"]["preStop"]["sleep"]["seconds"] + self.random.uniform(0, 2)
 
     def _terminate(self, pod: Pod, seconds: float) -> None:
         self._stop(pod, clean=True)
@@ -295,7 +345,7 @@ class Nodes(Network):
 
     # -- containers ---------------------------------------------------------------------------------------------------
     def _start(self, pod: Pod) -> None:
-        self._when(self.kubelet_runs, self._start_container, pod)
+        self._when(lambda node: self.kubelet_runs(node) and node not in self.shutting_down, self._start_container, pod)
 
     def _start_container(self, pod: Pod) -> None:
         if pod.terminated or pod.stored.terminating or pod.node_down or pod.running or not pod.address:
@@ -309,7 +359,8 @@ class Nodes(Network):
             identity=f"{self.random.getrandbits(16):04x}-{pod.stored.uid}/{pod.starts}",
             address=pod.address,
             hostname=pod.stored.name,
-            leads=self.elects_leader,
+            group=f"web.{pod.template.group}",
+            leads=pod.template.elects_leader,
             package=pod.template.package,
             storage=pod.volume,
             file=lambda: pod.peers_file,
@@ -319,7 +370,8 @@ class Nodes(Network):
         self.processes.append((pod.ring, pod.process))
         self.on_started(pod, pod.process)
         self._report(pod, running_since=self.clock.now, container_id=f"containerd://{pod.stored.uid}-{pod.starts}")
-        prober = Prober(pod.process, pod.template.startup_probe, pod.template.failure_threshold)
+        container = pod.template.container
+        prober = Prober(pod.process, container["startupProbe"], container["readinessProbe"]["failureThreshold"])
         self.clock.after(self.random.uniform(0, PROBE_SECONDS), self._probe, pod, prober)
 
     def _probe(self, pod: Pod, prober: Prober) -> None:
@@ -376,12 +428,13 @@ class Nodes(Network):
         self.clock.at(pod.last_report_at, self._write_status, pod, changes)
 
     def _write_status(self, pod: Pod, changes: Mapping[str, object]) -> None:
-        if pod.stored.node in self.off:
+        """Write a status, if the kubelet can. A final one counts as sent when the pod ended."""
+        if pod.stored.node in self.off and "final_phase" not in changes:
             return
         pod.status |= changes
         status = pod.status | {"containers_ready": pod.status["ready"]}
         is_news = any(getattr(pod.stored, name) != value for name, value in status.items())
-        if is_news and self.kubelet_syncs(pod.stored.node):
+        if is_news and (self.kubelet_syncs(pod.stored.node) or "final_phase" in changes):
             self.server.update(pod.stored, **status)
 
     def _project(self, stored: StoredPod) -> None:
@@ -390,7 +443,7 @@ class Nodes(Network):
         if pod is None:
             return
         delay = self.random.uniform(*FILE_SECONDS)
-        if pod.max_file_delay:
-            delay = self.random.choice((delay, self.random.uniform(0, pod.max_file_delay), pod.max_file_delay))
+        if longest := pod.template.max_file_delay:
+            delay = self.random.choice((delay, self.random.uniform(0, longest), longest))
         pod.pending_syncs += 1
         self.clock.after(delay, self._when, self.kubelet_syncs, Pod.sync, pod)

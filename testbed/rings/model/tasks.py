@@ -15,19 +15,26 @@ class _Cancelled(BaseException):
     """Unwinds a task whose run has ended."""
 
 
-class Task:
+def sleep(seconds: float) -> None:
+    """Let the clock advance, if the caller runs in a task."""
+    if isinstance(task := threading.current_thread(), Task):
+        task.pause(seconds)
+
+
+class Task(threading.Thread):
     """A call that may `sleep`. It starts with the first `resume`, which also raises the exceptions of the call."""
 
     def __init__(self, clock: Clock, call: Callable[[], None]) -> None:
+        super().__init__(daemon=True)
         self._clock, self._call = clock, call
         self._may_run, self._has_paused = threading.Lock(), threading.Lock()
         self._may_run.acquire()
         self._has_paused.acquire()
         self._error: Exception | None = None
         self._cancelled = self.done = False
-        threading.Thread(target=self._run, daemon=True).start()
+        self.start()
 
-    def _run(self) -> None:
+    def run(self) -> None:
         self._may_run.acquire()
         try:
             self._call()
@@ -47,7 +54,7 @@ class Task:
             if self._error is not None:
                 raise self._error
 
-    def sleep(self, seconds: float) -> None:
+    def pause(self, seconds: float) -> None:
         """Let the clock advance. Only the task itself may call this."""
         self._clock.after(seconds, self.resume)
         self._has_paused.release()

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
-from itertools import count
+from dataclasses import dataclass, field, replace
+from typing import Any
 
-from testbed.rings.model.apiserver import StoredPod, Volume
+from testbed.rings.model.apiserver import StoredPod
 from testbed.rings.model.kubelet import Nodes, Pod, Template
 from webhook.annotations.keys import PREFIX
 from webhook.annotations.rings import Ring
@@ -22,7 +22,7 @@ class Workload:
     """A Deployment with maxSurge 1 and maxUnavailable 0, or a StatefulSet that updates one pod at a time.
 
     Its PodDisruptionBudget has maxUnavailable 1. `placement` names the nodes of the first pods; later pods go to the
-    node that has the fewest.
+    node that has the fewest. `edit` changes the template, and pods of several revisions then run side by side.
     """
 
     nodes: Nodes
@@ -30,34 +30,63 @@ class Workload:
     template: Template
     replicas: int
     is_stateful_set: bool
-    volume: Volume
-    stateless: bool
     min_ready_seconds: float
     placement: list[str]
     deletes_unavailable: bool = False
     """Whether a StatefulSet deletes all old pods that are not available at once, as it does from Kubernetes 1.37."""
+    namespace: str = RING.namespace
+    name: str = NAME
     revision: int = 1
-    draining: set[str] = field(default_factory=set)
-    not_ready_nodes: set[str] = field(default_factory=set)
+    is_managed: bool = True
+    """Otherwise, its pods are created and deleted only by hand."""
     on_deleted: Callable[[Pod], None] = lambda pod: None
+    _templates: dict[int, Template] = field(default_factory=dict)
+    _earlier_revisions: list[int] = field(default_factory=list)
+    _sizes: Counter[int] = field(default_factory=Counter)  # The replicas of a Deployment's ReplicaSets, by revision.
 
     def __post_init__(self) -> None:
-        self._numbers = count(1)
+        self.draining, self.not_ready_nodes = self.nodes.draining, self.nodes.not_ready
+        self._templates[self.revision] = self.template
+
+    def owns(self, pod: StoredPod) -> bool:
+        return pod.workload == self.name and pod.namespace == self.namespace
+
+    @property
+    def all_pods(self) -> list[Pod]:
+        """The pods that are on a node, oldest first. Those that a shutdown has ended are only in the API server."""
+        return [pod for pod in self.nodes.pods if self.owns(pod.stored)]
 
     @property
     def pods(self) -> list[Pod]:
         """The pods that are not terminating, oldest first."""
-        return [pod for pod in self.nodes.pods if not pod.stored.terminating]
+        return [pod for pod in self.nodes.pods if not pod.stored.terminating and self.owns(pod.stored)]
 
     @property
     def is_complete(self) -> bool:
         """Whether exactly the desired pods exist, and no drain is in progress."""
-        pods = self.nodes.pods
+        pods = self.all_pods
         is_current = all(not pod.stored.terminating and self._is_updated(pod) for pod in pods)
         return is_current and len(pods) == self.replicas and not self.draining
 
+    @property
+    def is_available(self) -> bool:
+        """Whether it is complete, and all its pods have been Ready for long enough."""
+        return self.is_complete and all(map(self._is_available, self.pods))
+
+    def edit(self, **changes: Any) -> None:
+        """Start a rollout with these changes to the `Template`. Without any, this is `kubectl rollout restart`."""
+        self._earlier_revisions.append(self.revision)
+        self.revision, self.template = max(self.revision, *self._templates) + 1, replace(self.template, **changes)
+        self._templates[self.revision] = self.template
+
+    def undo(self) -> None:
+        """Return to the revision before the last edit, whose remaining pods are then up to date again."""
+        self.revision = self._earlier_revisions.pop()
+        self.template = self._templates[self.revision]
+
     def reconcile(self) -> None:
-        if self.is_complete:
+        self._templates.setdefault(self.revision, self.template)
+        if not self.is_managed or (self.is_complete and self._sizes.total() == self._sizes[self.revision]):
             return
         self._evict()
         if self.is_stateful_set:
@@ -83,31 +112,39 @@ class Workload:
                 others_ready = sum(other.stored.ready for other in self.pods if other is not pod)
                 if others_ready >= self.replicas - 1:
                     self.delete(pod)
-        self.draining &= {pod.stored.node for pod in self.nodes.pods}
+        self.draining.intersection_update(pod.stored.node for pod in self.nodes.pods)
 
     def _reconcile_deployment(self) -> None:
-        """Follow pkg/controller/deployment/rolling.go, except that a lost pod is replaced from the newest template."""
-        new = sorted(filter(self._is_updated, self.pods), key=_deletion_order)
-        while len(new) > self.replicas:
-            self.delete(new.pop(0))
-        for _ in range(min(self.replicas - len(new), self.replicas + 1 - len(self.pods))):
-            self._create(None)
-        pods = self.pods
-        old = [pod for pod in pods if not self._is_updated(pod)]
-        old.sort(key=lambda pod: (self._is_available(pod), int(pod.stored.template), _deletion_order(pod)))
-        new_unavailable = sum(self._is_updated(pod) and not self._is_available(pod) for pod in pods)
-        for pod in old[: max(0, len(pods) - self.replicas - new_unavailable)]:
-            self.delete(pod)
+        """Follow pkg/controller/deployment/rolling.go. Scaling during a rollout is not proportional."""
+        sizes, newest = self._sizes, self.revision
+        sizes[newest] = min(self.replicas, sizes[newest] + max(0, self.replicas + 1 - sizes.total()))
+        available = Counter(int(pod.stored.template) for pod in self.pods if self._is_available(pod))
+        surplus = sizes.total() - self.replicas - max(0, sizes[newest] - available[newest])
+        for kept in (available, Counter()):  # Old pods that are not available go first.
+            for revision in sorted(sizes.keys() - {newest}):
+                removed = max(0, min(surplus, sizes[revision] - kept[revision]))
+                sizes[revision] -= removed
+                surplus -= removed
+        for revision, size in sizes.items():
+            pods = sorted((pod for pod in self.pods if pod.stored.template == str(revision)), key=_deletion_order)
+            for pod in pods[: max(0, len(pods) - size)]:
+                self.delete(pod)
+            # A ReplicaSet learns from the API server that a pod has ended.
+            counted = (p for p in self.nodes.server.pods.values() if not p.terminating and not p.final_phase)
+            for _ in range(size - sum(self.owns(pod) and pod.template == str(revision) for pod in counted)):
+                self.create(revision=revision)
 
     def _reconcile_stateful_set(self) -> None:
         """Create and delete pods in parallel, and update the highest ordinal while all pods are available."""
-        by_name = {pod.stored.name: pod for pod in self.nodes.pods}
-        names = [f"{NAME}-{ordinal}" for ordinal in range(self.replicas)]
+        server = self.nodes.server
+        for stored in [stored for stored in server.pods.values() if stored.final_phase and self.owns(stored)]:
+            server.remove(stored)
+        names = [f"{self.name}-{ordinal}" for ordinal in range(self.replicas)]
         for name in names:
-            if name not in by_name:
-                self._create(name)
-        for name, pod in by_name.items():
-            if name not in names:
+            if f"{self.namespace}/{name}" not in server.pods:
+                self.create(name)
+        for pod in self.pods:
+            if pod.stored.name not in names:
                 self.delete(pod)
         pods = self.pods
         outdated = [pod for pod in pods if not self._is_updated(pod)]
@@ -117,27 +154,32 @@ class Workload:
         if outdated and len(pods) == self.replicas and all(map(self._is_available, pods)):
             self.delete(max(outdated, key=lambda pod: pod.stored.name))
 
-    def _create(self, name: str | None) -> None:
+    def create(self, name: str = "", revision: int = 0) -> None:
+        """Create a pod from a revision, or else from the current template, unless there is no node for it."""
         node = self.placement.pop(0) if self.placement else self._schedule()
         if node is None:
             return
-        number, now = next(self._numbers), self.nodes.clock.now
+        revision, template = (revision, self._templates[revision]) if revision else (self.revision, self.template)
+        number, now = next(self.nodes.numbers), self.nodes.clock.now
         stored = StoredPod(
-            RING.namespace,
-            name or f"{NAME}-{self.revision}-p{number}",
+            self.namespace,
+            name or f"{self.name}-{revision}-p{number}",
             f"u{number:03}",
-            RING,
-            NAME,
+            template.ring,
+            self.name,
             node,
             now,
-            keyed=True,
+            keyed=self.nodes.keyed,
             ready_changed_at=now,
-            template=str(self.revision),
+            template=str(revision),
             owner_kind="StatefulSet" if self.is_stateful_set else "ReplicaSet",
-            volume=self.volume,
-            annotations={PREFIX + "stateless": "true"} if self.stateless else {},
+            volume=template.volume,
+            group=template.group,
+            elects_leader=template.elects_leader,
+            startup_probe=template.container["startupProbe"],
+            annotations={PREFIX + "stateless": "true"} if template.stateless else {},
         )
-        self.nodes.create(Pod(stored, 0, 0, self.template))
+        self.nodes.create(Pod(stored, template))
 
     def _schedule(self) -> str | None:
         """Return a node for a new pod. One that has failed is a candidate until Kubernetes has noticed that."""

@@ -135,6 +135,16 @@ def test_event_says_why_the_leader_has_changed(harness: Harness, cause: ChangeRe
     assert (event.reason, f"after web-1, {cause.clause}." in event.note) == (reason, True)
 
 
+@pytest.mark.parametrize("returned", [ONE, replace(ONE, uid="recreated")], ids=["restarted", "recreated"])
+def test_event_says_that_the_same_pod_leads_again(harness: Harness, returned: RingPod) -> None:
+    report(harness, as_leader(ONE), TWO, not_leading={ONE.uid})
+    report(harness, returned, TWO, leader=returned, change=replaced(ONE, ChangeReason.CONTAINER_ENDED))
+    [event] = harness.service_events()
+    assert event.note.startswith(
+        "web-1 leads web.default again. It had lost the leader label as a leader whose container"
+    )
+
+
 def test_event_about_a_lost_node_has_the_time_since_the_leader_last_answered(harness: Harness) -> None:
     change = replaced(ONE, ChangeReason.UNREACHABLE, unreachable_since=time.time() - 3600)
     report(harness, as_leader(ONE), TWO, leader=TWO, not_leading={ONE.uid}, change=change)

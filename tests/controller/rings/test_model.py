@@ -1,7 +1,7 @@
 """Test that rings form and stay whole under any disruption, in a model of Supervisors, kubelets, and controllers.
 
 The simulated Supervisors of testbed/supervisor are tested against observations of real ones. The controllers run the
-real code: `plan_peers` computes the peer lists, and `Healer` the messages. One in ten probes and messages is lost.
+real code. One in ten probes and messages is lost.
 
 The model makes only these assumptions:
 
@@ -29,8 +29,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from testbed.rings.model import labels
-from testbed.rings.model.world import World
+from testbed.rings.model.connections import STALL_SECONDS
+from tests.controller.rings.disruptions import DisruptedCluster
+from webhook.annotations.keys import SWITCHOVER
+from webhook.controller.rings.reconcile import leaders
 from webhook.rings.leadership.leader_label import LEADS, LabelChange
 from webhook.rings.pods import RingPod
 
@@ -43,7 +45,7 @@ SEEDS = range(3 if os.environ.get("HYPOTHESIS_PROFILE", "quick") == "quick" else
 NODES = 3
 
 Step = methodcaller
-"""A call of a method of `World`, which Hypothesis can generate and shrink."""
+"""A call of a method of `DisruptedCluster`, which Hypothesis can generate and shrink."""
 
 Wait = partial(Step, "run")
 AddPods = partial(Step, "add_pods")
@@ -80,11 +82,11 @@ ALL_STEPS = STEPS | st.builds(CutOff, NODE, st.integers(1, 150)) | st.just(Relis
 SEED = st.integers(0, 2**16)
 
 
-def play(steps: Sequence[Step], seed: int, **options: Any) -> World:
-    world = World(seed, **({"keyed": True, "elects_leader": True} | options))
+def play(steps: Sequence[Step], seed: int, **options: Any) -> DisruptedCluster:
+    cluster = DisruptedCluster(seed, **options)
     for step in steps:
-        step(world)
-    return world
+        step(cluster)
+    return cluster
 
 
 @given(st.lists(ALL_STEPS, min_size=1, max_size=14), SEED, st.booleans())
@@ -94,9 +96,9 @@ def test_every_ring_is_whole_and_has_one_leader_once_changes_stop(steps: list[St
 
 @given(st.lists(STEPS, min_size=1, max_size=14), SEED, st.booleans())
 def test_peer_lists_alone_form_a_ring(steps: list[Step], seed: int, keyed: bool) -> None:
-    world = play(steps, seed, keyed=keyed, elects_leader=False, gossip=False, staggered_restarts=True)
-    assert world.settle() == []
-    assert world.writes <= WRITES_PER_CHANGE * world.churn
+    cluster = play(steps, seed, keyed=keyed, elects_leader=False, gossip=False, staggered_restarts=True)
+    assert cluster.settle() == []
+    assert cluster.server.peers_writes <= WRITES_PER_CHANGE * cluster.churn
 
 
 # -- leaders ---------------------------------------------------------------------------------------------------------
@@ -104,14 +106,11 @@ def test_peer_lists_alone_form_a_ring(steps: list[Step], seed: int, keyed: bool)
 
 def test_rollout_that_changes_the_ring_moves_the_label_to_the_new_ring_once() -> None:
     for seed in SEEDS:
-        world = play([AddPods(ring=1, count=3), Wait(60), Move(1, ring=0)], seed)
-        assert world.settle() == []
-        old = [pod in {"u001", "u002", "u003"} for pod in world.server.leader_history]
+        cluster = play([AddPods(ring=1, count=3), Wait(60), Move(1, ring=0)], seed)
+        assert cluster.settle() == []
+        old = [pod in {"u001", "u002", "u003"} for pod in cluster.server.leader_history]
         assert old == sorted(old, reverse=True)
         assert not old[-1]
-
-
-# A search for a failure starts at the first seed that shows it, which changes with the model.
 
 
 def without_claims(pod: RingPod, number: str, groups: object, electing_separately: object) -> Iterator[LabelChange]:
@@ -119,11 +118,31 @@ def without_claims(pod: RingPod, number: str, groups: object, electing_separatel
     yield LabelChange(pod.namespace, pod.name, pod.uid, LEADS)
 
 
-def test_model_detects_two_labels_if_no_claims_fence_late_writes(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(labels, "label_steps", without_claims)
-    monkeypatch.setattr(labels, "SUSPENSION_RATE", 0.3)
-    steps = [AddPods(ring=1, count=3), *[Wait(30), HandOver(0), Delete(0), AddPods(1)] * 6]
-    assert any(play(steps, seed).server.duplicate_leaders for seed in range(48, 148))
+@pytest.mark.parametrize("with_claims", [True, False])
+def test_late_write_of_the_label_causes_two_labels_only_without_claims(
+    monkeypatch: pytest.MonkeyPatch, with_claims: bool
+) -> None:
+    """The first label stalls on its way, while another controller takes over, and the leader changes."""
+    cluster, change_label, stalled = play([AddPods(ring=1, count=3)], 0), leaders.LeaderReconciler._change_label, []
+    cluster.losses.stall_rate = cluster.losses.rate = 0
+
+    def stall_once(reconciler: leaders.LeaderReconciler, ring: object, change: LabelChange) -> bool:
+        if change.value == LEADS and not stalled:
+            stalled.append(cluster.server.pods[f"{change.namespace}/{change.name}"])
+            cluster.losses.stall_rate = 1
+            cluster.clock.after(0, setattr, cluster.losses, "stall_rate", 0)
+        return change_label(reconciler, ring, change)
+
+    monkeypatch.setattr(leaders.LeaderReconciler, "_change_label", stall_once)
+    if not with_claims:
+        monkeypatch.setattr(leaders, "label_steps", without_claims)
+    assert cluster.wait(lambda: stalled)
+    cluster.hand_over(0)
+    assert cluster.wait(lambda: stalled[0].is_labeled)
+    cluster.run(10)
+    cluster.server.update(stalled[0], annotations=stalled[0].annotations | {SWITCHOVER: "any"})
+    cluster.run(STALL_SECONDS)
+    assert bool(cluster.settle()) is bool(cluster.server.duplicate_leaders) is not with_claims
 
 
 # -- failures that no peer lists can repair ------------------------------------------------------------------------
@@ -146,7 +165,7 @@ BEYOND_LISTS = {
 def test_gossip_and_keys_repair_what_lists_alone_do_not(name: str) -> None:
     steps, expected = BEYOND_LISTS[name]
     by_lists = (play(steps, seed, keyed=False, gossip=False, reuse_after=0) for seed in range(60))
-    assert any(expected in problem for world in by_lists for problem in world.settle())
+    assert any(expected in problem for cluster in by_lists for problem in cluster.settle())
     assert not any(play(steps, seed, reuse_after=0).settle() for seed in SEEDS)
 
 

@@ -8,11 +8,19 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from itertools import count
+from typing import Any
 
 import pytest
 
-from testbed.rings.model.group import Group
-from testbed.supervisor.running.service import Package
+from testbed.rings.model.cluster import PROXY_SECONDS, WORKERS, Cluster, Setup
+from testbed.rings.model.kubelet import Pod
+from testbed.supervisor.lab import whole
+from testbed.supervisor.running.service import HEALTHY, Package
+from testbed.supervisor.running.supervisor import Supervisor
+from webhook.annotations.keys import SWITCHOVER
+
+REQUEST_SECONDS = 0.05
 
 SEEDS = range(int(os.environ.get("MODEL_SEEDS", "3" if os.environ.get("HYPOTHESIS_PROFILE") != "ci" else "15")))
 
@@ -20,10 +28,80 @@ REDIS = Package(listens_after=1, copy_seconds=8, hooks=frozenset())
 """It restarts for each new leader, and a new follower is healthy long before it has the data."""
 
 
-def with_client(seed: int, package: Package, **options: float) -> Group:
+class Group(Cluster):
+    """A Deployment of three pods, and a client that reaches it through a Service as kube-proxy routes it.
+
+    `served` has the numbers of the successful requests, and `failed` counts the others. `longest_gap` is the longest
+    time in seconds between two successful requests.
+    """
+
+    def __init__(self, seed: int, package: Package = HEALTHY, **setup: Any) -> None:
+        super().__init__(
+            Setup(package=package, **({"probes_replication": False, "min_ready_seconds": 0} | setup)), seed
+        )
+        assert self.wait(self.is_available)
+        self.run(20)
+        self.served: list[int] = []
+        self.failed, self.longest_gap = 0, 0.0
+        self._served_at, self._requests = self.clock.now, count()
+        self._endpoints, self._synced_at = self._ready_endpoints(), 0.0
+        self._connected_to: Supervisor | None = None
+
+    def is_available(self) -> bool:
+        return self.workload.is_available and bool(self.labeled or not self.setup.elects_leader)
+
+    def _ready_endpoints(self) -> list[Pod]:
+        ready = [pod for pod in self.workload.pods if pod.stored.ready]
+        return [pod for pod in ready if pod.stored.is_labeled or not self.setup.elects_leader]
+
+    def send_requests(self) -> None:
+        """Send a request every 50 ms from now on: a write to the leader, or a read if the group elects none."""
+        now, number = self.clock.now, next(self._requests)
+        if self._ready_endpoints() != self._endpoints and now - self._synced_at >= PROXY_SECONDS:
+            self._endpoints, self._synced_at = self._ready_endpoints(), now
+        process = self._endpoints[number % len(self._endpoints)].running if self._endpoints else None
+        process, self._connected_to = self._connected_to or process, None
+        if process and (process.service.write(number) if self.setup.elects_leader else process.service.listens):
+            self._connected_to = process if self.setup.keeps_connection else None
+            self.served.append(number)
+            self.longest_gap, self._served_at = max(self.longest_gap, now - self._served_at), now
+        else:
+            self.failed += 1
+        self.clock.after(REQUEST_SECONDS, self.send_requests)
+
+    def lost_writes(self) -> list[int]:
+        """Return the acknowledged writes that the leader does not have, once the group has settled."""
+        assert self.wait(self.is_available)
+        self.run(10)
+        return [number for number in self.served if number not in self.labeled.running.service.entries]
+
+    def roll_out(self, package: Package | None = None) -> bool:
+        """Start a rollout, and return whether it gets as far as to delete the last old pod."""
+        old = set(self.workload.pods)
+        self.workload.edit(package=package or self.setup.package)
+        return self.wait(lambda: old.isdisjoint(self.workload.pods), step=0.1)
+
+    def drain(self) -> None:
+        for node in self.nodes.random.sample(WORKERS, len(WORKERS)):
+            self.nodes.draining.add(node)
+            assert self.wait(lambda: not self.nodes.draining)
+
+    def delete_leader(self) -> None:
+        self.workload.delete(self.labeled)
+
+    def switch_over(self) -> None:
+        self.server.update(self.labeled.stored, annotations=self.labeled.stored.annotations | {SWITCHOVER: "any"})
+        self.run(8)
+
+    def all_agree(self) -> bool:
+        """Return whether every member reports all others as alive, and the same leader."""
+        return whole(*(pod.running for pod in self.workload.pods))
+
+
+def with_client(seed: int, package: Package, **options: Any) -> Group:
     group = Group(seed, package, **options)
-    group.start_client()
-    group.world.run(3)
+    group.send_requests()
+    group.run(3)
     return group
 
 
@@ -32,7 +110,7 @@ def test_rollout_fails_no_request(release: Package) -> None:
     for seed in SEEDS:
         group = with_client(seed, Package(), elects_leader=False)
         assert group.roll_out(release)
-        group.world.run(10)
+        group.run(10)
         assert group.failed == 0, seed
 
 
@@ -59,10 +137,10 @@ PLANNED = [Group.roll_out, Group.drain, Group.delete_leader, Group.switch_over]
 def test_planned_operation_loses_no_write(operation: Callable[[Group], object]) -> None:
     for seed in SEEDS:
         group = with_client(seed, REDIS, probes_replication=True, min_ready_seconds=10)
-        leader = group.leader
+        leader = group.labeled
         operation(group)
         assert group.lost_writes() == [], seed
-        assert group.leader is not leader
+        assert group.labeled is not leader
 
 
 @pytest.mark.parametrize("operation", PLANNED, ids=lambda operation: operation.__name__)
@@ -85,19 +163,20 @@ def test_handover_loses_no_write_on_a_connection_that_stays_open(operation: Call
 def test_rollout_moves_the_leader_once_and_last() -> None:
     for seed in SEEDS:
         group = Group(seed, REDIS, probes_replication=True)
-        history = group.world.server.leader_history
+        history = group.server.leader_history
         before = len(history)
         assert group.roll_out()
         assert len(history) == before
         assert group.wait(group.is_available)
-        assert history[before:] == [group.pods[0].stored.uid], seed
+        assert history[before:] == [group.workload.pods[0].stored.uid], seed
 
 
 def test_killed_leader_loses_only_its_last_writes() -> None:
     for seed in SEEDS:
         group = with_client(seed, REDIS, probes_replication=True)
         replicated = group.served[-3]
-        group.kill_leader()
+        group.nodes.restart(group.labeled, clean=False, downtime=1)
+        group.run(5)
         assert all(number > replicated for number in group.lost_writes()), seed
 
 
@@ -105,14 +184,17 @@ def test_leader_that_is_cut_off_twice_stays_replaced_and_all_members_agree_again
     """Rollouts come first, because they leave dead members and reused addresses behind."""
     for seed in range(max(30, len(SEEDS))):  # The failure that this guards against occurs in one of fifteen partitions.
         group = Group(seed)
+        group.workload.node_names = nodes = (*WORKERS, "spare")  # Each pod has a node of its own.
         for _ in range(2):
             assert group.roll_out()
-            group.world.run(15)
+            group.run(15)
         for _ in range(2):
-            former = group.leader
-            group.cut_off_leader(group.world.nodes.random.uniform(30, 35))
-            successor = group.leader
+            former = group.labeled
+            restore = group.nodes.cut([former.stored.node], set(nodes) - {former.stored.node})
+            group.run(group.nodes.random.uniform(30, 35))
+            restore()
+            successor = group.labeled
             assert group.wait(group.all_agree, seconds=15), seed
-            group.world.run(15)
+            group.run(15)
             assert group.all_agree(), seed
-            assert group.leader is successor is not former, seed
+            assert group.labeled is successor is not former, seed

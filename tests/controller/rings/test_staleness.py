@@ -10,7 +10,6 @@ from unittest.mock import Mock
 import pytest
 
 from testbed.rings.model.apiserver import SHARED, ApiServer, StoredPod
-from testbed.rings.model.world import RINGS
 from testbed.supervisor.running.clock import Clock
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.staleness import match_api_server
@@ -20,7 +19,9 @@ from webhook.runtime.log import Log
 
 
 def pod(number: int, namespace: str = "infra", **fields: Any) -> StoredPod:
-    stored = StoredPod(namespace, f"web-{number}", f"u{number}", RINGS[0], "web", "n1", 0.0, address=f"10.0.0.{number}")
+    stored = StoredPod(
+        namespace, f"web-{number}", f"u{number}", Ring("infra", "shared"), "web", "n1", 0.0, address=f"10.0.0.{number}"
+    )
     return replace(stored, **({"running_since": 1.0} | fields))
 
 

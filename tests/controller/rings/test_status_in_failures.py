@@ -8,19 +8,15 @@ from dataclasses import replace
 import pytest
 
 from testbed.rings.faults.actions import Actions
-from testbed.rings.model.apiserver import Volume, epoch
+from testbed.rings.model.apiserver import Event, Volume, epoch
 from testbed.rings.model.cluster import WORKERS, Cluster, Setup
-from testbed.rings.model.workload import RING
 from testbed.supervisor.running.service import HEALTHY
-from tests.controller.rings.harness import Harness
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, render
 from webhook.diagnosis.rings.causes import Cause, UnreadyReason
 from webhook.diagnosis.rings.examine import build_report
 from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.services import Evidence
-from webhook.rings import service
-from webhook.rings.healing.healer import Healer
 from webhook.rings.pods import ring_pod
 from webhook.runtime.findings import Severity
 
@@ -29,34 +25,19 @@ ABOUT_THE_NETWORK = {"ControllerBlocked", "NotJoined", "RingSplit", "DeadPeer"}
 
 
 class Watched:
-    """A simulated cluster whose rounds also go through the real code that stores the state and writes Events."""
+    """A simulated cluster, and what `status` says about it."""
 
-    def __init__(self, setup: Setup, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.cluster, self.harness = Cluster(setup, seed=1), Harness()
-        self.actions, self.states = Actions(self.cluster), self.harness.reconciler.states
-        self.states.keys.material = lambda _: b"key"
-        self.harness.api.add_service(RING)
-        heal = Healer.heal
-
-        def heal_and_record(healer, pods, now, **options):
-            result = heal(healer, pods, now, **options)
-            if not options["standby"]:
-                self.states.record(RING, list(pods), result)
-            return result
-
-        monkeypatch.setattr(Healer, "heal", heal_and_record)
-        for name in ("time.monotonic", "time.time"):
-            monkeypatch.setattr(name, lambda: epoch(self.cluster.clock.now))
+    def __init__(self, setup: Setup) -> None:
+        self.cluster = Cluster(setup, seed=1)
+        self.actions = Actions(self.cluster)
 
     def report(self, **evidence) -> RingReport:
         server = self.cluster.server
-        pods = [ring_pod(pod.json()) for pod in server.pods.values()]
-        self.harness.watch()
-        self.states.reconcile(RING, [pod for pod in pods if not pod.terminating_or_finished])
-        [ring_service] = self.harness.api.objects["services"].values()
-        records = server.services.get(RING, (0, {}))[1].get(service.LEADER_RECORDS, "")
-        ring_service = service.with_annotation(ring_service, service.LEADER_RECORDS, records)
-        return build_report(pods, [ring_service], {}, Scope(), Evidence(now=epoch(self.cluster.clock.now), **evidence))
+        pods, services = [ring_pod(pod.json()) for pod in server.pods.values()], [*server.objects["services"].values()]
+        return build_report(pods, services, {}, Scope(), Evidence(now=epoch(self.cluster.clock.now), **evidence))
+
+    def warnings(self) -> list[Event]:
+        return [event for event in self.cluster.server.events if event.type == "Warning"]
 
     def run(self, seconds: float) -> dict[str, str]:
         """Return the errors that `status` shows at any time, with their first message."""
@@ -77,11 +58,11 @@ class Watched:
 
 
 @pytest.fixture
-def start(monkeypatch: pytest.MonkeyPatch) -> Iterator:
+def start() -> Iterator:
     started = []
 
     def start(setup: Setup = STATEFUL) -> Watched:
-        started.append(watched := Watched(setup, monkeypatch))
+        started.append(watched := Watched(setup))
         assert watched.run(45) == {}, "the first start shows an error"
         return watched
 
@@ -109,7 +90,7 @@ def test_lost_node_of_the_leader_is_named_until_it_is_back(start, failure):
     assert watched.codes() == ["NodeLost"]
     assert watched.lines()[2].endswith(f"kubectl delete pod {name} -n apps --force")
     assert errors.keys() <= {"NodeLost", "NoAnswer", "ElectionHeld", "NoLeader"}
-    [event] = watched.harness.service_events()
+    [event] = watched.warnings()
     assert (event.reason, f"node {node} does not answer" in event.note) == ("NodeLost", True)
     assert not watched.run(100).keys() & {"ControllerBlocked"}
     assert watched.codes() == []
@@ -128,7 +109,7 @@ def test_pod_that_waits_for_a_held_election_gets_no_advice_about_ports(start):
 def test_pod_on_a_lost_node_is_no_follower_and_only_a_note_once_it_is_replaced(start):
     watched = start(Setup())
     follower = next(pod for pod in watched.cluster.nodes.pods if pod is not watched.cluster.labeled)
-    watched.cluster.server.update(follower.stored, labels={"habitat.sh/follower": "true"})
+    assert follower.stored.labels == {"habitat.sh/follower": "true"}
     watched.actions.power_off(follower, 1000)
     errors = watched.run(12)
     [ring] = as_json(watched.report(), 0)["rings"]
@@ -145,7 +126,7 @@ def test_hanging_kubelet_is_not_a_lost_node(start):
     watched.run(53)
     assert watched.run(30).keys() == {"KubeletHangs"}
     assert f"the kubelet of node {leader.stored.node} does not report, but its pods still run" in watched.lines()[1]
-    assert [event.reason for event in watched.harness.service_events()] == ["KubeletHangs"]
+    assert [event.reason for event in watched.warnings()] == ["KubeletHangs"]
 
 
 def test_group_of_two_waits_for_the_mark_and_says_so(start):

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
@@ -16,6 +17,7 @@ from webhook.annotations.rings import Ring
 from webhook.controller.manager import ControllerContext
 from webhook.controller.rings.gossip.client import HttpGossipClient
 from webhook.controller.rings.gossip.loop import HealingLoop
+from webhook.controller.rings.gossip.workers import HealingWorkers
 from webhook.controller.rings.group_metrics import GroupMetrics
 from webhook.controller.rings.index import PodIndex
 from webhook.controller.rings.keyless import KeylessRings, runs_without_key
@@ -27,6 +29,7 @@ from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import WORKERS
 from webhook.controller.rings.staleness import claim_created, healing_fields, match_api_server
 from webhook.kube.election import NotLeadingError
+from webhook.kube.events import Recorder
 from webhook.kube.informer import Informer
 from webhook.kube.queue import WorkQueue
 from webhook.rings import service
@@ -49,15 +52,27 @@ _DRAIN_SECONDS = 2.0
 _GAUGE_INTERVAL_SECONDS = 5.0
 
 
+@dataclass(frozen=True, slots=True)
+class Runtime:
+    """The constructors of the parts that wait for sockets and timers. A simulation replaces them."""
+
+    informer: Callable[..., Informer[Any]] = Informer
+    queue: Callable[[], WorkQueue[Ring]] = WorkQueue
+    recorder: Callable[[ControllerContext, str], Recorder] = ControllerContext.recorder
+    gossip_client: Callable[..., HttpGossipClient] = HttpGossipClient
+    healing_workers: Callable[..., HealingWorkers] = HealingWorkers
+
+
 class RingController:
     """The `Runnable` that reconciles and heals rings."""
 
-    def __init__(self, context: ControllerContext, metrics: ControllerMetrics) -> None:
+    def __init__(self, context: ControllerContext, metrics: ControllerMetrics, runtime: Runtime | None = None) -> None:
         client, settings, log = context.client, context.settings, context.log
         self._context, self._log, self.metrics = context, log, metrics
-        self._queue: WorkQueue[Ring] = WorkQueue()
+        self._runtime = runtime = runtime or Runtime()
+        self._queue = runtime.queue()
         self._index = PodIndex(settings.shared())
-        self._events = context.recorder("habitat.sh/ring-controller")
+        self._events = runtime.recorder(context, "habitat.sh/ring-controller")
         self._stopping = threading.Event()
         self._leading = threading.Event()
         self._busy = threading.Condition()
@@ -79,7 +94,7 @@ class RingController:
         name, check = settings.keyless_rings, settings.key_check
         self._keyless = KeylessRings(client, own_namespace, name, check=check, allowed=allowed, log=log)
         self._healing = HealingLoop(
-            HttpGossipClient(self._reconciler.keys.material, metrics.probed),
+            runtime.gossip_client(self._reconciler.keys.material, metrics.probed),
             self._index.pods,
             allowed=allowed,
             cluster=Cluster(
@@ -90,6 +105,7 @@ class RingController:
             on_healed=self._on_healed,
             log=log,
             handover_delay=settings.handover_delay,
+            new_workers=runtime.healing_workers,
         )
         self._threads = [threading.Thread(target=self._work, name=f"ring-{n}", daemon=True) for n in range(WORKERS)]
         self._threads.append(threading.Thread(target=self._update_gauges, name="ring-gauges", daemon=True))
@@ -111,7 +127,7 @@ class RingController:
         for informer in self._informers:
             informer.start()
         self._events.start()
-        self._healing.start()
+        self._healing.workers.start()
         for thread in self._threads:
             thread.start()
 
@@ -121,7 +137,7 @@ class RingController:
         self._queue.shutdown()
         for informer in self._informers:
             informer.stop()
-        self._healing.stop()
+        self._healing.workers.stop()
         self._keyless.stop()
         self._reconciler.writer.stop()
         self._events.stop()
@@ -159,7 +175,9 @@ class RingController:
 
     def _watch(self, name: str, project: Any, changed: Any, **options: Any) -> Mapping[str, Any]:
         options |= {"name": name, "resync": self._context.settings.resync, "log": self._log}
-        self._informers.append(Informer(self._context.client, f"/api/v1/{name}", project, changed, **options))
+        self._informers.append(
+            self._runtime.informer(self._context.client, f"/api/v1/{name}", project, changed, **options)
+        )
         return self._informers[-1].store
 
     def _on_config_source(self, kind: str, old: ObjectVersion | None, new: ObjectVersion | None) -> None:
@@ -216,18 +234,24 @@ class RingController:
 
     def _work(self) -> None:
         while (ring := self._queue.get()) is not None:
+            with self._busy:
+                self._in_progress += 1
             try:
-                with self._busy:
-                    self._in_progress += 1
-                if self._leading.is_set():
-                    self._reconcile(ring)
-                else:
-                    self._stand_by(ring)
+                self.process(ring)
             finally:
                 with self._busy:
                     self._in_progress -= 1
                     self._busy.notify_all()
-                self._queue.done(ring)
+
+    def process(self, ring: Ring) -> None:
+        """Reconcile a ring that a worker has taken from the queue."""
+        try:
+            if self._leading.is_set():
+                self._reconcile(ring)
+            else:
+                self._stand_by(ring)
+        finally:
+            self._queue.done(ring)
 
     def _stand_by(self, ring: Ring) -> None:
         """Have the key of a ring with leaders at hand, in order to hold its elections without the API server."""

@@ -20,6 +20,7 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip import loop
 from webhook.controller.rings.gossip.client import NamespaceLimiter
 from webhook.controller.rings.gossip.loop import HealingLoop
+from webhook.controller.rings.gossip.workers import WORKERS
 from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.observation.registry import ProbeError
 from webhook.rings.pods import RingPod
@@ -41,15 +42,15 @@ def running(
         on_healed=lambda ring, _: healed.set() if ring == RING else None,
         log=Log("error"),
     )
-    healing.start()
+    healing.workers.start()
     try:
         yield healing, healed
     finally:
-        healing.stop()
+        healing.workers.stop()
 
 
 @pytest.mark.parametrize(
-    ("namespaces", "rings", "pods", "waiting"), [(60, 1, 4, 240), (1, 2 * loop.WORKERS, 1, 16), (1, 1, 300, 64)]
+    ("namespaces", "rings", "pods", "waiting"), [(60, 1, 4, 240), (1, 2 * WORKERS, 1, 16), (1, 1, 300, 64)]
 )
 def test_ring_is_healed_while_the_probes_of_other_namespaces_hang(
     namespaces: int, rings: int, pods: int, waiting: int
@@ -120,7 +121,6 @@ def test_standby_probes_a_quiet_group_only_after_a_change_or_while_the_lease_is_
     vacant.append(True)
     assert probes()
     assert not healing.on_healed.called
-    healing._probe_pool.shutdown()
 
 
 def test_supervisor_that_starts_is_probed_again_though_the_clock_was_set_back(monkeypatch: pytest.MonkeyPatch) -> None:

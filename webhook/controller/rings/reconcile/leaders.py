@@ -186,7 +186,10 @@ class LeaderReconciler:
             if change.former.namespace == ring.namespace
             else f"{change.former.namespace}/{change.former.pod}"
         )
-        note += f" after {former}, {change.reason.clause}. "
+        if (change.former.namespace, change.former.pod) == (leader.namespace, leader.name):
+            note += f" again. It had lost the leader label as a leader {change.reason.clause}. "
+        else:
+            note += f" after {former}, {change.reason.clause}. "
         if change.unreachable_since is None:
             note += f"No pod had the leader label for {time.monotonic() - vacancy.since:.1f} seconds."
         else:
