@@ -11,8 +11,7 @@ import pytest
 
 from testbed import ROOT
 from tests.admission.test_kubectl import TEXTS
-from webhook.admission.warnings import CHECKS
-from webhook.admission.workloads import WARNING_OUTLINES
+from webhook.admission.workloads import ALL_CHECKS, WARNING_OUTLINES
 
 PAGE = ROOT / "docs" / "at-apply.md"
 NOT_INJECTABLE = (
@@ -24,7 +23,7 @@ _BLOCK = re.compile(r"(<!-- (text: [\w ]+|warnings) -->\n).*?(<!-- end -->)", re
 
 def warnings_table() -> str:
     """Return a table with a row for each warning."""
-    explanations = {check.code: check.explanation for check in CHECKS} | {"NotInjectable": NOT_INJECTABLE}
+    explanations = {check.code: check.explanation for check in ALL_CHECKS} | {"NotInjectable": NOT_INJECTABLE}
     lines = [
         f'| <a id="{code.lower()}"></a>{code} | `{text}` | {explanations[code]} |\n'
         for code, text in WARNING_OUTLINES.items()
@@ -50,7 +49,7 @@ def regenerate(page: str) -> str:
 
 def test_page_is_current(request: pytest.FixtureRequest) -> None:
     page = PAGE.read_text()
-    assert len(_BLOCK.findall(page)) == 3
+    assert len(_BLOCK.findall(page)) == 4
     if request.config.getoption("--update"):
         PAGE.write_text(regenerate(page))
     assert PAGE.read_text() == regenerate(page), "docs/at-apply.md is stale: run pytest tests/admission --update"

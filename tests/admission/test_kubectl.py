@@ -18,8 +18,8 @@ import pytest
 from testbed.controlplane.client import Cluster
 from testbed.installation.webhook_config import VALIDATING, registration
 from testbed.processes.server import WebhookServer
-from tests.admission.workloads import CASES, INVALID, LEADER, SERVICE, workload
-from webhook.admission.warnings import CHECKS
+from tests.admission.workloads import CASES, EDITS, INVALID, LEADER, SERVICE, stateful_set, workload
+from webhook.admission.workloads import ALL_CHECKS
 from webhook.annotations.context import DOCS_URL
 from webhook.annotations.problems import MAX_WARNING_LENGTH
 
@@ -96,6 +96,22 @@ def test_kubectl_apply_prints_problems_and_warnings(
     code, output = env.dry_run(CASES[name])
     assert_golden(name, output)
     assert (code != 0) is ("is invalid" in output)
+
+
+@pytest.mark.parametrize("name", EDITS)
+def test_kubectl_apply_warns_about_an_edit_that_loses_data(
+    env: Environment, assert_golden: Callable[[str, str], None], name: str
+) -> None:
+    original, edited = stateful_set(), EDITS[name]
+    try:
+        assert env.kubectl("apply", "-f", "-", document=original) == (0, "statefulset.apps/web created\n")
+        assert "Warning" not in env.dry_run(stateful_set(replicas=5))[1]
+        preview = env.dry_run(edited)
+        code, output = env.kubectl("apply", "-f", "-", document=edited)
+        assert (code, preview[1].replace(" (server dry run)", "")) == (0, output)
+        assert_golden(name, output)
+    finally:
+        env.kubectl("delete", "statefulset/web")
 
 
 def test_unlabeled_namespace_gets_a_warning(env: Environment, assert_golden: Callable[[str, str], None]) -> None:
@@ -235,12 +251,12 @@ def test_every_review_is_counted_and_logged_with_its_codes(env: Environment) -> 
 
 def test_no_golden_file_is_stale() -> None:
     files = {path.stem for path in TEXTS.iterdir()}
-    assert files == {name.replace(" ", "-") for name in (*CASES, "a namespace without a label", "a repair")}
+    assert files == {name.replace(" ", "-") for name in (*CASES, *EDITS, "a namespace without a label", "a repair")}
 
 
 def test_golden_files_cover_every_declared_warning() -> None:
     output = "\n".join(path.read_text() for path in TEXTS.iterdir())
-    for check in CHECKS:
+    for check in ALL_CHECKS:
         pattern = re.sub(r"\\\{\w+\\\}", ".*", re.escape(check.message))
         assert re.search(f"^Warning: {pattern}$", output, re.MULTILINE), check.code
 

@@ -6,6 +6,8 @@ CASES are applied by the real kubectl, whose output is kept in tests/admission/t
 from __future__ import annotations
 
 import copy
+import re
+from collections.abc import Iterator
 from typing import Any
 
 from testbed.controlplane.manifests import PODS, template
@@ -52,20 +54,50 @@ def review_workload(manifest: dict[str, Any], *, before: dict[str, Any] | None =
     return validate_workload(request, context)
 
 
+def stateful_set(changes: dict[str, str] | None = None, **spec: Any) -> dict[str, Any]:
+    """Return a leader group of three with its data on claims. `changes` has annotations without their prefix.
+
+    An empty value removes the annotation.
+    """
+    settings = {"checks-replication": "true", "data-volume": "data", **(changes or {})}
+    annotations = STATEFUL_LEADER | {f"habitat.sh/{name}": value for name, value in settings.items()}
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    claims = [{"metadata": {"name": name}, "spec": claim} for name in ("data", "other")]
+    spec = {"replicas": 3, "volumeClaimTemplates": claims, **spec}
+    return workload("StatefulSet", {key: value for key, value in annotations.items() if value}, **spec)
+
+
 def warnings_at_apply(manifests: str) -> list[str]:
-    """Return the warnings about the workloads among some manifests, in a namespace that is enabled."""
-    warnings: list[str] = []
+    """Return the warnings about the workloads among some manifests, in a namespace that is enabled.
+
+    Each workload is created, and then applied again, scaled, and given another image.
+    """
+    warnings: dict[str, None] = {}
     for document in parse(manifests):
         if document["kind"] in ("Deployment", "StatefulSet"):
-            request = parse_workload_review(encode_json(review(document, operation="CREATE")))
-            context = InjectionContext(
-                request.namespace,
-                claim_templates=request.claim_templates,
-                namespace_labels=ENABLED,
-                settings=EngineSettings(shared_rings=frozenset({"shared.habitat-infra"})),
-            )
-            warnings += validate_workload(request, context).decision.warnings
-    return warnings
+            for manifest, before in ((document, None), *((edited, document) for edited in _everyday_edits(document))):
+                body = review(manifest, operation="UPDATE" if before else "CREATE", oldObject=before)
+                request = parse_workload_review(encode_json(body))
+                context = InjectionContext(
+                    request.namespace,
+                    claim_templates=request.claim_templates,
+                    namespace_labels=ENABLED,
+                    settings=EngineSettings(shared_rings=frozenset({"shared.habitat-infra"})),
+                )
+                decision = validate_workload(request, context).decision
+                assert not decision.problems
+                warnings |= dict.fromkeys(decision.warnings)
+    return list(warnings)
+
+
+def _everyday_edits(document: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    yield document
+    for replicas in (0, document["spec"].get("replicas", 1) + 2):
+        yield document | {"spec": document["spec"] | {"replicas": replicas}}
+    released = copy.deepcopy(document)
+    for container in released["spec"]["template"]["spec"]["containers"]:
+        container["image"] = re.sub(r"(-[0-9]{14})?$", "-20270101000000", container["image"], count=1)
+    yield released
 
 
 INVALID = SERVICE | {"habitat.sh/topology": "cluster", "habitat.sh/group": "a b"}
@@ -92,6 +124,8 @@ CASES: dict[str, dict[str, Any]] = {
     ),
     "a leader with a gateway token": workload(annotations=LEADER | {"habitat.sh/gateway-auth-secret": "t"}, replicas=3),
     "a leader with its own key": workload(annotations=LEADER | {"habitat.sh/ring-key": "ours"}, replicas=3),
+    "a claim in a rolling update": workload(annotations=SERVICE | {"habitat.sh/data-claim": "data"}, replicas=1),
+    "claims that scaling deletes": stateful_set(persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"}),
     "a job": workload("Job"),
     "too little time to stop": workload("StatefulSet", pod={"terminationGracePeriodSeconds": 5}),
     "an image of another package": workload(
@@ -107,3 +141,11 @@ CASES: dict[str, dict[str, Any]] = {
     ),
     "an image that changes": workload(annotations=SERVICE | {"habitat.sh/update-strategy": "at-once"}),
 }
+
+EDITS: dict[str, dict[str, Any]] = {
+    "another ring": stateful_set({"ring": "payments"}),
+    "another topology": stateful_set({"topology": "standalone"}),
+    "another volume": stateful_set({"data-volume": "other"}),
+    "no more injection": stateful_set({"inject": "false"}),
+}
+"""Later versions of `stateful_set()`."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -14,6 +15,7 @@ from testbed.samples.hostile import PARTS, hostile_pod
 from tests.policy.helpers import policy
 from tests.support.work import counted, peak, peak_of_one_run, steps
 from webhook.admission.warnings import ReviewedWorkload, check_workload
+from webhook.admission.workloads import ALL_CHECKS
 from webhook.annotations.context import InjectionContext
 from webhook.inject import Pod, inject
 from webhook.inject.decide import INJECTION_LABEL
@@ -59,10 +61,12 @@ POLICY = policy(
 def review_pod_and_workload(pod: Pod) -> None:
     """Do all the work that the reviews of a pod and of its workload do."""
     context = POLICY.apply_to(InjectionContext(namespace="shop", namespace_labels={INJECTION_LABEL: "enabled"}), pod)
-    outcome = inject(pod, context)
     for template in (pod, {"spec": pod["spec"]}):  # the second: all annotations are in the wrong place
         workload = {"metadata": pod["metadata"], "spec": {"template": template}}
-        check_workload(ReviewedWorkload(KubeObject(workload, (), "apps/v1", "StatefulSet"), context, outcome))
+        reviewed = ReviewedWorkload(
+            KubeObject(workload, (), "apps/v1", "StatefulSet"), context, inject(template, context)
+        )
+        check_workload(replace(reviewed, before=reviewed), ALL_CHECKS)
 
 
 @pytest.mark.parametrize(

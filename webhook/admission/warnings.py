@@ -49,6 +49,8 @@ class ReviewedWorkload:
     workload: KubeObject
     context: InjectionContext
     outcome: Outcome
+    before: ReviewedWorkload | None = None
+    """The previous version, or None if the workload is new."""
 
     @property
     def spec(self) -> Mapping[str, Any]:
@@ -78,10 +80,19 @@ class ReviewedWorkload:
         return self.outcome.spec is not None and self.outcome.spec.options.topology == "leader"
 
     @cached_property
+    def injected(self) -> Mapping[str, Any]:
+        """A pod of the workload after its injection."""
+        return dry_run_patch(self.workload.pod, self.outcome.operations)
+
+    @property
+    def injected_container(self) -> Mapping[str, Any]:
+        """The container of `injected` that runs the Supervisor, or {}."""
+        return next((c for c in containers_of(self.injected) if c.get("name") == self.outcome.container), {})
+
+    @cached_property
     def protection(self) -> Protection | None:
         """What protects the data of the pods, or None if they are not injected."""
-        record, template = self.outcome.record, self.workload.pod
-        return read_protection(dry_run_patch(template, self.outcome.operations), record) if record else None
+        return read_protection(self.injected, self.outcome.record) if self.outcome.record else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -369,10 +380,10 @@ CHECKS: tuple[WorkloadCheck, ...] = (
 )
 
 
-def check_workload(reviewed: ReviewedWorkload) -> list[tuple[str, str]]:
-    """Return the code and the message of each warning, in the order of CHECKS."""
+def check_workload(reviewed: ReviewedWorkload, checks: Iterable[WorkloadCheck]) -> list[tuple[str, str]]:
+    """Return the code and the message of each warning, in the order of the checks."""
     return [
         (check.code, truncate_warning(escape_controls(check.message.format(**values))))
-        for check in CHECKS
+        for check in checks
         for values in check.detect(reviewed)
     ]

@@ -11,8 +11,10 @@ from dataclasses import replace
 from typing import Any
 
 from webhook.admission.decision import ReviewResponse, build_decision
+from webhook.admission.edits import EDIT_CHECKS
 from webhook.admission.request import WorkloadRequest
 from webhook.admission.response import cap_warnings, denial_status, encode_response, policy_audit_annotations
+from webhook.admission.storage import STORAGE_CHECKS
 from webhook.admission.warnings import CHECKS, ReviewedWorkload, check_workload
 from webhook.annotations.context import InjectionContext, Rules
 from webhook.annotations.options import WORKLOAD_OPTIONS
@@ -26,8 +28,11 @@ from webhook.policy.follow import check_follow, with_notes
 NOT_INJECTABLE = "NotInjectable"
 """The code of the warning about problems that the workload already had."""
 
+ALL_CHECKS = (*EDIT_CHECKS, *STORAGE_CHECKS, *CHECKS)
+"""The warnings about data come first, because a response has room for only a few."""
+
 WARNING_OUTLINES = {NOT_INJECTABLE: "its pods are still refused: see …"} | {
-    check.code: check.outline for check in CHECKS
+    check.code: check.outline for check in ALL_CHECKS
 }
 """Maps the code of each warning that does not come from the engine to its message without values."""
 
@@ -37,11 +42,12 @@ def validate_workload(request: WorkloadRequest, context: InjectionContext) -> Re
     outcome = inject(request.pod, context)
     if "deletionTimestamp" in mapping(request.workload.value, "metadata"):
         return _build_response(request, Outcome(outcome.reason, []), context.rules, (), ())
-    problems = (*_new_template_problems(request, context, outcome), *_new_annotation_problems(request))
+    before = _review_previous(request, context)
+    problems = (*_new_template_problems(outcome, before), *_new_annotation_problems(request))
     outcome, channel_problems = _check_channel(request, context, outcome)
     problems += channel_problems
     outcome = replace(outcome, docs_url=context.settings.docs_url)
-    coded_warnings = check_workload(ReviewedWorkload(request.workload, context, outcome))
+    coded_warnings = check_workload(ReviewedWorkload(request.workload, context, outcome, before), ALL_CHECKS)
     if outcome.problems and not problems:
         first = outcome.problems[0]
         more = f" and {len(outcome.problems) - 1} more" if len(outcome.problems) > 1 else ""
@@ -56,16 +62,18 @@ def validate_workload(request: WorkloadRequest, context: InjectionContext) -> Re
     return _build_response(request, outcome, context.rules, problems, coded_warnings, engine_warnings)
 
 
-def _new_template_problems(
-    request: WorkloadRequest, context: InjectionContext, outcome: Outcome
-) -> tuple[Problem, ...]:
-    """Return all problems of the pod template, or () if its previous version already had every one of them."""
+def _review_previous(request: WorkloadRequest, context: InjectionContext) -> ReviewedWorkload | None:
+    """Inject the previous version of an updated workload, with the rules that apply to that version."""
     before = request.before
-    if not outcome.problems or before is None or not isinstance(before.template, dict):
-        return outcome.problems
-    rules = context.rules if context.rules_before is None else context.rules_before
-    old = inject(before.template, replace(context, claim_templates=before.claim_templates, rules=rules)).problems
-    return () if set(outcome.problems) <= set(old) else outcome.problems
+    if before is None or not isinstance(before.template, dict):
+        return None
+    previous = replace(context, claim_templates=before.claim_templates, rules=context.rules_before or context.rules)
+    return ReviewedWorkload(before, previous, inject(before.pod, previous))
+
+
+def _new_template_problems(outcome: Outcome, before: ReviewedWorkload | None) -> tuple[Problem, ...]:
+    """Return all problems of the pod template, or () if its previous version already had every one of them."""
+    return () if before and set(outcome.problems) <= set(before.outcome.problems) else outcome.problems
 
 
 def _new_annotation_problems(request: WorkloadRequest) -> tuple[Problem, ...]:

@@ -3,7 +3,7 @@
 #
 # habitat.sh/data-volume names a volume of the pod, or a volumeClaimTemplate. In
 # a Deployment, habitat.sh/data-claim names a PersistentVolumeClaim and needs no
-# entry under `volumes`.
+# entry under `volumes`. Run one replica then, with the strategy Recreate.
 apiVersion: v1
 kind: Service
 metadata:

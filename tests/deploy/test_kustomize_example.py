@@ -1,0 +1,41 @@
+"""The example in deploy/examples/kustomize makes annotations follow the names that kustomize generates."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import yaml
+
+from testbed.installation.manifests import DEPLOY, as_text, parse
+from webhook.annotations import kinds
+from webhook.annotations.options import REGISTRY
+
+EXAMPLE = DEPLOY / "examples" / "kustomize"
+KINDS = {"config-map": "ConfigMap", "data-claim": "PersistentVolumeClaim"}
+"""The kind of object that each annotation names, unless it is a Secret."""
+
+
+def build(programs: dict[str, Path], folder: Path) -> tuple[dict[str, str], set[str]]:
+    """Return the annotations of the Deployment's pods, and the names of the other objects."""
+    result = subprocess.run([programs["kubectl"], "kustomize", folder], capture_output=True, text=True, check=True)
+    [deployment] = (item for item in parse(result.stdout) if item["kind"] == "Deployment")
+    names = {item["metadata"]["name"] for item in parse(result.stdout) if item["kind"] != "Deployment"}
+    return deployment["spec"]["template"]["metadata"]["annotations"], names
+
+
+def test_annotation_gets_the_prefix_and_the_hash(programs: dict[str, Path]) -> None:
+    annotations, [name] = build(programs, EXAMPLE)
+    assert name.startswith("staging-redis-")
+    assert annotations["habitat.sh/config-map"] == name
+
+
+def test_every_annotation_that_names_an_object_follows_it(programs: dict[str, Path], tmp_path: Path) -> None:
+    options = [option for option in REGISTRY if option.kind in (kinds.OBJECT, kinds.RING_KEY)]
+    folder = shutil.copytree(EXAMPLE, tmp_path / "example")
+    deployment = yaml.safe_load((folder / "deployment.yaml").read_text())
+    deployment["spec"]["template"]["metadata"]["annotations"] = {option.key: option.name for option in options}
+    objects = [{"apiVersion": "v1", "kind": KINDS.get(o.name, "Secret"), "metadata": {"name": o.name}} for o in options]
+    (folder / "deployment.yaml").write_text(as_text([deployment, *objects]))
+    assert build(programs, folder)[0] == {option.key: f"staging-{option.name}" for option in options}

@@ -1,0 +1,185 @@
+"""Warn about an update after which the new pods would not have the data of the old ones.
+
+The two versions of the workload are compared after their injection, so that defaults, the policy, and flags in `args`
+count, and another spelling of the same setting does not. Only old pods with evidence of data are considered.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from webhook.admission.storage import (
+    CLAIM,
+    CLAIM_TEMPLATE,
+    data_location,
+    deletes_data_when_scaled,
+    first_ordinal,
+    recreates_pods,
+)
+from webhook.admission.warnings import ReviewedWorkload, WorkloadCheck
+from webhook.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
+from webhook.annotations.keys import INJECTED, PREFIX
+from webhook.annotations.spec import SupervisorSpec
+from webhook.objects.raw import annotations_of, mapping, sequence
+
+_BACK_UP = "back it up, or undo the edit"
+
+
+@dataclass(frozen=True, slots=True)
+class _Edit:
+    """Two versions of a workload that are both injected. The old pods keep data, and the new ones are not stateless."""
+
+    old: ReviewedWorkload
+    old_spec: SupervisorSpec
+    new: ReviewedWorkload
+    new_spec: SupervisorSpec
+
+    @classmethod
+    def of(cls, new: ReviewedWorkload) -> _Edit | None:
+        old, new_spec = _previous_with_data(new), new.outcome.spec
+        if old is None or old.outcome.spec is None or new_spec is None or new_spec.options.stateless:
+            return None
+        return cls(old, old.outcome.spec, new, new_spec)
+
+    @property
+    def keeps_volume(self) -> bool:
+        """Whether the new pods find the data of the old ones on their volumes."""
+        location = data_location(self.old)
+        return location is not None and location == data_location(self.new)
+
+    @property
+    def stops_all_pods(self) -> bool:
+        """Whether no old pod runs when the first new one starts."""
+        return self.old.replicas == 0 or self.new.replicas == 0 or recreates_pods(self.new)
+
+    def advice(self, safe_way: str) -> str:
+        """Return what to do. During a rollout, the pods with the data may already have the new settings."""
+        return "safe only if this undoes an edit" if _is_rolling_out(self.old) else safe_way
+
+
+def _previous_with_data(reviewed: ReviewedWorkload) -> ReviewedWorkload | None:
+    """Return the previous version if its pods show evidence of data, and that data still exists."""
+    old = reviewed.before
+    if old is None or old.protection is None or not old.protection.keeps_data:
+        return None
+    return old if old.replicas != 0 or old.protection.has_persistent_data else None
+
+
+def _is_rolling_out(reviewed: ReviewedWorkload) -> bool:
+    """Return whether the workload still has pods of an earlier template. The API omits a count of 0."""
+    status = mapping(reviewed.workload.value, "status")
+    if reviewed.workload.kind == "StatefulSet":
+        return status.get("currentRevision") != status.get("updateRevision")
+    return reviewed.workload.kind == "Deployment" and status.get("updatedReplicas", 0) != status.get("replicas", 0)
+
+
+def _changed_membership(edit: _Edit) -> Iterator[str]:
+    """Yield the settings that keep the new pods from joining the group of the old ones."""
+    old, new = edit.old_spec, edit.new_spec
+    if old.in_ring != new.in_ring:
+        yield "discovery"
+    elif old.in_ring and old.options.ring != new.options.ring:
+        yield "ring"
+    elif _ring_key(edit.old, old) != _ring_key(edit.new, new):  # Another ring has another managed key anyway.
+        yield "ring-key"
+    if old.service != new.service:
+        yield "package" if new.options.package else "service"
+    yield from (name for name in ("group", "org") if getattr(old.options, name) != getattr(new.options, name))
+
+
+def _ring_key(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> dict[str, object]:
+    """Return the flags and variables that give the Supervisor its key, whether the webhook or the user has set them."""
+    sources: dict[str, object] = {flag: spec.command.value(flag) for flag in OWN_KEY_FLAGS}
+    for variable in sequence(reviewed.injected_container, "env"):
+        if variable.get("name") in OWN_KEY_VARIABLES:
+            secret = mapping(mapping(variable, "valueFrom"), "secretKeyRef")
+            sources[variable["name"]] = (variable.get("value") or "", secret.get("name"), secret.get("key"))
+    return sources
+
+
+def _check_group(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    edit = _Edit.of(reviewed)
+    if edit is None or not (edit.old.has_leader_topology and edit.new.has_leader_topology):
+        return
+    location = data_location(edit.old)
+    can_move = edit.keeps_volume and not deletes_data_when_scaled(edit.new)
+    if edit.stops_all_pods and (can_move or (location and not edit.keeps_volume)):
+        return  # The data moves with its volumes, or the warning about the volume says that it does not.
+    is_on_claims = can_move and location is not None and location.kind in (CLAIM, CLAIM_TEMPLATE)
+    advice = edit.advice("scale to 0 and back, or undo it" if is_on_claims else _BACK_UP)
+    yield from ({"setting": PREFIX + name, "advice": advice} for name in _changed_membership(edit))
+
+
+def _check_topology(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    edit = _Edit.of(reviewed)
+    if edit is None or edit.old.has_leader_topology == edit.new.has_leader_topology:
+        return
+    if data_location(edit.old) is None:
+        yield {"risk": "the data is lost with the old pods", "advice": edit.advice(_BACK_UP)}
+    elif edit.new.has_leader_topology:
+        if edit.old.replicas not in (0, 1):
+            yield {"risk": "the data of one pod replaces that of the others", "advice": edit.advice(_BACK_UP)}
+    elif {edit.old.replicas, edit.new.replicas} - {0, 1}:
+        yield {"risk": "the pods no longer share their data", "advice": edit.advice("scale to 1 first, or undo it")}
+
+
+def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    edit = _Edit.of(reviewed)
+    if edit is None or data_location(edit.old) is None or edit.keeps_volume:
+        return
+    old, new = edit.old_spec, edit.new_spec
+    changes = {
+        PREFIX + "data-claim": old.options.data_claim != new.options.data_claim,
+        PREFIX + "data-volume": old.options.data_volume != new.options.data_volume,
+        PREFIX + "service": old.service != new.service,
+        "ordinals.start": first_ordinal(edit.old) != first_ordinal(edit.new),
+    }
+    setting = next((name for name, has_changed in changes.items() if has_changed), "the data folder's mount")
+    yield {"setting": setting, "advice": edit.advice("copy the data, or undo the edit")}
+
+
+def _check_injection(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find pods that lose what the webhook has given them: their group, or the mount of their data."""
+    outcome = reviewed.outcome
+    if outcome.spec or outcome.problems or INJECTED in annotations_of(reviewed.template):
+        return
+    old = _previous_with_data(reviewed)
+    if old and old.outcome.spec:
+        options = old.outcome.spec.options
+        if old.has_leader_topology or (data_location(old) and (options.data_claim or options.data_volume)):
+            yield {"reason": outcome.reason.code}
+
+
+EDIT_CHECKS: tuple[WorkloadCheck, ...] = (
+    WorkloadCheck(
+        "EditSplitsGroup",
+        "{setting} changes, so new pods cannot join the group that has the data: {advice}",
+        "The new pods of a leader group get another ring, ring key, discovery, service, group or organization. "
+        "`kubectl rollout undo` takes the edit back. If the data is on claims, scale to 0 and back, which loses "
+        f'nothing. To start empty, set `{PREFIX}stateless: "true"`.',
+        _check_group,
+    ),
+    WorkloadCheck(
+        "EditChangesTopology",
+        f"{PREFIX}topology changes, so {{risk}}: {{advice}}",
+        "Standalone pods do not copy each other's data. A single pod keeps its data if that is on a volume, and can "
+        "become a leader group of any size in one edit.",
+        _check_topology,
+    ),
+    WorkloadCheck(
+        "EditLeavesVolume",
+        "{setting} changes, so new pods do not get the data on the old volume: {advice}",
+        "The data folder moves to another volume, another path in it, or no persistent volume. The old volume keeps "
+        "its files. Stop the pods, and copy them.",
+        _check_volume,
+    ),
+    WorkloadCheck(
+        "EditEndsInjection",
+        f"new pods are not injected ({{reason}}), so they do not get the data: {_BACK_UP}",
+        "Without the injection, pods do not join their group, and their data volume is not mounted. "
+        "[Which pods are injected?](who-is-injected.md)",
+        _check_injection,
+    ),
+)

@@ -1,0 +1,102 @@
+"""Find where the pods of a workload keep their data, and warn about workloads that endanger it there."""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from webhook.admission.warnings import ReviewedWorkload, WorkloadCheck
+from webhook.annotations.keys import PREFIX
+from webhook.objects.raw import mapping, sequence, string
+from webhook.objects.volumes import mount_containing
+
+CLAIM, CLAIM_TEMPLATE = "persistentVolumeClaim", "volumeClaimTemplate"
+
+_ACCESS_FIELDS = ("readOnly", "type")
+"""The fields of a volume's source that do not say which storage it is."""
+
+
+@dataclass(frozen=True, slots=True)
+class DataLocation:
+    """The persistent storage behind a data folder. Pods with equal locations find the same files there."""
+
+    kind: str
+    """The name of the volume's source, such as CLAIM or "hostPath", or else CLAIM_TEMPLATE."""
+    source: Mapping[str, Any]
+    path: str
+    """The data folder within the volume."""
+
+
+def data_location(reviewed: ReviewedWorkload) -> DataLocation | None:
+    """Return where the data folder is stored, or None if it does not outlive the pod."""
+    protection = reviewed.protection
+    if protection is None or not protection.has_persistent_data:
+        return None
+    mount = mount_containing(reviewed.injected_container, protection.data_folder)
+    below_mount = posixpath.relpath(protection.data_folder, "/" + string(mount, "mountPath"))
+    path = posixpath.normpath(posixpath.join(string(mount, "subPath") or string(mount, "subPathExpr"), below_mount))
+    name = string(mount, "name")
+    if name in reviewed.context.claim_templates:  # The names of its claims end in the ordinals of the pods.
+        return DataLocation(CLAIM_TEMPLATE, {"name": name, "start": first_ordinal(reviewed)}, path)
+    volumes = sequence(mapping(reviewed.injected, "spec"), "volumes")
+    volume: Mapping[str, Any] = next((volume for volume in volumes if volume.get("name") == name), {})
+    kind = next((key for key in volume if isinstance(volume[key], dict)), "")
+    return DataLocation(kind, {k: v for k, v in mapping(volume, kind).items() if k not in _ACCESS_FIELDS}, path)
+
+
+def first_ordinal(reviewed: ReviewedWorkload) -> Any:
+    """Return the number of a StatefulSet's first pod."""
+    return mapping(reviewed.spec, "ordinals").get("start") or 0
+
+
+def recreates_pods(reviewed: ReviewedWorkload) -> bool:
+    """Return whether all old pods stop before a new one starts."""
+    return reviewed.workload.kind == "Deployment" and mapping(reviewed.spec, "strategy").get("type") == "Recreate"
+
+
+def deletes_data_when_scaled(reviewed: ReviewedWorkload) -> bool:
+    """Return whether the data is on claims that Kubernetes deletes with the pods that a scale-down removes."""
+    if mapping(reviewed.spec, "persistentVolumeClaimRetentionPolicy").get("whenScaled") != "Delete":
+        return False
+    location = data_location(reviewed)
+    return location is not None and location.kind == CLAIM_TEMPLATE
+
+
+def _check_shared_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find pods that use one claim at the same time.
+
+    `maxSurge: 0` does not prevent that, because a Deployment does not wait for terminating pods (kubernetes.io,
+    "Deployments", the note on availableReplicas in "Rollover").
+    """
+    overlaps = reviewed.workload.kind == "Deployment" and not recreates_pods(reviewed)
+    protection = reviewed.protection if overlaps or (reviewed.replicas or 0) > 1 else None
+    if protection is None or not protection.keeps_data:
+        return
+    location = data_location(reviewed)
+    if location and location.kind == CLAIM and "$(" not in location.path:  # A variable gives each pod its own folder.
+        yield {}
+
+
+def _check_claim_retention(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    if deletes_data_when_scaled(reviewed) and reviewed.protection and reviewed.protection.keeps_data:
+        yield {}
+
+
+STORAGE_CHECKS: tuple[WorkloadCheck, ...] = (
+    WorkloadCheck(
+        "SharedDataFolder",
+        "two pods can use one data folder: run one replica with the strategy Recreate, or use volumeClaimTemplates",
+        "All pods mount the same claim, and a rolling update starts the new pod before the old one has stopped. "
+        "`ReadWriteOnce` does not prevent that on one node. Most databases then fail to start, or damage their files.",
+        _check_shared_claim,
+    ),
+    WorkloadCheck(
+        "ScalingDeletesData",
+        "whenScaled: Delete erases all data when this StatefulSet is scaled to 0: set it to Retain",
+        "You scale to 0 to rotate a key, or to move a group, and `kubectl scale` cannot warn you. Change "
+        f'`persistentVolumeClaimRetentionPolicy`, or set `{PREFIX}stateless: "true"`.',
+        _check_claim_retention,
+    ),
+)
