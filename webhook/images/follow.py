@@ -13,10 +13,12 @@ from webhook.annotations.options import FOLLOW, FOLLOW_WINDOW
 from webhook.annotations.shape import type_problems
 from webhook.annotations.window import Window
 from webhook.annotations.workload import workload_settings
-from webhook.images.habitat.release import Package, Release, release_number, release_sort_key
+from webhook.images.habitat.release import Package, Release, major_version, release_number, release_sort_key
 from webhook.images.oci.reference import ImageReference
 from webhook.inject import Outcome, Reason, inject
+from webhook.inject.patch import dry_run_patch
 from webhook.objects.raw import annotations_of, controller_of, mapping, sequence
+from webhook.objects.volumes import data_folder, is_persistent, mount_containing
 from webhook.objects.workloads import KubeObject, Path
 from webhook.text import quote_value
 
@@ -40,6 +42,9 @@ class Follower:
     window: Window | None = None
     """The times at which the controller may start a rollout. None allows any time."""
 
+    has_data_volume: bool = False
+    """Whether the service's data folder is on a volume that outlives its pods."""
+
     def image_of(self, release: Release) -> str:
         """Return the image of a release, tagged as `hab pkg export container` would tag it."""
         return ImageReference.parse(self.image).with_tag(release.tag)
@@ -53,6 +58,16 @@ class Follower:
         if not image.tag:
             return "the image has no tag"
         return "" if release_number(image.tag) else f"the tag {quote_value(image.tag)} is not <version>-<release>"
+
+    def data_format_note(self, release: Release) -> str:
+        """Return a clause that warns if a release may not read the stored data, or else ""."""
+        old, new = major_version(ImageReference.parse(self.image).tag), major_version(release.version)
+        if old == new or old is None or new is None or not self.has_data_volume:
+            return ""
+        return (
+            f"the major version changes from {old} to {new}, and the format of the data on the volume may change with "
+            "it: keep a backup, and read the upgrade notes"
+        )
 
     def is_newer_than(self, release: Release) -> bool:
         """Return whether the image is newer than a release, which means that the channel was rolled back."""
@@ -90,7 +105,15 @@ def read_follower(workload: KubeObject) -> Follower | None:
     package = _followed_package(outcome, template, ImageReference.parse(image))
     container_paths = (path for path, container in _containers(spec) if container.get("image") == image)
     paths = tuple((*workload.template_path, "spec", *path, "image") for path in container_paths)
-    return Follower(settings[FOLLOW.key], package, image, paths, settings.get(FOLLOW_WINDOW.key))
+    window = settings.get(FOLLOW_WINDOW.key)
+    return Follower(settings[FOLLOW.key], package, image, paths, window, _has_data_volume(template, outcome, package))
+
+
+def _has_data_volume(template: Any, outcome: Outcome, package: Package) -> bool:
+    pod = dry_run_patch(template, outcome.operations)
+    container = next(found for _, found in _containers(mapping(pod, "spec")) if found.get("name") == outcome.container)
+    mount = mount_containing(container, data_folder(package.name))
+    return bool(mount) and is_persistent(pod, mount)
 
 
 def _dry_run_injection(workload: KubeObject, template: Any) -> Outcome:

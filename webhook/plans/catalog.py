@@ -6,7 +6,6 @@ plan's folder in habitat-sh/core-plans.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from importlib.resources import files
@@ -14,7 +13,7 @@ from typing import Any
 
 import rtoml
 
-_MAJOR_VERSION = re.compile(r"[0-9]{1,9}")
+from webhook.images.habitat.release import major_version
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,10 +75,8 @@ class Plan:
 
     def covers(self, version: str) -> bool:
         """Return whether a version is within the limits. A version that does not begin with a number always is."""
-        match = _MAJOR_VERSION.match(version)
-        if match is None:
-            return True
-        return self.min_version <= int(match[0]) and (self.max_version is None or int(match[0]) <= self.max_version)
+        major = major_version(version)
+        return major is None or (self.min_version <= major and (self.max_version is None or major <= self.max_version))
 
 
 def parse_plan(text: str) -> Plan:

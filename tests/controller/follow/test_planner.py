@@ -93,6 +93,13 @@ def test_decision_for_each_state(workload: Workload, latest: str | None, state: 
         assert decision.record.state == state.code
 
 
+@pytest.mark.parametrize(("window", "state"), [("", FollowState.UPDATING), (CLOSED, FollowState.WAITING)])
+def test_other_major_version_of_a_service_with_a_volume_gets_a_note(window: str, state: FollowState) -> None:
+    workload = deployment(A, window=window)
+    decision = plan(replace(workload, follows=replace(workload.follows, has_data_volume=True)), "17-20260201000000")
+    assert (decision.state, "from 1 to 17" in decision.record.message) == (state, True)
+
+
 def test_image_is_checked_only_before_a_rollout() -> None:
     assert plan(deployment(A), B, missing="it is gone").state is FollowState.NO_IMAGE
     assert plan(deployment(A), A, missing="it is gone").state is FollowState.CURRENT

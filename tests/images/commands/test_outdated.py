@@ -232,3 +232,15 @@ def test_failure_of_one_package_does_not_stop_the_others(builder: FakeBuilder, t
     assert "Deployment/api: error: " in report
     assert "2 workloads: 1 updated, 1 with errors" in report
     assert after == f"{text}---\n{manifest(f'acme/web:{NEW}')}"
+
+
+@pytest.mark.parametrize(
+    ("version", "volume", "has_note"),
+    [("0.9.6", True, True), ("17", True, True), ("1.0", True, False), ("0.9.6", False, False)],
+)
+def test_other_major_version_gets_a_note_if_the_service_has_a_volume(
+    version: str, volume: bool, has_note: bool, builder: FakeBuilder
+) -> None:
+    pod = "habitat.sh/service: web" + (", habitat.sh/data-claim: data" if volume else "")
+    result = json_result(builder, manifest(f"acme/web:{version}-20260101000000", pod=pod))
+    assert (result["status"], "format of the data" in result["message"]) == ("outdated", has_note)

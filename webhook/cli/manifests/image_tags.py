@@ -86,7 +86,10 @@ def _compare(workload: FollowingWorkload, releases: Mapping[ReleaseQuery, Releas
     if latest == following.image:
         return Comparison(workload, ImageStatus.CURRENT, f"{latest} is the latest in {channel}", latest)
     verb = "went back to" if following.is_newer_than(release) else "has"
-    return Comparison(workload, ImageStatus.OUTDATED, f"{following.image}; {channel} {verb} {release.tag}", latest)
+    message = "; ".join(
+        filter(None, (following.image, f"{channel} {verb} {release.tag}", following.data_format_note(release)))
+    )
+    return Comparison(workload, ImageStatus.OUTDATED, message, latest)
 
 
 def update_files(documents: Sequence[Document], comparisons: Sequence[Comparison]) -> list[Comparison]:

@@ -158,7 +158,7 @@ def plan_update(
     if latest_tag == record.failed:
         return _keep_image(FollowState.HELD, record, resume_instructions(workload))
     if follower.window and not _is_open(follower.window, now):
-        return _keep_image(FollowState.WAITING, record)
+        return _keep_image(FollowState.WAITING, record, follower.data_format_note(latest))
     problem = image_problem(follower, latest)
     if problem is None:
         return unknown
@@ -166,7 +166,9 @@ def plan_update(
         return _keep_image(FollowState.BUILDING, record, problem.message)
     if problem:
         return _keep_image(FollowState.NO_IMAGE, record, problem)
-    message = f"the channel {follower.channel} has {latest_tag}"
+    message = "; ".join(
+        filter(None, (f"the channel {follower.channel} has {latest_tag}", follower.data_format_note(latest)))
+    )
     return _roll_out(follower, latest_tag, FollowRecord(before=current_tag, latest=latest_tag, message=message))
 
 
