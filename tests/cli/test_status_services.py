@@ -17,6 +17,8 @@ from webhook.rings import service
 from webhook.rings.healing import service_state
 from webhook.rings.healing.health import NameSample, RingHealth, to_text
 from webhook.rings.healing.service_state import CrashingPods, GroupState
+from webhook.rings.leadership import record
+from webhook.rings.pods import ring_pod
 
 PORT = {"ports": [{"containerPort": 6379}]}
 OWN_PROBE = {"readinessProbe": {"tcpSocket": {"port": 6379}}}
@@ -223,6 +225,33 @@ def test_leader_group_that_can_lose_data_gets_notes(
     result = api.run("status")
     assert (result.exit_code, "nothing is wrong" in result.stdout) == (0, not expected)
     assert ("PodDisruptionBudgets: not checked" in result.stdout) == (budgets == 403)
+
+
+@pytest.mark.parametrize(
+    ("hooks", "manifest", "level", "advice"),
+    [
+        ((), {"container": OWN_COMMAND}, "Checked", "nothing is wrong"),
+        (("health-check",), VOUCHED, "Checked", "nothing is wrong"),
+        (("health-check",), {}, "Unknown", 'set habitat.sh/checks-replication: "true"'),
+        (("suitability",), {}, "Unchecked", "Add a readiness probe with a command"),
+        (("health-check",), VOUCHED | {"service": "mysql", "package": "core/mysql"}, "Broken", "LeaderPlanFails"),
+    ],
+)
+def test_copies_are_called_in_sync_only_if_replication_is_checked(
+    hooks: tuple[str, ...], manifest: dict[str, Any], level: str, advice: str, api: FakeApiServer
+) -> None:
+    group = pods(2, topology="leader", **manifest)
+    copies = tuple(record.Copy.of(ring_pod(pod), "id", 0, 0) for pod in group)
+    records = record.to_text({ring_pod(group[0]).service_group: record.Record(in_sync=copies)})
+    report(api, None, pods=group, poddisruptionbudgets=[BUDGET])
+    api["services"] = [
+        service.with_annotation(ring_service(GroupState(frozenset(hooks))), service.LEADER_RECORDS, records)
+    ]
+    [reported] = api.json("status")["rings"][0]["groups"]
+    assert (reported["replication"], len(reported["inSync"])) == (level, 2)
+    result = api.run("status")
+    assert (result.exit_code, "in sync" in result.stdout) == (0, level == "Checked")
+    assert advice in result.stdout
 
 
 def test_claim_that_is_not_at_the_data_folder_gets_a_note(api: FakeApiServer) -> None:

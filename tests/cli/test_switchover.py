@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -14,6 +15,7 @@ from testbed.servers.apiserver import FakeApiServer
 from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.cli.commands import switchover as command
 from webhook.diagnosis.switchover import GapTimer, SwitchoverError, successor
+from webhook.plans.protection import CHECKS_REPLICATION
 from webhook.rings.leadership.record import Copy, Record, to_text
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.pods import ring_pod
@@ -119,9 +121,32 @@ def test_forced_switchover_needs_no_leader_and_says_what_is_lost(
     record: Record | None, loss: str, api: FakeApiServer
 ) -> None:
     ring_service = {"metadata": {"annotations": {LEADER_RECORDS: to_text({"web.default": record} if record else {})}}}
-    api.update({"pods": [UNREADY], "pods/web-3": UNREADY, "services/habitat-ring-default": ring_service})
+    vouched = annotated(UNREADY, CHECKS_REPLICATION, "true")
+    api.update({"pods": [vouched], "pods/web-3": vouched, "services/habitat-ring-default": ring_service})
     assert loss in api.run("switchover", "deployment/web", "--to=web-3", "--force", "--timeout=1").stderr
     assert api.patches[0][1]["metadata"]["annotations"][SWITCHOVER] == "force:web-3"
+
+
+def test_forced_switchover_does_not_call_an_unchecked_copy_in_sync(api: FakeApiServer) -> None:
+    records = to_text({"web.default": Record(in_sync=(copy_of(UNREADY),))})
+    ring_service = {"metadata": {"annotations": {LEADER_RECORDS: records}}}
+    api.update({"pods": [UNREADY], "pods/web-3": UNREADY, "services/habitat-ring-default": ring_service})
+    output = api.run("switchover", "deployment/web", "--to=web-3", "--force", "--timeout=1").stderr
+    assert ("in sync" in output, CHECKS_REPLICATION in output) == (False, True)
+
+
+@pytest.mark.parametrize(("is_terminal", "answer", "acts"), [(False, "", True), (True, "y", True), (True, "n", False)])
+def test_switchover_warns_before_it_changes_the_leader_of_a_plan_that_fails(
+    is_terminal: bool, answer: str, acts: bool, api: FakeApiServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(command, "sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: is_terminal)))
+    monkeypatch.setattr(command, "successor", lambda *_: ring_pod(FOLLOWER))
+    leader, follower = (pod(number, role | {"habitat.sh/service": "mysql"}) for number, role in ((1, LEADS), (2, {})))
+    leader["spec"]["containers"][0]["image"] = "core/mysql:5.7.35-20260101000000"
+    api.update({"pods": [leader, follower], "pods/web-1": leader})
+    result = api.run("switchover", "deployment/web", stdin=answer)
+    assert result.stderr.startswith("warning: core/mysql does not work as a leader group")
+    assert (result.exit_code, bool(api.patches)) == (0 if acts else 1, acts)
 
 
 def test_forced_switchover_needs_a_running_target(api: FakeApiServer) -> None:

@@ -23,15 +23,15 @@ _OWN_HOOKS_FLAG = "--config-from"
 
 
 class Replication(Enum):
-    """What is known about the data of a Ready follower."""
+    """What is known about the data of a Ready follower, from the best to the worst. `status -o json` has the values."""
 
-    CHECKED = auto()
+    CHECKED = "Checked"
     """The user has vouched that a follower is Ready only when it has caught up with its leader."""
-    UNKNOWN = auto()
+    UNKNOWN = "Unknown"
     """A hook or a probe may check replication, but the user has not said so."""
-    UNCHECKED = auto()
+    UNCHECKED = "Unchecked"
     """Nothing checks replication."""
-    BROKEN = auto()
+    BROKEN = "Broken"
     """The pod runs the hooks of a public plan that is known to fail in a leader group."""
 
 

@@ -85,7 +85,7 @@ def test_waiting_group_is_not_told_to_force_a_pod_that_does_not_answer():
 
 def test_copies_of_the_data_are_in_text_and_json():
     result = report(LEADER, B, C, stored=LEADING)
-    assert "data of web.default: in sync: a and b; behind: c" in render(result, Style(LATER))
+    assert "presumed to have it: a and b; behind: c" in render(result, Style(LATER))
     [group] = as_json(result, LATER)["rings"][0]["groups"]
     assert (group["phase"], group["behind"]) == ("Leading", [{"pod": "shop/c", "node": "node-c", "claim": None}])
 

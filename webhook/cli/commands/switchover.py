@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from pathlib import Path
 
@@ -24,6 +25,7 @@ from webhook.diagnosis.switchover import (
     describe_loss,
     forced_target,
     in_same_group,
+    replication_risk,
     successor,
     withdraw_command,
 )
@@ -31,6 +33,7 @@ from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.paths import path_to
 from webhook.rings import service
+from webhook.rings.finding_codes import RingCode
 from webhook.rings.leadership.record import Record, from_text
 from webhook.rings.leadership.switchover import ANY, forced
 from webhook.rings.pods import RingPod, ring_pod
@@ -114,11 +117,13 @@ def switchover(
         try:
             if force:
                 pod = forced_target(target, workload_pods, pods)
-                echo(escape_controls(describe_loss(pod, _read_record(client, pod))), err=True)
+                is_checked = _warn_about_replication(client, pod, confirm=False)
+                echo(escape_controls(describe_loss(pod, _read_record(client, pod) if is_checked else None)), err=True)
                 _switch_over(client, watch, pod, forced(target), timeout)
             else:
                 leader = current_leader(workload_pods, pods)
                 check_request(leader, target, pods)
+                _warn_about_replication(client, leader, confirm=sys.stdin.isatty())
                 _switch_over(client, watch, leader, target, timeout)
         except SwitchoverError as error:
             echo(f"{click.style('error:', fg='red')} {escape_controls(f'{kind}/{name}: {error}')}", err=True)
@@ -135,6 +140,21 @@ def _parse_workload(words: tuple[str, ...]) -> tuple[str, str]:
             f"{quote_value(' '.join(words))} is not a workload. Write KIND/NAME, with a KIND of {kinds}."
         )
     return resource.kind, name
+
+
+def _warn_about_replication(client: Client, pod: RingPod, *, confirm: bool) -> bool:
+    """Warn unless readiness checks replication in a pod's group, and return whether it does.
+
+    With `confirm`, raise SwitchoverError unless the user agrees to change the leader of a plan that is known to fail.
+    """
+    with api_errors(client, f"get pod {pod.name}", _PERMISSION_ADVICE):
+        risk = replication_risk(none_on_status(lambda: client.get(pod.path), 404) or {})
+    if risk is None:
+        return True
+    echo(f"{click.style('warning:', fg='yellow')} {escape_controls(f'{risk.message}. {risk.advice}')}", err=True)
+    if confirm and risk.kind is RingCode.PLAN_FAILS and not click.confirm("Change the leader anyway?", err=True):
+        raise SwitchoverError("The leader stays, because you did not confirm.")
+    return False
 
 
 def _read_record(client: Client, pod: RingPod) -> Record | None:

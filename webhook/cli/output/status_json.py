@@ -43,7 +43,7 @@ def _ring_json(status: RingStatus) -> dict[str, Any]:
             for key in status.keys
         ],
         "gossip": _gossip_json(status.health) if status.health else None,
-        "groups": [_group_json(name, record) for name, record in sorted(status.groups.items())],
+        "groups": [_group_json(status, name, record) for name, record in sorted(status.groups.items())],
         "pods": [_pod_json(pod, partial=status.partial) for pod in status.pods],
         "findings": list(map(findings.finding_json, status.findings)),
     }
@@ -65,11 +65,12 @@ def _gossip_json(health: RingHealth) -> dict[str, Any]:
     }
 
 
-def _group_json(name: str, record: Record) -> dict[str, Any]:
+def _group_json(status: RingStatus, name: str, record: Record) -> dict[str, Any]:
     return {
         "group": name,
         "phase": record.phase.value,
         "obstacle": record.obstacle.value or None,
+        "replication": status.replication[name].value,
         "inSync": list(map(_copy_json, record.in_sync)),
         "behind": list(map(_copy_json, record.behind)),
         "dataLostAt": findings.format_epoch(record.data_lost_at) if record.data_lost_at else None,

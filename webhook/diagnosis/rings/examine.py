@@ -10,9 +10,12 @@ from webhook.annotations.rings import Ring
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, Secrets, has_managed_key, has_managed_peers
 from webhook.diagnosis.rings.graph import build_graph
 from webhook.diagnosis.rings.leaders import health_without_false_leaders
+from webhook.diagnosis.rings.replication import group_replication, has_health_hook
 from webhook.diagnosis.rings.report import Peer, PeerListState, PodState, PodStatus, RingReport, RingStatus, Scope
+from webhook.diagnosis.rings.reported import read_service_state
 from webhook.diagnosis.rings.rules import findings_outside_rings, ring_findings
 from webhook.diagnosis.rings.services import Evidence
+from webhook.plans.protection import Replication
 from webhook.rings import service
 from webhook.rings.pods import RingPod
 
@@ -90,7 +93,19 @@ def _ring_status(facts: RingFacts) -> RingStatus:
         findings=tuple(ring_findings(facts)),
         budgets_unchecked=evidence.budgets is None and any(map(evidence.may_keep_data, facts.active_pods)),
         groups=facts.records,
+        replication=_replication(facts),
     )
+
+
+def _replication(facts: RingFacts) -> dict[str, Replication]:
+    safeguards, state = facts.cluster.evidence.safeguards, read_service_state(facts.service)
+    return {
+        group: group_replication(
+            (safeguards[pod.uid].protection for pod in facts.groups[group] if pod.uid in safeguards),
+            has_health_hook=has_health_hook(state, group),
+        )
+        for group in facts.records
+    }
 
 
 def _pod_statuses(facts: RingFacts) -> tuple[PodStatus, ...]:

@@ -9,6 +9,7 @@ from dataclasses import replace
 from webhook.diagnosis.formatting import format_epoch
 from webhook.diagnosis.rings.facts import RingFacts
 from webhook.diagnosis.rings.report import PodState, RingStatus
+from webhook.plans.protection import Replication
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.leader_label import LEADS
@@ -21,6 +22,14 @@ from webhook.runtime.findings import Finding, join_names
 
 DATA_LOST_SECONDS = 24 * 3600.0
 """A loss of data is shown for this long. Its Event expires after an hour."""
+
+_COPY_LABELS = {
+    Replication.CHECKED: "in sync",
+    Replication.UNKNOWN: "unknown, because no check of replication is declared; presumed to have it",
+    Replication.UNCHECKED: "unknown, because nothing checks replication; presumed to have it",
+    Replication.BROKEN: "unknown, because the package fails as a leader group; presumed to have it",
+}
+"""What to call the copies that the controller would appoint. It takes every Ready follower to have the data."""
 
 _APPOINTMENT_SECONDS = 15.0
 """A new leader has its label within this time, and the controller has reported that its members agree."""
@@ -184,4 +193,5 @@ def describe_copies(status: RingStatus) -> Iterator[tuple[str, str]]:
     for group, record in sorted(status.groups.items()):
         behind = [copy for copy in record.behind if copy.claim or copy.uid in states]
         if group in keeping_data and record.in_sync:
-            yield group, "; ".join([*describe_all("in sync", record.in_sync), *describe_all("behind", behind)])
+            label = _COPY_LABELS[status.replication[group]]
+            yield group, "; ".join([*describe_all(label, record.in_sync), *describe_all("behind", behind)])

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.gossip.reported import HEALTH_HOOK
@@ -14,6 +16,12 @@ def has_health_hook(state: ServiceState, group: str) -> bool | None:
     return HEALTH_HOOK in state[group].hooks if group in state else None
 
 
+def group_replication(protections: Iterable[Protection], *, has_health_hook: bool | None) -> Replication:
+    """Return the worst level among the pods of a group, which can differ during a rollout."""
+    levels = (protection.replication(has_health_hook=has_health_hook) for protection in protections)
+    return max(levels, key=list(Replication).index, default=Replication.UNKNOWN)
+
+
 def describe_risk(group: str, protection: Protection, *, has_health_hook: bool | None) -> Finding | None:
     """Return why a change of leader can damage a group with data, or None if its readiness checks replication."""
     replication = protection.replication(has_health_hook=has_health_hook)
@@ -24,7 +32,7 @@ def describe_risk(group: str, protection: Protection, *, has_health_hook: bool |
         message = f"a rollout can lose all data of {group}, because a new pod is Ready before it has copied the data"
         return Finding(RingCode.DATA_AT_RISK, message)
     if replication is Replication.UNKNOWN:
-        message = f"it is unknown whether a Ready follower of {group} has the data, so a rollout may lose all of it"
+        message = f"it is unknown whether a Ready follower of {group} has the data, so a new leader may be empty"
         advice = (
             "If the health-check hook or your readiness probe fails until a follower has caught up, set "
             f'{CHECKS_REPLICATION}: "true". Otherwise: {RingCode.DATA_AT_RISK.advice}'

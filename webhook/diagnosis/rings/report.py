@@ -12,6 +12,7 @@ from enum import Enum
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.rings.graph import PeerGraph
+from webhook.plans.protection import Replication
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.follower_label import FOLLOWS
 from webhook.rings.leadership.leader_label import LEADS
@@ -170,6 +171,9 @@ class RingStatus:
 
     groups: Mapping[str, Record] = field(default_factory=dict)
     """The controller's record of each leader group that has pods."""
+
+    replication: Mapping[str, Replication] = field(default_factory=dict)
+    """How far the record of each of these groups can be trusted to name the pods that have the data."""
 
     @property
     def is_whole(self) -> bool:
