@@ -194,7 +194,17 @@ def test_image_without_habitat_is_the_only_finding(
 
 @pytest.mark.parametrize(
     ("hooks", "container", "expected"),
-    [((), {}, ["NoHealthCheck"]), (("health-check",), {}, []), ((), PORT, []), ((), OWN_PROBE, [])],
+    [
+        ((), {}, ["NoHealthCheck"]),
+        (("health-check",), {}, []),
+        ((), PORT, []),
+        ((), OWN_PROBE, []),
+        (
+            (),
+            {"readinessProbe": {"httpGet": {"port": 9631, "path": "/services/redis/default/health"}}},
+            ["NoHealthCheck"],
+        ),
+    ],
 )
 def test_service_that_nothing_checks_gets_a_note(
     hooks: tuple[str, ...], container: dict[str, Any], expected: list[str], api: FakeApiServer

@@ -20,6 +20,7 @@ from webhook.rings.pods import pod_owner
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 _FIELD_MANAGER = "habitat-webhook-doctor"
+_BREAKS_ON_NEW_LEADER = "its package does not survive a change of leader: back up the data before you restart it"
 _RESTARTABLE_KINDS = {(resource.group, resource.kind) for resource in (DEPLOYMENT, STATEFUL_SET, DAEMON_SET)}
 _REPLICA_SET_OWNERS = {
     "pod-template-hash": ("apps", "Deployment"),
@@ -76,6 +77,9 @@ class RestartTarget:
     has_errors: bool = False
     """Whether one of the findings about its pods is an error. Otherwise they are all notes."""
 
+    breaks_on_new_leader: bool = False
+    """Whether its pods run a plan that is known to fail when the leader changes, as it does in a restart."""
+
     spec_obstacle: str | None = None
     """The obstacle that was found when the workload's own object was examined, or None if it was not read."""
 
@@ -84,13 +88,16 @@ class RestartTarget:
         """The obstacle to restarting this workload. A workload that could not be read is not restarted."""
         if self.workload.obstacle:
             return self.workload.obstacle
+        if self.breaks_on_new_leader:
+            return _BREAKS_ON_NEW_LEADER
         if self.spec_obstacle is None:
             return "you lack permission to read it, so it is unknown whether it would get new pods"
         return self.spec_obstacle
 
     def advice(self, default: str) -> str:
         """Return how to replace the pods. `default` is the advice when no obstacle is known."""
-        return self.workload.advice(_as_sentence(self.spec_obstacle or "") or default)
+        obstacle = _BREAKS_ON_NEW_LEADER if self.breaks_on_new_leader else self.spec_obstacle
+        return self.workload.advice(_as_sentence(obstacle or "") or default)
 
 
 def _as_sentence(obstacle: str) -> str:

@@ -2,22 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Any
 
 from webhook.annotations.context import DOCS_URL
 from webhook.annotations.keys import PREFIX, SWITCHOVER
-from webhook.diagnosis.rings.replication import describe_risk
-from webhook.inject.record import read as read_injection
-from webhook.objects.raw import annotations_of
-from webhook.plans.protection import read_protection
 from webhook.rings.leadership.leader_label import LEADS, can_lead
 from webhook.rings.leadership.record import Copy, Record
 from webhook.rings.leadership.switchover import ANY, Refusal, forced
-from webhook.rings.pods import RingPod, ring_pod
-from webhook.runtime.findings import Finding, join_names
+from webhook.rings.pods import RingPod
+from webhook.runtime.findings import join_names
 from webhook.text import quote_value
 
 
@@ -115,15 +110,6 @@ def describe_loss(target: RingPod, record: Record | None) -> str:
         return f"{target.name} has never been in sync. It may be empty, and its data replaces that of {places}."
     time = datetime.fromtimestamp(fell_behind, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
     return f"{target.name} fell behind at about {time}. The later writes are lost, which are in {places}."
-
-
-def replication_risk(pod: Mapping[str, Any]) -> Finding | None:
-    """Return why a change of leader can damage the group of a pod, as the API server sends it, or None."""
-    injection = read_injection(annotations_of(pod))
-    protection = read_protection(pod, injection) if injection else None
-    if protection is None or not protection.is_leader_group_with_data:
-        return None
-    return describe_risk(ring_pod(pod).service_group, protection, has_health_hook=None)
 
 
 def withdraw_command(leader: RingPod) -> str:

@@ -119,12 +119,16 @@ def read_protection(pod: Mapping[str, Any], injection: Record) -> Protection:
     )
 
 
+def asks_supervisor(probe: Mapping[str, Any], service: str) -> bool:
+    """Return whether a probe only requests what the Supervisor's gateway reports about a service."""
+    return string(mapping(probe, "httpGet"), "path").startswith(f"/services/{service}/")
+
+
 def _readiness(container: Mapping[str, Any], injection: Record, service: str) -> Readiness:
     probe = mapping(container, "readinessProbe")
     if not probe:
         return Readiness.NOTHING
-    path = string(mapping(probe, "httpGet"), "path")
-    if injection.has_created("readinessProbe") or path.startswith(f"/services/{service}/"):
+    if injection.has_created("readinessProbe") or asks_supervisor(probe, service):
         return Readiness.HEALTH_HOOK
     return Readiness.OWN_COMMAND if mapping(probe, "exec") else Readiness.OWN_REQUEST
 

@@ -107,6 +107,21 @@ def test_doctor_fix_names_what_it_cannot_restart_and_goes_on(api: FakeApiServer)
     assert advice["StatefulSet/paused"] == "It is paused: it gets new pods when you resume it."
 
 
+@pytest.mark.parametrize(("package", "is_restarted"), [("core/postgresql", False), ("acme/postgresql", True)])
+def test_doctor_fix_does_not_change_the_leader_of_a_plan_that_fails(
+    package: str, is_restarted: bool, api: FakeApiServer
+) -> None:
+    annotations = {"service": "postgresql", "package": package, "topology": "leader"}
+    defaults = {"default.habitat.sh/log-format": "json"}
+    api["namespaces"].append({"metadata": {"name": "live", "labels": ENABLED, "annotations": defaults}})
+    stale = inject_with_engine(pod("db", "StatefulSet", **annotations) | {"apiVersion": "v1", "kind": "Pod"})
+    owner = stateful("db", template(**annotations))
+    stale["metadata"]["namespace"] = owner["metadata"]["namespace"] = "live"
+    api.update({"v1/pods": [stale], "statefulsets": [owner], "db": {}})
+    output = api.run("doctor", "--fix").stdout
+    assert (bool(api.patches), "back up the data before you restart it" in output) == (is_restarted, not is_restarted)
+
+
 def test_doctor_fix_needs_a_confirmation_and_a_working_webhook(
     api: FakeApiServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -17,6 +17,7 @@ from webhook.cli.group import PROGRAM, Command
 from webhook.cli.options.common import connection_options, namespace_option
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND
 from webhook.diagnosis.explain.resources import BY_KUBECTL_NAME, DAEMON_SET, DEPLOYMENT, REPLICA_SET, STATEFUL_SET
+from webhook.diagnosis.rings.replication import replication_risk
 from webhook.diagnosis.switchover import (
     GapTimer,
     SwitchoverError,
@@ -25,7 +26,6 @@ from webhook.diagnosis.switchover import (
     describe_loss,
     forced_target,
     in_same_group,
-    replication_risk,
     successor,
     withdraw_command,
 )

@@ -17,12 +17,14 @@ from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
 from webhook.diagnosis.restarts import RestartTarget, Workload, restart_obstacle
+from webhook.diagnosis.rings.replication import replication_risk
 from webhook.inject import Reason, record
 from webhook.inject.decide import decide
 from webhook.inject.record import Record
 from webhook.objects.namespaces import Namespace
 from webhook.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
+from webhook.rings.finding_codes import RingCode
 from webhook.rings.pods import pod_owner
 from webhook.runtime.build import is_same_build, version_text
 from webhook.runtime.findings import Finding, Severity, join_names
@@ -89,6 +91,8 @@ class Examiner:
             if code in FIXED_BY_RESTART:
                 target = self.restart_targets.setdefault((namespace, str(workload)), RestartTarget(workload))
                 target.has_errors |= code.severity is Severity.ERROR
+                risk = replication_risk(pod)
+                target.breaks_on_new_leader |= risk is not None and risk.kind is RingCode.PLAN_FAILS
 
     def examine_workload(self, resource: Resource, workload: KubeObject) -> None:
         """Examine a top-level workload. Examine all pods first, so that their findings are not repeated."""

@@ -1,13 +1,17 @@
-"""Say what is known about the replication in a leader group, for `status` and `switchover`."""
+"""Say what is known about the replication in a leader group, for `status`, `doctor` and `switchover`."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Any
 
-from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication
+from webhook.inject import record
+from webhook.objects.raw import annotations_of
+from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication, read_protection
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.healing.service_state import ServiceState
+from webhook.rings.pods import ring_pod
 from webhook.runtime.findings import Finding
 
 
@@ -39,3 +43,12 @@ def describe_risk(group: str, protection: Protection, *, has_health_hook: bool |
         )
         return Finding(RingCode.DATA_AT_RISK, message, advice=advice)
     return None
+
+
+def replication_risk(pod: Mapping[str, Any]) -> Finding | None:
+    """Return why a change of leader can damage the group of a pod, as the API server sends it, or None."""
+    injection = record.read(annotations_of(pod))
+    protection = read_protection(pod, injection) if injection else None
+    if protection is None or not protection.is_leader_group_with_data:
+        return None
+    return describe_risk(ring_pod(pod).service_group, protection, has_health_hook=None)

@@ -9,7 +9,7 @@ from typing import Any
 from webhook.inject import record
 from webhook.inject.startup import checked_ports, required_port
 from webhook.objects.raw import annotations_of, containers_of, mapping
-from webhook.plans.protection import Protection, read_protection
+from webhook.plans.protection import Protection, asks_supervisor, read_protection
 from webhook.rings.pods import RingPod
 
 
@@ -21,8 +21,9 @@ class Safeguards:
     """The name of the Supervisor's container."""
 
     protection: Protection
-    has_own_readiness_probe: bool = False
-    has_own_startup_probe: bool = False
+    has_own_probe: bool = False
+    """Whether a readiness or startup probe of the user's checks the service itself, instead of its Supervisor."""
+
     optional_ports: tuple[int, ...] | None = None
     """The ports for which the injected startup script waits, or None if the pod has no such script."""
 
@@ -35,8 +36,7 @@ class Safeguards:
     @property
     def checks_service(self) -> bool:
         """Whether a probe checks more than that the service's process exists."""
-        has_own_probe = self.has_own_readiness_probe or self.has_own_startup_probe
-        return has_own_probe or bool(self.optional_ports or self.required_port)
+        return self.has_own_probe or bool(self.optional_ports or self.required_port)
 
 
 def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | None:
@@ -51,11 +51,11 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     }
     startup = {} if "startupProbe" in own_probes else mapping(container, "startupProbe")
     ports, required = checked_ports(startup), required_port(startup)
+    service = ring_pod.service_group.partition(".")[0]
     return Safeguards(
         container=injection.container,
         protection=read_protection(pod, injection),
-        has_own_readiness_probe="readinessProbe" in own_probes,
-        has_own_startup_probe="startupProbe" in own_probes,
+        has_own_probe=any(not asks_supervisor(mapping(container, name), service) for name in own_probes),
         optional_ports=None if ports is None or required else tuple(ports),
         required_port=required,
         labels=mapping(mapping(pod, "metadata"), "labels") if ring_pod.has_leader_topology else {},
