@@ -88,4 +88,4 @@ def _copying(snapshot: Snapshot) -> list[PodView]:
 
 def _entries_of(task: Task, pod: PodView) -> frozenset[Hashable]:
     process = task.simulated(pod).process
-    return task.nodes.call(lambda: frozenset(process.supervisor.service.entries if process else ()))
+    return task.nodes.call(lambda: frozenset(process.service.entries if process else ()))

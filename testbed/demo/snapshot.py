@@ -159,7 +159,7 @@ class Observer:
 
     def _view(self, pod: RingPod) -> PodView:
         simulated = self._nodes.pod(pod.uid)
-        supervisor = simulated.process.supervisor if simulated and simulated.process else None
+        supervisor = simulated.process if simulated else None
         namespace, kind, owner = pod.workload
         waits_for = _waits_for(simulated) if simulated else ""
         member = supervisor if supervisor and supervisor.leads and supervisor.service.runs else None
@@ -173,7 +173,7 @@ class Observer:
             workload=(namespace, "Deployment" if kind == "ReplicaSet" else kind, owner),
             node=pod.node,
             version=_version_of(pod.image),
-            phase="off" if self._nodes.is_off(pod.node) else _phase(pod, simulated, is_waiting=bool(waits_for)),
+            phase="off" if pod.node in self._nodes.off else _phase(pod, simulated, is_waiting=bool(waits_for)),
             leads=pod.leader_label == LEADS,
             waits_for=waits_for,
             binds=supervisor.binds if supervisor else {},
@@ -194,7 +194,7 @@ def _version_of(image: str) -> str:
 def _waits_for(pod: SupervisorPod) -> str:
     if pod.missing_object:
         return " ".join(pod.missing_object)
-    groups = pod.process.supervisor.unsatisfied_binds.values() if pod.process else ()
+    groups = pod.process.unsatisfied_binds.values() if pod.process else ()
     return " and ".join(sorted(groups))
 
 
@@ -205,19 +205,19 @@ def _copies_slowly(supervisor: Supervisor) -> bool:
 
 def _phase(pod: RingPod, simulated: SupervisorPod | None, *, is_waiting: bool) -> Phase:
     process = simulated.process if simulated else None
-    has_service = process is not None and process.supervisor.service.started_at is not None
+    has_service = process is not None and process.service.started_at is not None
     if pod.terminating_or_finished:
         return "terminating"
-    if (process and process.ended.done()) or (simulated and "terminated" in simulated.state):
+    if (process and not process.running) or (simulated and simulated.status.exit_code is not None):
         return "restarting"
-    if process and process.supervisor.service.restart_count:
+    if process and process.service.restart_count:
         return "crashing"
-    if pod.ready and process and process.supervisor.service.runs:
+    if pod.ready and process and process.service.runs:
         return "ready"
     if pod.ready and simulated and not process:  # The container has its own command.
         return "ready"
     if is_waiting:
         return "waiting"
-    if process and _copies_slowly(process.supervisor):
+    if process and _copies_slowly(process):
         return "copying"
     return "unready" if pod.has_been_ready and not pod.ready and has_service else "starting"

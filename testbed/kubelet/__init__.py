@@ -1,8 +1,10 @@
-"""Simulate the kubelets of a real API server. No container runs.
+"""Simulate kubelets. No container runs.
 
-`nodes` watches the pods that the scheduler binds, and reports the status that `pod` builds for them. `registration`
-keeps the Node objects Ready, and `logs` answers `kubectl logs`. All pods live on the one event loop of `loop`.
-`testbed.simulation` extends these nodes, so that their pods run simulated Supervisors. `testbed.rings.model` has nodes
-without an API server, in virtual time. Both take their delays from `timing`, and their probes from
-`testbed.supervisor.running.probes`.
+`lifecycle` is the kubelet: it assigns addresses, starts, probes, restarts, and stops containers, and reports their
+status, with the delays of `timing`, on nodes that can fail. It needs only a clock. `testbed.rings.model` runs it in
+virtual time, for an API server in memory.
+
+`nodes` connects it to a real API server, on the event loop of `loop`. It watches the pods that the scheduler binds, and
+sends the status that `pod` builds. `registration` keeps the Node objects Ready, and `logs` answers `kubectl logs`.
+`testbed.simulation` adds a container runtime, whose containers run simulated Supervisors.
 """

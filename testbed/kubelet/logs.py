@@ -39,6 +39,9 @@ class ContainerLog:
         self._count += 1
         self._lines.append((self._count, time.time(), text))
 
+    def close(self) -> None:
+        self.closed = True
+
     def read(self, options: Mapping[str, str]) -> Iterator[str]:
         """Yield the lines that the query of a log request selects. With `follow`, continue until the run ends."""
         since = time.time() - int(options["sinceSeconds"]) if "sinceSeconds" in options else 0.0

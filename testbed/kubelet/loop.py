@@ -4,12 +4,40 @@ from __future__ import annotations
 
 import asyncio
 import threading
+import time
 from collections.abc import Callable, Coroutine
 from types import TracebackType
 from typing import Any, Self, TypeVar
 
+from testbed.supervisor.running.clock import Clock
+
 T = TypeVar("T")
 _TIMEOUT_SECONDS = 30.0
+
+
+class WallClock(Clock):
+    """The model's clock in real time. As in virtual time, `now` is one moment for all that a call does."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop, self._started_at = loop, loop.time()
+        self.epoch = time.time()
+        self._moment: float | None = None
+
+    @property
+    def now(self) -> float:  # type: ignore[override]  # only virtual time can be set
+        if self._moment is None:
+            self._moment = self._loop.time() - self._started_at
+            self._loop.call_soon(self._forget_moment)
+        return self._moment
+
+    def _forget_moment(self) -> None:
+        self._moment = None
+
+    def at(self, time: float, call: Callable[..., None], *arguments: Any) -> None:
+        self._loop.call_at(self._started_at + time, call, *arguments)
+
+    def after(self, seconds: float, call: Callable[..., None], *arguments: Any) -> None:
+        self._loop.call_later(seconds, call, *arguments)
 
 
 class Loop:

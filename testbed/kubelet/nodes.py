@@ -1,4 +1,4 @@
-"""Simulate nodes for a real API server. The containers of their pods all start, and never fail."""
+"""Connect the simulated kubelets to a real API server. The containers of their pods all start, and never fail."""
 
 from __future__ import annotations
 
@@ -6,24 +6,29 @@ import asyncio
 import contextlib
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 from http import HTTPStatus
+from ipaddress import IPv4Network
+from random import Random
 from types import TracebackType
-from typing import Any, Generic, Protocol, Self, TypeVar
+from typing import Any, Self, TypeVar
 
-from testbed.kubelet.addresses import Addresses
 from testbed.kubelet.api import KubeletClient
+from testbed.kubelet.lifecycle import Kubelets
 from testbed.kubelet.logs import ContainerLog, NoLogError, serve_logs
-from testbed.kubelet.loop import Loop
-from testbed.kubelet.pod import Pod, timestamp
+from testbed.kubelet.loop import Loop, WallClock
+from testbed.kubelet.pod import Pod
 from testbed.kubelet.registration import Registration
+from testbed.kubelet.timing import Delays
 from webhook.kube.errors import NO_RESPONSE, ApiError
 from webhook.kube.informer import Informer
 from webhook.runtime.log import Log
 
 T = TypeVar("T")
 P = TypeVar("P", bound=Pod)
+
+POD_ADDRESSES = "10.128.0.0/9"
 
 HOLD = "simulated.kubelet/hold"
 """A pod with this annotation waits for its ring key as if the Secret did not exist."""
@@ -41,39 +46,28 @@ _UID_MISMATCH = re.compile(r"\bUID in |metadata\.uid: ")
 _TRANSIENT_STATUSES = (NO_RESPONSE, HTTPStatus.CONFLICT, HTTPStatus.TOO_MANY_REQUESTS)
 
 
-class AddressPool(Protocol):
-    """Allocates the addresses of pods."""
-
-    def take(self) -> str: ...
-
-    def release(self, address: str) -> None: ...
-
-    def close(self) -> None: ...
-
-
-class Nodes(Generic[P]):
-    """Runs nodes and their pods within a `with` block. Call its public methods from other threads than the loop's.
+class Nodes(Kubelets[P]):
+    """Runs nodes and their pods within a `with` block. Other threads use the methods of `Kubelets` through `call`.
 
     It registers `count` nodes, and also runs the pods of nodes that others register. `pod_factory` takes a pod's object
     and the address of its node.
     """
-
-    status_delay_seconds = 0.0
-    """The time from a change on a node until the pod's status is sent to the API server."""
 
     def __init__(
         self,
         client: KubeletClient,
         count: int,
         *,
-        addresses: AddressPool | None = None,
+        delays: Delays | None = None,
+        addresses: Iterator[str] | None = None,
         pod_factory: Callable[[dict[str, Any], str], P] = Pod,
     ) -> None:
         self._client, self._count = client, count
         self._loop = Loop()
-        self._addresses = addresses or Addresses()
+        addresses = addresses or map(str, IPv4Network(POD_ADDRESSES).hosts())
+        super().__init__(WallClock(self._loop.loop), Random(), delays or Delays(), addresses)
         self._pod_factory = pod_factory
-        self._pods: dict[str, P] = {}
+        self._by_uid: dict[str, P] = {}
         self._informer: Informer[dict[str, Any]] = Informer(
             client,
             "/api/v1/pods",
@@ -86,11 +80,10 @@ class Nodes(Generic[P]):
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
-            stack.callback(self._addresses.close)
             stack.callback(self._client.close)
             stack.enter_context(self._loop)
             log_port = stack.enter_context(serve_logs(self._find_log))
-            self._registration = stack.enter_context(Registration(self._client, self._count, log_port))
+            self._registration = stack.enter_context(Registration(self._client, self._count, log_port, self.off))
             self._informer.start()
             stack.callback(self._informer.stop)
             self._cleanup = stack.pop_all()
@@ -106,79 +99,88 @@ class Nodes(Generic[P]):
         return self._loop.call(function, *arguments)
 
     def _find_log(self, namespace: str, name: str, container: str, previous: bool) -> ContainerLog:
-        for pod in self._pods.copy().values():
+        for pod in self.pods.copy():
             if (pod.namespace, pod.name) == (namespace, name):
                 return pod.find_log(container, previous=previous)
         raise NoLogError(f'pod "{name}" does not run on this node')
 
+    def pod(self, uid: str) -> P | None:
+        """Return the pod with this uid, or None if no node has it. Read its state on the loop's thread."""
+        return self._by_uid.get(uid)
+
     def _on_pod_event(self, old: dict[str, Any] | None, new: dict[str, Any] | None) -> None:
-        if new is None:
-            deleted = self._pods.pop(old["metadata"]["uid"], None) if old else None
-            if deleted is not None:
-                self._halt(deleted)
-                self._release_address(deleted)
-            return
-        pod = self._pods.get(new["metadata"]["uid"])
+        uid = (new or old)["metadata"]["uid"]
+        pod = self._by_uid.get(uid)
         if pod is None:
-            host_address = self._registration.addresses.get(new["spec"]["nodeName"])
-            if host_address is None:  # The node does not exist, so no kubelet runs the pod.
-                return
-            pod = self._pods[new["metadata"]["uid"]] = self._pod_factory(new, host_address)
-            pod.run_task = self._loop.start(self._run_pod(pod))
-            pod.status_task = self._loop.start(self._report_status(pod))
-        previous, pod.body = pod.body, new
-        self._on_pod_updated(pod, previous)
-        pod.updated.set()
-        if "deletionTimestamp" in new["metadata"] and not pod.terminating:
-            pod.terminating = True
-            self._loop.start(self._delete(pod))
+            # Without an address, the node does not exist, so no kubelet runs the pod.
+            if new and (host_address := self._registration.addresses.get(new["spec"]["nodeName"])):
+                pod = self._by_uid[uid] = self._pod_factory(new, host_address)
+                pod.status_task = self._loop.start(self._send_status(pod))
+                (self.terminate if pod.terminating else self.create)(pod)
+        elif new is None:
+            self._stop(pod, clean=False)
+            self._forget(self._by_uid.pop(uid))
+            pod.status_task.cancel()
+        else:
+            peers, was_terminating, pod.body = pod.peers, pod.terminating, new
+            pod.updated.set()
+            if pod.peers != peers:
+                self.project_peers(pod)
+            if pod.terminating and not was_terminating:
+                self.terminate(pod)
 
-    # testbed.simulation.nodes extends the following four methods.
+    def _assign_address(self, pod: P) -> None:
+        """Report the address of a pod without a Supervisor together with its next state, which saves a request."""
+        if pod.container is not None:
+            super()._assign_address(pod)
+        elif pod.body["spec"].get("hostNetwork"):
+            pod.address = pod.status.address = pod.host_address
+        else:
+            pod.address = pod.status.address = self._take_address(pod)
+            self.by_address[pod.address] = pod
 
-    def _on_pod_updated(self, pod: P, previous: dict[str, Any]) -> None:
-        """Pass a change of the pod's object on to its containers."""
+    def _start(self, pod: P) -> None:
+        if pod.start_task is not None:
+            pod.start_task.cancel()
+        pod.start_task = self._loop.start(self._prepare_and_start(pod))
 
-    async def _run_pod(self, pod: P) -> None:
-        if not pod.address:
-            pod.address = pod.host_address if pod.body["spec"].get("hostNetwork") else self._addresses.take()
+    async def _prepare_and_start(self, pod: P) -> None:
+        await self._prepare(pod)
+        super()._start(pod)
+
+    async def _prepare(self, pod: P) -> None:
+        """Wait until the pod has all that its container needs."""
         if pod.needs_ring_key:
-            pod.set_state({"waiting": {"reason": "CreateContainerConfigError"}})
+            self._report(pod, waiting=("CreateContainerConfigError", ""))
             await asyncio.sleep(KEY_SECONDS)
             while HOLD in pod.annotations:
                 pod.updated.clear()
                 await pod.updated.wait()
-        pod.set_state({"running": {"startedAt": timestamp()}}, ready=True)
+
+    def _launch(self, pod: P) -> None:
+        self._on_running(pod, None)
         if pod.belongs_to_job:
-            await asyncio.sleep(JOB_SECONDS)
-            pod.complete()
+            completed = {"final_phase": "Succeeded", "exit_code": 0, "running_since": None, "ready": False}
+            self.clock.after(JOB_SECONDS, partial(self._report, pod, **completed))
 
-    async def _terminate(self, pod: P) -> None:
-        """Stop the containers of a pod that is being deleted."""
-        self._halt(pod)
+    def _stop(self, pod: P, *, clean: bool) -> None:
+        super()._stop(pod, clean=clean)
+        if pod.start_task is not None:
+            pod.start_task.cancel()
 
-    def _halt(self, pod: P) -> None:
-        """Stop running the pod at once, and stop reporting its status."""
-        for task in (pod.run_task, pod.status_task):
-            if task is not None:
-                task.cancel()
+    def _publish(self, pod: P) -> None:
+        if pod.status.address:
+            pod.status_changed.set()
 
-    def _release_address(self, pod: P) -> None:
-        if pod.address and pod.address != pod.host_address:
-            self._addresses.release(pod.address)
-
-    async def _report_status(self, pod: P, delay_seconds: float = 0.0) -> None:
-        """Keep the pod's status on the API server up to date, starting after a delay."""
-        await asyncio.sleep(delay_seconds)
-        while True:
-            await pod.status_changed.wait()
-            await asyncio.sleep(self.status_delay_seconds)
+    async def _send_status(self, pod: P) -> None:
+        """Send the pod's status whenever it has changed, one request at a time."""
+        while await pod.status_changed.wait():
             pod.status_changed.clear()
-            patch = {"metadata": {"uid": pod.uid}, "status": pod.status()}
+            patch = {"metadata": {"uid": pod.uid}, "status": pod.status_json()}
             await self._request(partial(self._client.patch, f"{pod.path}/status", patch))
 
-    async def _delete(self, pod: P) -> None:
-        await self._terminate(pod)
-        await self._request(partial(self._client.remove, pod.path, pod.uid))
+    def _confirm_deletion(self, pod: P) -> None:
+        self._loop.start(self._request(partial(self._client.remove, pod.path, pod.uid)))
 
     async def _request(self, send: Callable[[], T]) -> T | None:
         """Return the API server's response, or None if the object is gone or replaced. Retry transient errors."""

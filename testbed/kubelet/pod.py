@@ -1,4 +1,4 @@
-"""Keep the state of a pod on its node, and build the status that its kubelet reports."""
+"""Read a pod of a real API server, and build the status that its kubelet reports."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
+from testbed.kubelet.lifecycle import PodOnNode
 from testbed.kubelet.logs import ContainerLog, NoLogError
+from webhook.annotations.keys import PEERS
 
 RING_KEY = "HAB_RING_KEY"
 _ALWAYS_TRUE_CONDITIONS = ("PodScheduled", "PodReadyToStartContainers", "Initialized")
@@ -21,26 +23,20 @@ def timestamp() -> str:
 
 
 @dataclass(eq=False)
-class Pod:
+class Pod(PodOnNode):
     """A pod that is bound to a simulated node."""
 
     body: dict[str, Any]
     """The object as the API server last sent it, without its status."""
     host_address: str
-    address: str = ""
-    state: dict[str, Any] = field(default_factory=lambda: {"waiting": {"reason": "ContainerCreating"}})
-    """The state of its containers, in the format of a container status."""
-    restarts: int = 0
-    ready: bool = False
-    completed: bool = False
     created: str = field(default_factory=timestamp)
-    ready_changed: str = field(default_factory=timestamp)
-    terminating: bool = False
-    run_task: asyncio.Task[None] | None = None
+    start_task: asyncio.Task[None] | None = None
+    """This waits for all that the container needs."""
     status_task: asyncio.Task[None] | None = None
     status_changed: asyncio.Event = field(default_factory=asyncio.Event)
     updated: asyncio.Event = field(default_factory=asyncio.Event)
     """Set when the API server sends another version of the pod, which makes a kubelet sync the whole pod."""
+    _transitions: dict[str, tuple[object, str]] = field(default_factory=dict)
 
     @property
     def name(self) -> str:
@@ -67,6 +63,25 @@ class Pod:
         return self.body["metadata"].get("annotations") or {}
 
     @property
+    def peers(self) -> str:
+        return self.annotations.get(PEERS, "")
+
+    @property
+    def terminating(self) -> bool:
+        return "deletionTimestamp" in self.body["metadata"]
+
+    @property
+    def container(self) -> dict[str, Any] | None:
+        """The container that runs a Supervisor, or None if all containers only seem to run."""
+        return None
+
+    @property
+    def pre_stop_seconds(self) -> float:
+        hook = ((self.container or {}).get("lifecycle") or {}).get("preStop") or {}
+        grace_period = self.body["metadata"].get("deletionGracePeriodSeconds", 0)
+        return min(grace_period, hook.get("sleep", {}).get("seconds", 0)) if self.running else 0
+
+    @property
     def belongs_to_job(self) -> bool:
         owners = self.body["metadata"].get("ownerReferences", ())
         return any(owner["kind"] == "Job" and owner.get("controller") for owner in owners)
@@ -77,52 +92,53 @@ class Pod:
         variables = (v for c in self.body["spec"]["containers"] for v in c.get("env", ()) if v["name"] == RING_KEY)
         return any("secretKeyRef" in variable.get("valueFrom", ()) for variable in variables)
 
-    def set_state(self, state: dict[str, Any], *, ready: bool = False) -> None:
-        """Change the state of the containers, which the kubelet then reports."""
-        self.state = state
-        if ready != self.ready:
-            self.ready, self.ready_changed = ready, timestamp()
-        self.status_changed.set()
-
-    def complete(self) -> None:
-        """End all containers of a Job's pod with exit code 0."""
-        self.completed = True
-        ended = {"exitCode": 0, "reason": "Completed", "startedAt": self.created, "finishedAt": timestamp()}
-        self.set_state({"terminated": ended})
-
     def find_log(self, container: str, *, previous: bool) -> ContainerLog:
         """Return the log of a container. Raises NoLogError."""
         raise NoLogError("This node is simulated, and its containers have no logs.")
 
-    def status(self) -> dict[str, Any]:
+    def status_json(self) -> dict[str, Any]:
         """Return the pod's status as a kubelet writes it."""
-        has_started = self.restarts > 0 or "running" in self.state
-        reason = "PodCompleted" if self.completed else "ContainersNotReady"
+        status, spec = self.status, self.body["spec"]
+        has_started = status.restarts > 0 or status.running_since is not None
+        reason = "PodCompleted" if status.final_phase else "ContainersNotReady"
         conditions = [_condition(kind, True, self.created) for kind in _ALWAYS_TRUE_CONDITIONS]
-        conditions += [_condition(kind, self.ready, self.ready_changed, reason) for kind in _READY_CONDITIONS]
-        spec = self.body["spec"]
+        conditions += [_condition(kind, status.ready, self._changed_at("ready"), reason) for kind in _READY_CONDITIONS]
         return {
-            "phase": "Succeeded" if self.completed else "Running" if has_started else "Pending",
+            "phase": status.final_phase or ("Running" if has_started else "Pending"),
             "startTime": self.created,
             "hostIP": self.host_address,
             "hostIPs": [{"ip": self.host_address}],
-            "podIP": self.address,
-            "podIPs": [{"ip": self.address}],
+            "podIP": status.address,
+            "podIPs": [{"ip": status.address}],
             "conditions": conditions,
             "initContainerStatuses": [self._init_status(c) for c in spec.get("initContainers", ())],
-            "containerStatuses": [self.container_status(c) for c in spec["containers"]],
+            "containerStatuses": [self._container_status(c) for c in spec["containers"]],
         }
 
+    def _changed_at(self, name: str) -> str:
+        """Return when a field of the status was first reported with its current value."""
+        value = getattr(self.status, name)
+        if name not in self._transitions or self._transitions[name][0] != value:
+            self._transitions[name] = value, timestamp()
+        return self._transitions[name][1]
+
     def _init_status(self, container: Mapping[str, Any]) -> dict[str, Any]:
-        if container.get("restartPolicy") == "Always" and not self.completed:
-            return self.build_status(container, {"running": {"startedAt": self.created}}, ready=True)
-        ended = {"exitCode": 0, "reason": "Completed", "startedAt": self.created, "finishedAt": self.created}
-        return self.build_status(container, {"terminated": ended}, ready=True)
+        if container.get("restartPolicy") == "Always" and not self.status.final_phase:
+            return self._build_status(container, {"running": {"startedAt": self.created}}, ready=True)
+        return self._build_status(container, _terminated(0, self.created, self.created), ready=True)
 
-    def container_status(self, container: Mapping[str, Any]) -> dict[str, Any]:
-        return self.build_status(container, self.state, ready=self.ready, restarts=self.restarts)
+    def _container_status(self, container: Mapping[str, Any]) -> dict[str, Any]:
+        if self.container is not None and container["name"] != self.container["name"]:
+            return self._build_status(container, {"running": {"startedAt": self.created}}, ready=True)
+        status, since = self.status, self._changed_at("running_since")
+        if status.exit_code is not None:
+            state = _terminated(status.exit_code, self.created, since)
+            return self._build_status(container, state, ready=False, restarts=max(0, status.restarts - 1))
+        waiting = dict(zip(("reason", "message"), status.waiting, strict=True))
+        state = {"waiting": waiting} if status.running_since is None else {"running": {"startedAt": since}}
+        return self._build_status(container, state, ready=status.ready, restarts=status.restarts)
 
-    def build_status(
+    def _build_status(
         self, container: Mapping[str, Any], state: dict[str, Any], *, ready: bool, restarts: int = 0
     ) -> dict[str, Any]:
         return {
@@ -135,6 +151,11 @@ class Pod:
             "started": "running" in state,
             "state": state,
         }
+
+
+def _terminated(code: int, started_at: str, finished_at: str) -> dict[str, Any]:
+    reason = "Error" if code else "Completed"
+    return {"terminated": {"exitCode": code, "reason": reason, "startedAt": started_at, "finishedAt": finished_at}}
 
 
 def _condition(kind: str, is_true: bool, since: str, reason: str = "") -> dict[str, str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Collection
 from datetime import UTC, datetime
 from http import HTTPStatus
 from types import TracebackType
@@ -29,10 +30,10 @@ class Registration:
     node to its address. The nodes in `turned_off` send no heartbeats.
     """
 
-    def __init__(self, client: Client, count: int, log_port: int = 0) -> None:
+    def __init__(self, client: Client, count: int, log_port: int = 0, turned_off: Collection[str] = ()) -> None:
         self._client, self._count, self._log_port = client, count, log_port
         self.addresses: dict[str, str] = {}
-        self.turned_off: set[str] = set()
+        self.turned_off = turned_off
         self._informer: Informer[dict[str, Any]] = Informer(
             client,
             "/api/v1/nodes",

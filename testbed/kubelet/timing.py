@@ -1,7 +1,41 @@
-"""The delays of a kubelet, for all simulations of one: in real time and in virtual time."""
+"""Declare the delays of a kubelet."""
 
-SANDBOX_SECONDS = 0.5
-"""The time from the binding of a pod until it has an address."""
+from typing import NamedTuple
+
+Range = tuple[float, float]
+
+
+class Delays(NamedTuple):
+    """The ranges from which the delays in the life of a pod are drawn, in seconds."""
+
+    sandbox: Range = (0, 0)
+    """From its binding until it has an address."""
+    start: Range = (0, 0)
+    """From then until its container starts."""
+    first_probe: Range = (0, 0)
+    report: Range = (0, 0)
+    """From a change on the node until it is in the pod's status."""
+    stop: Range = (0, 0)
+    """What stopping a container takes in addition to its preStop hook."""
+    removal: Range = (0, 0)
+    """From then until the pod is removed."""
+    boot: Range = (0, 0)
+    """From the start of its node until it has an address again."""
+    start_after_boot: Range = (0, 0)
+
+
+TYPICAL = Delays(sandbox=(0.5, 0.5), report=(0.3, 0.3), boot=(0.5, 0.5))
+VARIED = Delays(
+    sandbox=(0.1, 2),
+    start=(0.1, 3),
+    first_probe=(0, 1),
+    report=(0.01, 1.5),
+    stop=(0, 2),
+    removal=(0, 1),
+    boot=(0.5, 3),
+    start_after_boot=(0.1, 5),
+)
+"""These let the events of different pods happen in any order."""
 
 FILE_SECONDS = (0.005, 0.17)
 """The range of the time from a changed annotation to its mounted file (docs/notes/supervisor.md#kubelet)."""

@@ -42,7 +42,7 @@ class Ring:
     name: str
 
     def pods(self) -> list[SupervisorPod]:
-        return self.nodes.pods(self.namespace, self.name)
+        return self.nodes.pods_in(self.namespace, self.name)
 
     def start(self, replicas: int, **annotations: str) -> Outcome:
         """Create the Deployment in a ring of the same name, and wait until that is whole. Keywords are annotations."""
@@ -76,12 +76,12 @@ def strangers(ring: Ring, others: Ring) -> list[str]:
     """Return a problem for each member of the other ring that a Supervisor of this ring has met."""
 
     def find_problems() -> list[str]:
-        ids = {p.process.supervisor.identity: p.name for p in theirs if p.process is not None}
+        ids = {p.process.identity: p.name for p in theirs if p.process is not None}
         return [
             f"{p.name} has met {ids[identity]} of {others.name}"
             for p in ours
             if p.process is not None
-            for identity in p.process.supervisor.members
+            for identity in p.process.members
             if identity in ids
         ]
 
@@ -119,10 +119,10 @@ def leader_killed(ring: Ring) -> Outcome:
     """Kill the leader with SIGKILL, and measure until the others follow a new leader."""
     killed = leader(ring)
     killed_process = killed.process
-    survivors = [pod.process.supervisor for pod in ring.pods() if pod is not killed and pod.process]
+    survivors = [pod.process for pod in ring.pods() if pod is not killed and pod.process]
 
     def find_problems() -> list[str]:
-        restarted = [killed.process.supervisor] if killed.process and killed.process is not killed_process else []
+        restarted = [killed.process] if killed.process and killed.process is not killed_process else []
         return leaderless(survivors, *restarted)
 
     ring.nodes.kill(killed)

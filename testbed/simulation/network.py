@@ -1,18 +1,13 @@
-"""Provide the network, the addresses and the clock of simulated pods. Linux lets any user bind all of 127.0.0.0/8."""
+"""Provide the network and the addresses of simulated pods. Linux lets any user bind all of 127.0.0.0/8."""
 
 from __future__ import annotations
 
-import asyncio
 import random
 import socket
-import time
-from collections.abc import Callable
 from itertools import count
 from random import Random
-from typing import Any
 
-from testbed.kubelet.loop import Loop
-from testbed.supervisor.running.clock import Clock
+from testbed.kubelet.loop import Loop, WallClock
 from testbed.supervisor.running.network import Network
 
 
@@ -22,31 +17,6 @@ class LoopNetwork(Network):
     def __init__(self, loop: Loop) -> None:
         super().__init__()
         self.loop, self.clock, self.random = loop, WallClock(loop.loop), Random()
-
-
-class WallClock(Clock):
-    """The model's clock in real time. As in virtual time, `now` is one moment for all that a call does."""
-
-    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._loop, self._started_at = loop, loop.time()
-        self.epoch = time.time()
-        self._moment: float | None = None
-
-    @property
-    def now(self) -> float:  # type: ignore[override]  # only virtual time can be set
-        if self._moment is None:
-            self._moment = self._loop.time() - self._started_at
-            self._loop.call_soon(self._forget_moment)
-        return self._moment
-
-    def _forget_moment(self) -> None:
-        self._moment = None
-
-    def at(self, time: float, call: Callable[..., None], *arguments: Any) -> None:
-        self._loop.call_at(self._started_at + time, call, *arguments)
-
-    def after(self, seconds: float, call: Callable[..., None], *arguments: Any) -> None:
-        self._loop.call_later(seconds, call, *arguments)
 
 
 _LAST_ADDRESS = "255.254"
@@ -66,9 +36,6 @@ class LoopbackAddresses:
         """Return an address that has never been used."""
         number = next(self._next)
         return f"{self.block}.{number // 250}.{number % 250 + 1}"
-
-    def release(self, address: str) -> None:
-        """Do nothing, because the block has more addresses than a run needs."""
 
     def close(self) -> None:
         self._claim.close()

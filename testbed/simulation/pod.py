@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from testbed.kubelet.logs import ContainerLog, NoLogError
 from testbed.kubelet.pod import Pod
-from testbed.simulation.process import Process
 from testbed.supervisor.running.service import HEALTHY, Package
-from webhook.annotations.keys import PEERS
 from webhook.inject import record
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.rings.pods import SELECTOR
@@ -37,11 +34,10 @@ class Reference(NamedTuple):
 class SupervisorPod(Pod):
     """A pod on a simulated node, with its mounted files and its Supervisor."""
 
-    peers_file: str = ""
     config_file: str = ""
     """The text of user.toml."""
-    process: Process | None = None
-    """The latest run of the Supervisor's container."""
+    secrets: dict[str, dict[str, str]] = field(default_factory=dict)
+    """The data of the Secrets in its environment, by their names."""
     missing_object: Reference | None = None
     """The object for which the container waits."""
     logs: list[ContainerLog] = field(default_factory=list)
@@ -70,12 +66,6 @@ class SupervisorPod(Pod):
         return Package(**fields | {"hooks": frozenset(fields.get("hooks", HEALTHY.hooks))})
 
     @property
-    def pre_stop_seconds(self) -> float:
-        hook = ((self.container or {}).get("lifecycle") or {}).get("preStop") or {}
-        grace_period = self.body["metadata"].get("deletionGracePeriodSeconds", 0)
-        return min(grace_period, hook.get("sleep", {}).get("seconds", 0))
-
-    @property
     def mounted_objects(self) -> list[Reference]:
         """The Secrets and ConfigMaps that must exist before the pod's volumes can be mounted."""
         return list(filter(None, map(_required_object, self.body["spec"].get("volumes", ()))))
@@ -92,40 +82,27 @@ class SupervisorPod(Pod):
         sources = (variable.get("valueFrom", {}).get("secretKeyRef") for variable in variables)
         return {Reference("Secret", source["name"]) for source in sources if source}
 
-    def mount_peers(self) -> None:
-        """Copy the current annotation into the peers file."""
-        self.peers_file = self.annotations.get(PEERS, "")
-
-    @contextlib.contextmanager
-    def new_log(self) -> Iterator[ContainerLog]:
-        """Keep the log of one run of the Supervisor's container."""
+    def new_log(self) -> ContainerLog:
+        """Return the log for the next run of the Supervisor's container."""
         log = ContainerLog()
         log.write("This log comes from a simulated Supervisor. No container runs.")
         self.logs = [*self.logs[-1:], log]
-        try:
-            yield log
-        finally:
-            log.closed = True
+        return log
 
     def find_log(self, container: str, *, previous: bool) -> ContainerLog:
         if container != (self.container or {}).get("name"):
             log = ContainerLog()
             log.write("This container is simulated. It runs nothing.")
-            log.closed = True
+            log.close()
             return log
         if not self.logs:
-            reason = self.state.get("waiting", {}).get("reason")
+            reason = self.status.waiting[0]
             raise NoLogError(f'container "{container}" in pod "{self.name}" is waiting to start: {reason}')
         if not previous or self.logs[-1].closed:
             return self.logs[-1]
         if len(self.logs) == 1:
             raise NoLogError(f'previous terminated container "{container}" in pod "{self.name}" not found')
         return self.logs[0]
-
-    def container_status(self, container: Mapping[str, Any]) -> dict[str, Any]:
-        if self.container is None or container["name"] == self.container["name"]:
-            return super().container_status(container)
-        return self.build_status(container, {"running": {"startedAt": self.created}}, ready=True)
 
 
 def _required_object(volume: Mapping[str, Any]) -> Reference | None:

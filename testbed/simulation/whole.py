@@ -11,8 +11,8 @@ from testbed.supervisor.running.supervisor import Supervisor
 
 def problems(pods: Sequence[SupervisorPod]) -> list[str]:
     """Return what is wrong in one ring. The list is empty if all pods are Ready, see each other and have one leader."""
-    running = {pod.name: pod.process.supervisor for pod in pods if pod.process and not pod.process.ended.done()}
-    messages = [f"{pod.name} is not ready" for pod in pods if not pod.ready or pod.name not in running]
+    running = {pod.name: pod.running for pod in pods if pod.running}
+    messages = [f"{pod.name} is not ready" for pod in pods if not pod.status.ready or pod.name not in running]
     for name, observer in running.items():
         unseen = [other for other, member in running.items() if member is not observer and not observer.sees(member)]
         if unseen:
@@ -31,7 +31,4 @@ def leaderless(members: Collection[Supervisor], *others: Supervisor) -> list[str
 
 def elected(pods: Sequence[SupervisorPod]) -> SupervisorPod | None:
     """Return the pod whose Supervisor reports itself as the leader."""
-    for pod in pods:
-        if pod.process and (supervisor := pod.process.supervisor).running and leader(supervisor) == supervisor.identity:
-            return pod
-    return None
+    return next((pod for pod in pods if pod.running and leader(pod.running) == pod.running.identity), None)

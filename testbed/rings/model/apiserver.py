@@ -86,7 +86,6 @@ class StoredPod:
     ready_changed_at: float = 0.0
     containers_ready: bool = False
     """Only the kubelet writes this condition. The node controller changes `ready` alone."""
-    container_id: str = ""
     restarts: int = 0
     peers_written_at: float | None = None
     template: str = "1"
@@ -162,8 +161,6 @@ class StoredPod:
         if self.terminating:
             metadata["deletionTimestamp"] = timestamp(self.deletion_deadline)
         container_status = {"name": CONTAINER, "state": state, "restartCount": self.restarts}
-        if self.container_id:
-            container_status["containerID"] = self.container_id
         return {
             "metadata": metadata,
             "spec": self._spec(),

@@ -15,7 +15,6 @@ from testbed.kubelet.loop import Loop
 from testbed.simulation.container import redis
 from testbed.simulation.container.network import PodNetwork
 from testbed.simulation.process import Process
-from testbed.supervisor.running.service import HEALTHY
 from testbed.supervisor.startup import Image, Running
 from testbed.supervisor.startup.start import init_sh
 
@@ -29,12 +28,9 @@ def main() -> None:
     with Loop() as loop:
         network = PodNetwork(loop, address)
         process = loop.call(_start, network, address, command)
-        process.ended.add_done_callback(lambda ended: os._exit(ended.result()))
-        signal.signal(
-            signal.SIGTERM, lambda *_: loop.loop.call_soon_threadsafe(network.clock.after, 0, process.terminate)
-        )
+        signal.signal(signal.SIGTERM, lambda *_: loop.loop.call_soon_threadsafe(network.clock.after, 0, _stop, process))
         threading.Thread(target=network.serve, daemon=True).start()
-        threading.Thread(target=redis.run, args=(process.supervisor, network.clock), daemon=True).start()
+        threading.Thread(target=redis.run, args=(process, network.clock), daemon=True).start()
         while True:
             time.sleep(1)
             loop.call(lambda: None)  # This raises the errors of the loop.
@@ -46,12 +42,15 @@ def _start(network: PodNetwork, address: str, command: Running) -> Process:
         address,
         command,
         hostname=socket.gethostname(),
-        read_peers=lambda: Path(command.flags["peer-watch-file"]).read_text(),
-        read_config=str,
-        blocked=False,
-        package=HEALTHY,
+        file=lambda: Path(command.flags["peer-watch-file"]).read_text(),
+        exited=os._exit,
         log=print,
     )
+
+
+def _stop(process: Process) -> None:
+    process.terminate()
+    os._exit(0)
 
 
 def _crash(failure: threading.ExceptHookArgs) -> None:

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from testbed.simulation.network import WallClock
+from testbed.kubelet.loop import WallClock
 
 
 class UnreachableError(Exception):

@@ -13,7 +13,7 @@ import pytest
 
 from testbed.controlplane.client import KubectlError, WaitError, existing_cluster
 from testbed.controlplane.programs import ASSETS_VARIABLE, kubernetes_version
-from testbed.kubelet.addresses import POD_ADDRESSES
+from testbed.kubelet.nodes import POD_ADDRESSES
 
 if TYPE_CHECKING:
     from testbed.controlplane.client import Cluster

@@ -168,7 +168,7 @@ def release_that_exits_is_never_ready_and_gets_an_event(ring: Ring) -> None:
     wait_for_event(
         ring.rings, ring.namespace, "ServiceCrashLoop", "ReplicaSet", note="the run hook of redis.default has exited"
     )
-    assert [pod for pod in ring.pods() if pod.ready] == old
+    assert [pod for pod in ring.pods() if pod.status.ready] == old
 
 
 def status(ring: Ring) -> dict[str, Any]:
@@ -277,6 +277,6 @@ def test_rings_have_keys_of_their_own_and_stay_apart_after_a_node_reboot(runs: R
     """Every pod restarts with the former address of another pod, usually one of another ring."""
     broken = (blocked_ring_forms_by_its_lists_and_is_reported, release_that_exits_is_never_ready_and_gets_an_event)
     rings = [ring for trial, (ring, _) in runs.items() if trial not in broken]
-    keys = {pod.process.supervisor.key for ring in rings for pod in ring.pods() if pod.process}
+    keys = {pod.process.key for ring in rings for pod in ring.pods() if pod.process}
     assert len(keys - {None}) == len(keys) == len(rings)
     assert trials.reboot(rings).problems == ()
