@@ -24,7 +24,19 @@ from testbed.image.product import cached_image
 from testbed.installation.chart import HelmError
 from testbed.node.machine import NodeError
 from testbed.servers.builder import fake_builder
-from testbed.services import availability, cuts, data, operations, outage, schedule, upgrade, volume, web
+from testbed.services import (
+    availability,
+    cuts,
+    data,
+    edits,
+    operations,
+    outage,
+    restarts,
+    schedule,
+    upgrade,
+    volume,
+    web,
+)
 from testbed.services.connection import connected, require_tools
 from testbed.services.packages import HTTP_PORT, RECONFIGURING_REDIS, REDIS, REDIS_DEFAULTS, REDIS_PORT, WEB, packages
 from testbed.services.product import Product, tree_of
@@ -33,7 +45,7 @@ from testbed.services.scenario import Options, Run, Scenario, matches
 from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
-MODULES = (operations, cuts, web, volume, outage, data, availability, upgrade)
+MODULES = (operations, cuts, web, volume, outage, data, availability, restarts, edits, upgrade)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 OPERATIONS = [operation for scenario in SCENARIOS for operation in scenario.operations]
 ERRORS = (
@@ -175,7 +187,8 @@ def _options(arguments: argparse.Namespace) -> Options:
 
 
 def _needs_workers(operation: str) -> bool:
-    return operation.startswith(("data/", "availability/")) or operation.endswith(upgrade.NODE_OPERATIONS)
+    areas = ("data/", "availability/", "supervisor/")
+    return operation.startswith(areas) or operation.endswith(upgrade.NODE_OPERATIONS)
 
 
 def _select(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> list[Scenario]:

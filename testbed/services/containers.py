@@ -16,15 +16,16 @@ _TABLE = "inet test-services"
 _OWN_NETWORK = Path("/proc/thread-self/ns/net")
 
 
-def kill(pod: Pod, program: str | None = None) -> None:
-    """Send SIGKILL to the processes of a program in the Supervisor's container, or to all of them."""
-    killed = False
+def kill(pod: Pod, program: str | None = None, number: signal.Signals = signal.SIGKILL) -> list[int]:
+    """Signal the processes of a program in the Supervisor's container, or all of them, and return their ids."""
+    killed = []
     for pid in _processes(pod):
         with contextlib.suppress(ProcessLookupError, FileNotFoundError):
             if program in (None, Path(f"/proc/{pid}/comm").read_text().strip()):
-                os.kill(pid, signal.SIGKILL)
-                killed = True
+                os.kill(pid, number)
+                killed.append(pid)
     assert killed, f"{program or 'the container'} does not run in {pod.name}"
+    return killed
 
 
 def path(pod: Pod, absolute: str) -> Path:

@@ -26,7 +26,7 @@ START_SECONDS, RECOVERY_SECONDS = 180, 90
 SCHEDULER = "test-services"
 """No scheduler has this name, so the pods stay pending until the scenario binds them."""
 
-_SWITCHOVER = "habitat.sh/switchover"
+SWITCHOVER = "habitat.sh/switchover"
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,9 +104,9 @@ class Group:
         def placed() -> bool:
             pods = self.pods()
             leader = next((pod for pod in pods if pod.labeled(LEADER)), None)
-            if leader and leader.node != node and _SWITCHOVER not in leader.raw["metadata"]["annotations"]:
+            if leader and leader.node != node and SWITCHOVER not in leader.raw["metadata"]["annotations"]:
                 target = next(pod.name for pod in pods if pod.node == node)
-                self.workload.patch(leader.path, {"metadata": {"annotations": {_SWITCHOVER: target}}})
+                self.workload.patch(leader.path, {"metadata": {"annotations": {SWITCHOVER: target}}})
             return leader is not None and leader.node == node
 
         until(f"a switchover to {node}", placed, RECOVERY_SECONDS, POLL_SECONDS)

@@ -24,7 +24,7 @@ from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.web import requests
 from testbed.services.workload import LEADER, Pod, Workload, until
 
-COMMITS = ("d957f710", "7f94014b")
+COMMITS = ("d957f710", "7f94014b", "5e1d6617")
 """The commits from which the upgrade is tested."""
 NODE_OPERATIONS = ("node-failure", "held-election")
 HOLD_CANDIDATE = "z" * 32
@@ -142,6 +142,11 @@ def _scenario(run: Run, commit: str) -> None:
     if selected("node-failure"):
         data.node_off(run, group, result := Result(f"{name}/node-failure"))
         run.record(result)
+    if selected("new-pod"):
+        group.fill()
+        group.delete_pod(group.workload.leader())
+        group.judge_recovery(result := Result(f"{name}/new-pod"))
+        run.record(result)
     if selected("helm-rollback"):
         run.record(_measure(run, f"{name}/helm-rollback", roll_back, web, group.workload))
     if selected("held-election"):
@@ -165,7 +170,7 @@ def _restored(product: Product) -> Iterator[None]:
 SCENARIOS = [
     Scenario(
         f"upgrade/{commit}",
-        [f"upgrade/{commit}/{name}" for name in ("helm-upgrade", "helm-rollback", *NODE_OPERATIONS)],
+        [f"upgrade/{commit}/{name}" for name in ("helm-upgrade", "new-pod", "helm-rollback", *NODE_OPERATIONS)],
         functools.partial(_scenario, commit=commit),
         batch=Batch(commit, _restored),
         grouped=True,
