@@ -258,7 +258,6 @@ def _turn_off_node(snapshot: Snapshot) -> Action:
         action,
         description=f"{leader.node} dies with {leader.nickname} while a new pod copies.",
         heading=f"Turn off the leader's node, {leader.node}",
-        commands=failure.commands,
         perform=failure.perform,
         recovers_slowly=True,
     )

@@ -21,6 +21,7 @@ from webhook.rings.pods import RingPod, full_name
 ADDRESS = "client"
 """Stands for the client in a cut of the simulated network."""
 
+WRITES = "Writes"
 REQUESTS_PER_SECOND = 20
 PROXY_SYNC_SECONDS = 1.0
 """kube-proxy applies a change of endpoints at once, unless it has applied another one within this time."""
@@ -121,7 +122,7 @@ class SimulatedClient:
 
     def __init__(self, nodes: SupervisorNodes, cache: ClusterCache) -> None:
         self.pages = Stream("Page requests", scene.WEB)
-        self.writes = Stream("Writes", scene.LEADER_SERVICE)
+        self.writes = Stream(WRITES, scene.LEADER_SERVICE)
         self._nodes, self._cache, self._clock = nodes, cache, nodes.network.clock
         self._ledger = WriteLedger()
         self._due = 0.0

@@ -202,6 +202,8 @@ class Director:
                 self._last_activity = now
         for source, text in changes + consequences:
             self._state.add_line(entry, source, text)
+        if lost := (snapshot.writes - self._snapshot.writes).lost:
+            self._state.add_loss(entry, lost)
 
     def _buttons(self, snapshot: Snapshot) -> list[dict[str, Any]]:
         """Describe the buttons. They keep their texts during an action, although their targets change meanwhile."""

@@ -6,6 +6,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from testbed.demo import scene
+from testbed.demo.client import WRITES
+from testbed.demo.pauses import Pause
 from testbed.demo.snapshot import PodView, Snapshot
 from testbed.demo.state import Source
 from webhook.diagnosis.rings.causes import Cause
@@ -34,6 +36,8 @@ class Narrator:
 
     def __init__(self) -> None:
         self._previous = Snapshot()
+        self._previous_at = 0.0
+        self._pause = Pause()
         self._nicknames: dict[str, str] = {}
         self._since: dict[object, float] = {}
         self._reported: set[object] = set()
@@ -64,9 +68,15 @@ class Narrator:
                 yield "controller", self.with_nicknames(_without_advice(event))
         if snapshot.hold and snapshot.hold != previous.hold:
             yield "controller", f"The election is held open, because {snapshot.hold}."
+        if previous.writes_are_failing and snapshot.writes.served == previous.writes.served:
+            self._pause.add(previous, now - self._previous_at)
+        self._previous_at = now
         for name, outages in snapshot.outages.items():
             for seconds in outages[len(previous.outages.get(name, ())) :]:
-                yield "client", f"{name} failed for {seconds:.1f} s, and are served again."
+                explanation = ""
+                if name == WRITES:
+                    explanation, self._pause = self._pause.explain(), Pause()
+                yield "client", f"{name} failed for {seconds:.1f} s, and are served again.{explanation}"
         yield from self._lasting_conditions(snapshot, now)
 
     def _lasting_conditions(self, snapshot: Snapshot, now: float) -> Iterator[Sentence]:

@@ -6,6 +6,7 @@ the simulated services, not from the controller.
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Hashable
 from dataclasses import dataclass
 
@@ -16,6 +17,8 @@ from webhook.runtime.findings import join_names
 
 COPY_SECONDS = 10.0
 
+Entries = frozenset[Hashable]
+
 
 @dataclass(frozen=True, slots=True)
 class NodeFailure:
@@ -24,21 +27,17 @@ class NodeFailure:
     leader: PodView
     replaced: PodView
 
-    @property
-    def commands(self) -> tuple[tuple[str, ...], ...]:
-        """The commands that create the new pod. The cordon keeps it off the leader's node."""
-        return ("kubectl", "cordon", self.leader.node), ("kubectl", "delete", "pod", self.replaced.name, "--wait=false")
-
     def perform(self, task: Task) -> None:
         node, old_entries = self.leader.node, _entries_of(task, self.leader)
         with task.nodes.slow_copies(COPY_SECONDS):
             try:
                 new = self._start_new_pod(task)
                 with task.nodes.turned_off(node):
+                    acknowledged = _entries_of(task, self.leader)
                     task.report(_describe_failure(task.latest(), node, new))
                     successor = task.wait_for_new_leader(self.leader)
                     task.wait_until("writes to resume", lambda now: not now.writes_are_failing)
-                    task.report(judge(successor, old_entries, _entries_of(task, successor)))
+                    task.report(judge(successor, old_entries, acknowledged, _entries_of(task, successor)))
                 task.report(f"{node} is turned on again.")
             finally:
                 task.run_command(("kubectl", "uncordon", node))
@@ -52,7 +51,12 @@ class NodeFailure:
         def new_pods(now: Snapshot) -> list[PodView]:
             return [pod for pod in _copying(now) if pod.uid not in known]
 
-        for command in self.commands:
+        commands = (
+            ("kubectl", "cordon", self.leader.node),
+            ("kubectl", "delete", "pod", self.replaced.name, "--wait=false"),
+        )
+        task.report(f"First, a new pod on another node replaces a follower: {' && '.join(map(shlex.join, commands))}")
+        for command in commands:
             task.run_command(command)
         return new_pods(task.wait_until("a new pod to copy", lambda now: bool(new_pods(now))))[0]
 
@@ -66,17 +70,23 @@ def plan(snapshot: Snapshot) -> NodeFailure | None:
     return NodeFailure(leader, next((pod for pod in followers if pod.node == leader.node), followers[0]))
 
 
-def judge(successor: PodView, old_entries: frozenset[Hashable], entries: frozenset[Hashable]) -> str:
-    """Return the sentence that the new leader has all old entries. Raises TaskError if it lacks one."""
+def judge(successor: PodView, old_entries: Entries, acknowledged: Entries, entries: Entries) -> str:
+    """Return which entries the new leader has. Raises TaskError if it lacks an old one.
+
+    `acknowledged` are all that the former leader had when its node died.
+    """
     described = f"{len(old_entries):,} entries that were written before this action"
     if missing := old_entries - entries:
         raise TaskError(f"{successor.nickname} leads, but lacks {len(missing):,} of the {described}.")
-    return f"{successor.nickname} has all {described}."
+    if lost := acknowledged - entries:
+        return f"{successor.nickname} has the {described}, but lacks the last {len(lost):,} from before the failure."
+    return f"{successor.nickname} has all {len(acknowledged):,} entries that the former leader had acknowledged."
 
 
 def _describe_failure(snapshot: Snapshot, node: str, new: PodView) -> str:
     pods = [pod for pod in snapshot.pods if pod.node == node]
-    text = f"{node} is turned off, with {join_names([pod.nickname for pod in pods])}. {new.nickname} has no data yet."
+    names = join_names([pod.nickname for pod in pods])
+    text = f"The simulation turns off {node}, with {names}. {new.nickname} has no data yet."
     if any(pod.node == node for pod in snapshot.pods_of(scene.WEB)):
         text += " Page requests to this node fail, because Kubernetes notices a dead node only after about 50 s."
     return text
@@ -86,6 +96,6 @@ def _copying(snapshot: Snapshot) -> list[PodView]:
     return [pod for pod in snapshot.pods_of(scene.REDIS) if pod.phase == "copying"]
 
 
-def _entries_of(task: Task, pod: PodView) -> frozenset[Hashable]:
+def _entries_of(task: Task, pod: PodView) -> Entries:
     process = task.simulated(pod).process
     return task.nodes.call(lambda: frozenset(process.service.entries if process else ()))

@@ -13,7 +13,7 @@ import orjson
 
 from webhook.playground.feed import Feed
 
-Source = Literal["you", "cluster", "controller", "client", "status"]
+Source = Literal["you", "cluster", "controller", "client", "status", "lost"]
 """Where a line of the story comes from."""
 
 MAX_ENTRIES = 12
@@ -53,6 +53,8 @@ class Entry:
     result: str = ""
     """The closing sentences. It is "" while the entry is in progress."""
     succeeded: bool = True
+    lost: int = 0
+    """The number of acknowledged writes that were lost. With any, the entry is not shown as a success."""
 
 
 class Listener:
@@ -132,6 +134,15 @@ class State:
             entry.lines = [*entry.lines[1 - MAX_LINES_PER_ENTRY :], line]
             self._listener.line_added(line)
             self._publish()
+
+    def add_loss(self, entry: Entry, writes: int) -> None:
+        """Record that writes are lost, even if the entry is closed already."""
+        with self._lock:
+            entry.lost += writes
+            count, pronoun = (
+                ("1 acknowledged write is", "it") if writes == 1 else (f"{writes:,} acknowledged writes are", "them")
+            )
+            self.add_line(entry, "lost", f"{count} lost, because the new leader had not copied {pronoun} yet.")
 
     def finish_entry(self, entry: Entry, result: str, *, succeeded: bool = True) -> None:
         """Close an entry, unless it is closed already."""

@@ -12,7 +12,14 @@ from testbed.demo.state import Entry, Line, Listener, Step
 
 _ANSI_CODES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33", "cyan": "36", "plain": "0"}
 _MIN_COLUMNS, _MAX_COLUMNS = 72, 110
-_STYLE_BY_SOURCE = {"you": "bold", "cluster": "plain", "controller": "dim", "client": "yellow", "status": "red"}
+_STYLE_BY_SOURCE = {
+    "you": "bold",
+    "cluster": "plain",
+    "controller": "dim",
+    "client": "yellow",
+    "status": "red",
+    "lost": "red",
+}
 _NAMED_SOURCES = ("controller", "client", "status")
 
 
@@ -74,5 +81,6 @@ class TerminalListener(Listener):
         print_line(f"{paint(f'{line.seconds:6.1f} s', 'dim')}  {painted}")
 
     def entry_finished(self, entry: Entry) -> None:
-        sign, style = ("✓", "green") if entry.succeeded else ("✗", "red")
-        print_line(paint(f"  {sign} {wrap(entry.result, ' ' * 4).strip()}", style))
+        sign, style = ("✗", "red") if not entry.succeeded else ("!", "yellow") if entry.lost else ("✓", "green")
+        text = f"Data was lost. {entry.result}" if entry.lost else entry.result
+        print_line(paint(f"  {sign} {wrap(text, ' ' * 4).strip()}", style))

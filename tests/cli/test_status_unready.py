@@ -8,6 +8,7 @@ import time
 from datetime import UTC, datetime
 from email.utils import formatdate
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from click.testing import Result
@@ -16,6 +17,7 @@ from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer
 from testbed.servers.scripted import Request
 from tests.support.kubelet_events import probe_event
+from webhook.cli.cluster import pod_logs
 from webhook.cli.cluster.installation import connect
 from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.rings import startup
@@ -110,6 +112,20 @@ def test_pod_logs_are_cached_until_the_pod_is_ready(api: FakeApiServer) -> None:
         for pods, reads in (([pod], 1), ([pod], 1), ([], 1), ([pod], 2)):
             causes = [reason.cause for reason in logs.examine(pods, time.time())[0].values()]
             assert (causes, len(api.requests)) == ([Cause.UNKNOWN_BIND] * len(pods), reads)
+
+
+@pytest.mark.parametrize(
+    "line", [NO_QUORUM, b"web.default(SR): Waiting for service binds...\n"], ids=["election", "bind"]
+)
+def test_log_of_a_supervisor_that_waits_is_soon_read_again(api: FakeApiServer, monkeypatch, line: bytes) -> None:
+    api["log"], raw, started_at = line, waiting("web-1"), time.monotonic()
+    pod = ObservedPod(ring_pod(raw), startup.unready_container(raw, ring_pod(raw)), read_safeguards(raw, ring_pod(raw)))
+    with connect(api.kubeconfig, "") as client:
+        logs = PodLogs(client)
+        for seconds, reads in ((0, 1), (1, 1), (5, 2)):
+            monkeypatch.setattr(pod_logs, "time", Mock(monotonic=Mock(return_value=started_at + seconds)))
+            logs.examine([pod], time.time())
+            assert len(api.requests) == reads
 
 
 def creating(**annotations: str) -> dict[str, Any]:

@@ -46,7 +46,18 @@ def test_node_failure_leaves_a_follower_with_the_data(nodes: tuple[str, str], re
 
 def test_node_failure_fails_if_the_new_leader_lacks_an_old_entry() -> None:
     with pytest.raises(TaskError, match="redis D leads, but lacks 1 of the 2 entries"):
-        node_failure.judge(sample_pod("redis D"), frozenset({1, 2}), frozenset({2, 3}))
+        node_failure.judge(sample_pod("redis D"), frozenset({1, 2}), frozenset({1, 2}), frozenset({2, 3}))
+
+
+@pytest.mark.parametrize(("entries", "text"), [({1, 2}, "has all 2 entries"), ({1}, "but lacks the last 1 from")])
+def test_node_failure_claims_all_entries_only_if_none_is_lost(entries: set[int], text: str) -> None:
+    assert text in node_failure.judge(sample_pod("redis D"), frozenset({1}), frozenset({1, 2}), frozenset(entries))
+
+
+def test_failures_that_no_command_causes_show_none() -> None:
+    actions = list_actions(with_pod(HEALTHY, "redis C", node="node-2"))
+    without_command = {action.id for action in actions if action.perform and not action.command_line}
+    assert without_command == {"kill-leader", "cut-network", "turn-off-node"}
 
 
 def test_actions_are_unavailable_without_the_scene() -> None:

@@ -43,6 +43,7 @@ def perform(run: Run, action: str) -> dict[str, Any]:
     entry = run.finished_entry(run.post("/live/action", action=action)["entry"])
     assert entry["succeeded"], entry
     counts = [int(count.replace(",", "")) for count in _SUMMARY.findall(entry["result"])[0]]
+    assert entry["lost"] == counts[-1]
     return entry | dict(zip(("pages", "pages_failed", "writes", "writes_failed", "lost"), counts, strict=True))
 
 
@@ -152,7 +153,10 @@ def test_dead_node_holds_the_election_and_the_member_with_the_data_takes_over(ru
     entry = run.finished_entry(entry_id)
     assert entry["succeeded"], entry
     assert leader(run) == with_data["name"]
-    assert any(line["text"].startswith(f"{with_data['nickname']} has all ") for line in entry["lines"])
+    texts = [line["text"] for line in entry["lines"]]
+    assert any(text.startswith(f"{with_data['nickname']} has {'the' if entry['lost'] else 'all'} ") for text in texts)
+    assert any("the time to notice that it is alone" in text and "its whole ring" in text for text in texts)
+    assert not any("NoQuorum" in text for text in texts)
     assert_tools_agree(run)
 
 

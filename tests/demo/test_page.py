@@ -148,6 +148,15 @@ def test_story_keeps_the_end_of_a_long_entry_in_view(page: LivePage, demo: Sampl
     assert page.driver.execute_script(bottom, ".entry .result") <= page.driver.execute_script(bottom, "#entries")
 
 
+def test_lost_write_is_no_success_even_if_it_is_found_late(page: LivePage, demo: SampleDemo) -> None:
+    entry = demo.state.start_entry("Kill the leader")
+    demo.state.finish_entry(entry, "Done.")
+    page.until(lambda: page.texts(".result:not(.with-loss)") == ["Done."])
+    demo.state.add_loss(entry, 1)
+    page.until(lambda: page.texts(".result.with-loss") == ["Data was lost. Done."])
+    page.until(lambda: page.contrasts() == {})
+
+
 def test_what_the_webhook_added_is_one_click_away(page: LivePage) -> None:
     page.click("#show-added")
     page.until(lambda: "--bind=database:redis.default" in page.visible_text("#result .new"))

@@ -14,7 +14,7 @@ export function showStory(entries) {
   renew(list, ...entries.map(entryItem));
   const [newest] = entries;
   if (!newest) return;
-  renew(byId("latest"), element("strong", "", `${newest.title}: `), newest.result || newest.lines.at(-1)?.text || "started");
+  renew(byId("latest"), element("strong", "", `${newest.title}: `), resultText(newest) || newest.lines.at(-1)?.text || "started");
   if (newest.id !== newestId) list.scrollTop = 0;
   else if (wasFollowing) list.scrollTop += Math.max(0, hiddenBelow(list)); // The end of a long entry stays in view.
   newestId = newest.id;
@@ -30,10 +30,14 @@ function entryItem(entry) {
   const item = element("li", entry.result ? "entry" : "entry running", heading);
   if (entry.command) item.append(command(entry.command));
   item.append(element("ol", "lines", ...entry.lines.map(lineItem)));
-  const sentences = entry.result.replace(" Writes:", "\nWrites:");
-  if (entry.result) item.append(element("p", entry.succeeded ? "result" : "result failed", ...prose(sentences)));
+  const sentences = resultText(entry).replace(" Page requests:", "\nPage requests:").replace(" Writes:", "\nWrites:");
+  if (entry.result) item.append(element("p", `result ${entry.succeeded ? (entry.lost ? "with-loss" : "") : "failed"}`, ...prose(sentences)));
   item.dataset.id = `entry ${entry.id}`;
   return item;
+}
+
+function resultText({ result, lost }) {
+  return result && lost ? `Data was lost. ${result}` : result;
 }
 
 function lineItem({ seconds, source, text }) {

@@ -106,6 +106,17 @@ def test_pod_that_waits_for_a_held_election_gets_no_advice_about_ports(start):
     assert errors == {"NodeLost", "ElectionHeld"}
 
 
+def test_pod_may_still_wait_for_an_election_that_has_just_ended(start):
+    watched = start()
+    former, waiting = watched.cluster.labeled, UnreadyReason(Cause.NO_QUORUM, "the election of a leader is not over")
+    watched.actions.power_off(former, 400)
+    assert watched.cluster.wait(lambda: watched.cluster.labeled not in (None, former))
+    for seconds, is_reported in ((5, False), (15, True)):
+        watched.cluster.run(seconds)
+        report = watched.report(reasons={pod.uid: waiting for pod in watched.cluster.server.pods.values()})
+        assert any(finding.kind is Cause.NO_QUORUM for finding in report.all_findings) is is_reported
+
+
 def test_pod_on_a_lost_node_is_no_follower_and_only_a_note_once_it_is_replaced(start):
     watched = start(Setup())
     follower = next(pod for pod in watched.cluster.nodes.pods if pod is not watched.cluster.labeled)

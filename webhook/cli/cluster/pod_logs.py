@@ -10,7 +10,8 @@ from itertools import islice
 from typing import NamedTuple
 
 from webhook.controller.missing_shell import pods_without_shell
-from webhook.diagnosis.rings.causes import UnreadyReason
+from webhook.diagnosis.rings.causes import Cause, UnreadyReason
+from webhook.diagnosis.rings.log_patterns import reason_from_log
 from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog, parse_log
 from webhook.diagnosis.rings.startup import (
@@ -38,7 +39,9 @@ _TIMEOUT_SECONDS = 5.0
 
 _CACHE_SECONDS = 30.0
 _STARTING_CACHE_SECONDS = 4.0
-"""The log of a container that has just started is read more often, so that a crash loop is found early."""
+"""The log of a container that has just started is read more often, so that a crash loop is found early.
+
+So is the log of a Supervisor that waits for others, because that can end without any change of its pod."""
 
 _MIN_CRASH_LOOP_SECONDS = 6.0
 """The Supervisor restarts a service every three seconds, so a younger container cannot be in a crash loop."""
@@ -118,6 +121,7 @@ class PodLogs:
             key: entry
             for key, entry in self._cache.items()
             if key in needed and now - entry[0] < needed[key].cache_seconds
+            if now - entry[0] < _STARTING_CACHE_SECONDS or not _waits_for_others(entry[1])
         }
         stale = [key for key in needed if key not in cache]
         if stale:
@@ -179,6 +183,11 @@ def _select_logs(
         seconds = _STARTING_CACHE_SECONDS if stage is Stage.IN_GRACE_PERIOD else _CACHE_SECONDS
         requests.setdefault(_cache_key(pod, now), _LogRequest(pod.member, container, previous, seconds))
     return requests
+
+
+def _waits_for_others(log: Log) -> bool:
+    reason = reason_from_log(log.lines) if isinstance(log, ServiceLog) else None
+    return reason is not None and reason.cause in (Cause.NO_QUORUM, Cause.WAITS_FOR_BIND)
 
 
 def _stage(pod: ObservedPod, now: float) -> Stage | None:

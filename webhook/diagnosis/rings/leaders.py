@@ -50,7 +50,7 @@ class _Group:
     def changes_leader(self) -> bool:
         """Whether a first start, a handover, or the replacement of the leader's pod explains a missing leader."""
         facts, last = self.facts, self.record.leader
-        if (self.record.phase is Phase.HANDING_OVER and not self._is_leader_stuck) or self._has_new_leader:
+        if (self.record.phase is Phase.HANDING_OVER and not self._is_leader_stuck) or self.has_new_leader:
             return True
         if any(pod.workload in facts.cluster.moving_workloads for pod in self.active):
             return True  # The label stays with the workload's old pods, which are in another group.
@@ -65,7 +65,8 @@ class _Group:
         return any(last and pod.uid == last.uid and self.facts.cluster.is_stuck(pod) for pod in self.pods)
 
     @property
-    def _has_new_leader(self) -> bool:
+    def has_new_leader(self) -> bool:
+        """Whether its leader was appointed a moment ago."""
         last = self.record.leader
         is_recent = last is not None and self.facts.cluster.is_recent(last.since, _APPOINTMENT_SECONDS)
         return is_recent and self.record.phase is Phase.LEADING
@@ -113,10 +114,14 @@ def _groups(facts: RingFacts) -> Iterator[_Group]:
 
 
 def pods_held_by_controller(facts: RingFacts) -> set[str]:
-    """Return the full names of the pods whose election is held open for a reason other than a broken network."""
+    """Return the full names of the pods whose election is held open for a reason other than a broken network.
+
+    That includes an election that has just ended, because their logs may not say so yet.
+    """
     held = (group for group in _groups(facts) if group.record.phase in (Phase.HELD, Phase.WAITING))
     explained = (group for group in held if group.has_failed_node or group.record.obstacle is not Obstacle.NO_MAJORITY)
-    return {full_name(pod) for group in explained for pod in group.active}
+    just_ended = (group for group in _groups(facts) if group.has_new_leader)
+    return {full_name(pod) for group in (*explained, *just_ended) for pod in group.active}
 
 
 def check_leaders(facts: RingFacts) -> Iterator[Finding]:
