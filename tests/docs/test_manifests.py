@@ -69,6 +69,7 @@ def manifest(name: str) -> str:
     end = next((index for index, word in enumerate(words) if word in ("|", ">")), len(words))
     with fake_builder() as builder:
         builder.publish("core/redis/8.2.1/20261102120000", "pkg_exposes=(port)", REDIS_DEFAULTS, (6379,))
+        builder.publish("core/postgresql15/15.8/20261102120000", "pkg_exposes=(port)", "port = 5432", (5432,))
         result = run(*words[:end], "--offline", HAB_BLDR_URL=builder.url)
     assert (result.exit_code, "protected mode" in result.stderr) == (0, False), result.stderr
     return result.stdout
@@ -105,7 +106,10 @@ def risks(documents: list[dict[str, Any]], api: FakeApiServer) -> set[str]:
         group = f"{labels['habitat.sh/service']}.{labels['habitat.sh/group']}"
         ring = Ring.from_label(labels.get("habitat.sh/ring", "default"), "shop")
         api[f"secrets/{ring.key_secret_in('shop')}"] = {"metadata": {}}
-        state = service_state.to_text({group: service_state.GroupState(frozenset())})
+        volumes = workload["spec"]["template"]["spec"].get("volumes", ())
+        paths = [item["path"] for volume in volumes for item in volume.get("configMap", {}).get("items", ())]
+        mounted_hooks = frozenset(path.removeprefix("hooks/") for path in paths if path.startswith("hooks/"))
+        state = service_state.to_text({group: service_state.GroupState(mounted_hooks)})
         services = [service.with_annotation(service.desired_service(ring), service.SERVICE_STATE, state)]
         api.update({"pods": list(running_pods(workload)), "services": services, "poddisruptionbudgets": budgets})
         report = api.json("status")

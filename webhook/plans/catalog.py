@@ -6,8 +6,9 @@ plan's folder in habitat-sh/core-plans.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib.resources import files
 from typing import Any
 
@@ -26,6 +27,7 @@ class Setting:
     reason: str
     """The clause that explains the setting in the manifest."""
     min_replicas: int = 0
+    max_replicas: float = math.inf
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -36,6 +38,8 @@ class Password:
     """The key of the Secret from which clients read it."""
     settings: Sequence[str]
     """The paths of the settings that get it, through habitat.sh/config-secret."""
+    folder: str = ""
+    """Where to mount the Secret, if the hooks read the password from a file instead of those settings."""
     variable: str = ""
     """The variable that has it in the container, for the service's own client."""
     unless: Mapping[str, Any] = field(default_factory=dict)
@@ -47,10 +51,20 @@ class LeaderSetup:
     """What `new --topology leader` adds to the manifest."""
 
     ready_command: str = ""
+    hooks: str = ""
+    """The folder beside this file whose default.toml, config, and hooks replace those of the package."""
     annotations: Mapping[str, str] = field(default_factory=dict)
     """Further annotations of the pods, by their full names."""
     settings: Sequence[Setting] = ()
     passwords: Sequence[Password] = ()
+
+    def hook_files(self) -> dict[str, str]:
+        """Return the text of each file of `hooks`, by its path in that folder."""
+        if not self.hooks:
+            return {}
+        root = files(__package__) / self.hooks
+        paths = [f"{folder}/{file.name}" for folder in ("hooks", "config") for file in (root / folder).iterdir()]
+        return {path: root.joinpath(path).read_text(encoding="utf-8") for path in ("default.toml", *sorted(paths))}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -66,6 +80,8 @@ class Plan:
 
     defect: str = ""
     """What goes wrong in a leader group that runs the plan's own hooks, as a clause. It is "" if the group works."""
+    defect_names: Sequence[str] = ()
+    """The packages that are known to have the defect, if not all of them are."""
     remedy: str = ""
     """How to get a working service despite the defect, as sentences."""
 
@@ -98,4 +114,5 @@ PLANS = _read_plans()
 
 def find_plan(origin: str, name: str, version: str = "") -> Plan | None:
     """Return the plan of a package, or None if it is not known. `version` may be the tag of an image."""
-    return next((plan for plan in PLANS if plan.origin == origin and name in plan.names and plan.covers(version)), None)
+    plan = next((plan for plan in PLANS if plan.origin == origin and name in plan.names and plan.covers(version)), None)
+    return replace(plan, defect="") if plan and plan.defect_names and name not in plan.defect_names else plan

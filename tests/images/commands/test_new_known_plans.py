@@ -19,6 +19,7 @@ from testbed.servers.builder import FakeBuilder
 from testbed.supervisor.startup.expansion import expand
 from tests.admission.workloads import warnings_at_apply
 from tests.images.commands.test_new import LEADER_GROUP, READY, generate, pod, run_new
+from tests.plans.postgresql_member import PLAN
 from webhook.plans import catalog
 
 RELEASE = "20261102120000"
@@ -31,6 +32,9 @@ def builder(builder: FakeBuilder) -> FakeBuilder:
     builder.publish(f"core/redis/4.0.14/{RELEASE}", "pkg_exposes=(port)", defaults, (6379,))
     for package in ("core/mysql/5.7.35", "core/postgresql/9.6.24", "acme/mysql/5.7.35"):
         builder.publish(f"{package}/{RELEASE}", "pkg_exposes=(port)", "port = 3306", (3306,))
+    for package in ("core/postgresql13/13.18", "core/postgresql17/17.2"):
+        defaults = "port = 5432\n[superuser]\npassword = 'admin'"
+        builder.publish(f"{package}/{RELEASE}", "pkg_exports=([port]=port)\npkg_exposes=(port)", defaults, (5432,))
     return builder
 
 
@@ -150,6 +154,53 @@ def test_plan_that_fails_as_a_leader_group_gets_a_warning(package: str, effect: 
     assert (effect in result.stderr, "--ready-command" in result.stderr) == (True, False)
     assert [package in warning for warning in warnings_at_apply(result.stdout)] == [True]
     assert "does not work" not in run_new(builder, package).output
+
+
+@pytest.mark.parametrize("package", ["core/postgresql13", "core/postgresql17"])
+def test_postgresql_group_mounts_our_hooks_and_its_password(package: str, builder: FakeBuilder) -> None:
+    result = run_new(builder, package, "--topology=leader", "--accept-license", "--storage=1Gi", "--restricted")
+    workload, secret, *_, config_map = parse_yaml_stream(result.stdout)
+    annotations, spec = pod(workload)
+    [container], volumes = spec["containers"], {volume["name"]: volume for volume in spec["volumes"]}
+    mounted = {mount["mountPath"]: volumes[mount["name"]] for mount in container["volumeMounts"]}
+    hooks = mounted[container["args"][0].removeprefix("--config-from=")]["configMap"]
+    files = {item["path"]: config_map["data"][item["key"]] for item in hooks["items"]}
+    assert hooks["name"] == config_map["metadata"]["name"]
+    assert files == {str(file.relative_to(PLAN)): file.read_text() for file in PLAN.rglob("*") if file.is_file()}
+
+    password_file = Path(tomllib.loads(files["default.toml"])["superuser"]["password_file"])
+    assert mounted[str(password_file.parent)]["secret"]["secretName"] == secret["metadata"]["name"]
+    assert list(secret["stringData"]) == [password_file.name]
+    assert "habitat.sh/config-secret" not in annotations
+    assert annotations["habitat.sh/health-check-interval"] == "1"
+    assert ("does not work" in result.output, "can lose" in result.output) == (False, False)
+    assert warnings_at_apply(result.stdout) == []
+    assert run_new(builder, package, "--topology=leader", "--defaults").stdout == files["default.toml"]
+    assert "config-from" not in run_new(builder, package).stdout
+
+
+@pytest.mark.parametrize(
+    ("arguments", "config", "has_secret"),
+    [
+        ((), {}, True),
+        (("--replicas=1",), {"synchronous": False}, True),
+        (("--replicas=2",), {"synchronous": True}, True),
+        (("--replicas=2", "--config=synchronous = false"), {"synchronous": False}, True),
+        (("--config=superuser.password = 'a'",), {"superuser": {"password": "a"}}, False),
+    ],
+)
+def test_postgresql_settings_follow_the_size_and_the_flags(
+    arguments: tuple[str, ...], config: dict[str, Any], has_secret: bool, builder: FakeBuilder
+) -> None:
+    documents = generate(builder, "core/postgresql17", "--topology=leader", *arguments)
+    annotations, spec = pod(documents[0])
+    assert tomllib.loads(annotations.get("habitat.sh/config", "")) == config
+    assert (secret_of(documents) is not None, "secretName" in str(spec)) == (has_secret, has_secret)
+
+
+def test_defect_is_claimed_only_for_hooks_that_are_public() -> None:
+    plans = [catalog.find_plan("core", name, "latest") for name in ("postgresql", "postgresql13", "postgresql17")]
+    assert [plan and bool(plan.defect) for plan in plans] == [True, True, False]
 
 
 def test_lost_and_found_is_removed_only_for_a_plan_that_needs_an_empty_volume(builder: FakeBuilder) -> None:

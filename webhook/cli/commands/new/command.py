@@ -14,7 +14,7 @@ import rtoml
 
 from webhook.annotations.kinds import BIND, CONFIG, GROUP
 from webhook.cli.cluster.preflight import preflight_warnings, read_secret
-from webhook.cli.commands.new.known_plan import with_known_plan, with_stored_passwords
+from webhook.cli.commands.new.known_plan import as_leader_group, with_known_plan, with_stored_passwords
 from webhook.cli.commands.new.manifest import render_manifest
 from webhook.cli.commands.new.model import WorkloadOptions, bind_names, bind_placeholders, leader_service_name
 from webhook.cli.commands.new.notes import remaining_steps
@@ -172,6 +172,8 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     package_flags = PackageOptions(**{field.name: values.pop(field.name) for field in fields(PackageOptions)})
     with package_errors():
         description = _describe(package_flags, needs_files=not defaults)
+    if values["topology"] == "leader":
+        description = as_leader_group(description)
     if defaults:
         click.echo("\n".join(map(escape_controls, description.default_toml.expandtabs(4).splitlines())))
         return

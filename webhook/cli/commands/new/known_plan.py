@@ -12,18 +12,39 @@ import rtoml
 from webhook.cli.commands.new.model import WorkloadOptions, nested_setting
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import Config, merge_config
-from webhook.plans.catalog import Password, Setting, find_plan
+from webhook.plans.catalog import Password, Plan, Setting, find_plan
 
 _PASSWORD_BYTES = 24
 
 
+def _plan_of(description: Description) -> Plan | None:
+    return find_plan(description.package.origin, description.package.name, description.release.version)
+
+
+def as_leader_group(description: Description) -> Description:
+    """Return the description of a package in a leader group, where our own files may replace those of its plan."""
+    plan = _plan_of(description)
+    if plan is None or not (files := plan.leader.hook_files()):
+        return description
+    hooks = frozenset(path.removeprefix("hooks/") for path in files if path.startswith("hooks/"))
+    defaults = files["default.toml"]
+    return replace(
+        description,
+        default_toml=defaults,
+        config=rtoml.loads(defaults),
+        hooks=hooks,
+        keeps_data=True,
+        loopback_lines=(),
+    )
+
+
 def with_known_plan(description: Description, workload: WorkloadOptions) -> WorkloadOptions:
     """Return the workload with the readiness command, the settings and the passwords that its plan needs."""
-    plan = find_plan(description.package.origin, description.package.name, description.release.version)
+    plan = _plan_of(description)
     if plan is None or not workload.leader:
         return replace(workload, plan=plan)
     own, effective = rtoml.loads(workload.config), workload.effective_config(description)
-    settings = [setting for setting in plan.leader.settings if workload.replicas >= setting.min_replicas]
+    settings = [s for s in plan.leader.settings if s.min_replicas <= workload.replicas <= s.max_replicas]
     passwords = {}
     for password in plan.leader.passwords:
         if shared := _shared_with_own_password(password, own):

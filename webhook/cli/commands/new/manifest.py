@@ -23,6 +23,7 @@ from webhook.cli.commands.new.model import (
     named_ports,
     required_port,
 )
+from webhook.cli.commands.new.mounts import config_map_key, plan_mounts
 from webhook.cli.commands.new.notes import data_warning
 from webhook.cli.commands.new.supervisor import RESTART_DELAY_SECONDS, RESTART_DELAY_VERSION
 from webhook.cli.group import PROGRAM
@@ -60,6 +61,8 @@ def render_manifest(description: Description, workload: WorkloadOptions) -> str:
             parts.append(_service(workload, ports, followers_service_name(workload.name), role="follower"))
     if workload.leader:
         parts.append(_disruption_budget(workload))
+    if workload.setup.hooks:
+        parts.append(_hooks_config_map(workload))
     return "---\n".join("\n".join(part) + "\n" for part in parts)
 
 
@@ -105,6 +108,7 @@ def _workload_lines(description: Description, workload: WorkloadOptions, ports: 
     if workload.ready_command:
         yield from _readiness_probe(workload.ready_command)
     yield from _container_security(workload)
+    yield from plan_mounts(workload)
     if workload.storage:
         yield "  volumeClaimTemplates:"
         yield "    - metadata: {name: data}"
@@ -143,12 +147,26 @@ def _password_variables(workload: WorkloadOptions) -> Iterator[str]:
 
 
 def _secret(workload: WorkloadOptions) -> Iterator[str]:
-    yield "# Keep this Secret out of Git. The service reads user.toml, and clients read the other keys."
+    values = {password.key: value for password, value in workload.passwords.items()}
+    if workload.secret_config:
+        values["user.toml"] = rtoml.dumps(dict(workload.secret_config))
+        yield "# Keep this Secret out of Git. The service reads user.toml, and clients read the other keys."
+    else:
+        yield "# Keep this Secret out of Git. If you change a password here, the service follows."
     yield "apiVersion: v1"
     yield "kind: Secret"
     yield from _metadata(workload, workload.secret_name)
-    values = {password.key: value for password, value in workload.passwords.items()}
-    yield from entry_lines("stringData", values | {"user.toml": rtoml.dumps(dict(workload.secret_config))}, 0)
+    yield from entry_lines("stringData", values, 0)
+
+
+def _hooks_config_map(workload: WorkloadOptions) -> Iterator[str]:
+    yield "# These files replace the hooks and the configuration of the package. A pod reads them when it starts."
+    yield "apiVersion: v1"
+    yield "kind: ConfigMap"
+    yield from _metadata(workload, workload.hooks_name)
+    yield from entry_lines(
+        "data", {config_map_key(path): text for path, text in workload.setup.hook_files().items()}, 0
+    )
 
 
 def _pod_security(description: Description, workload: WorkloadOptions, ports: Sequence[NamedPort]) -> Iterator[str]:
@@ -293,7 +311,7 @@ def _annotations(description: Description, workload: WorkloadOptions) -> Iterato
         yield "habitat.sh/topology: leader  # the pods elect a leader"
         yield 'habitat.sh/shutdown-timeout: "60"  # seconds to save its data when a new leader restarts the service'
         yield from _restart_delay(workload)
-        for name, text in workload.plan.leader.annotations.items() if workload.plan else ():
+        for name, text in workload.setup.annotations.items():
             yield from entry_lines(name, text, 0)
     if port := required_port(description, workload):
         where = "; remove this if only the leader listens" if workload.leader else ""
@@ -301,7 +319,8 @@ def _annotations(description: Description, workload: WorkloadOptions) -> Iterato
         yield f"habitat.sh/ready-port: {value}  # a pod is not Ready before this port is open{where}"
     if workload.storage:
         yield "habitat.sh/data-volume: data"
-    if description.hooks is None or "health-check" in description.hooks:
+    may_have_health_hook = description.hooks is None or "health-check" in description.hooks
+    if may_have_health_hook and "habitat.sh/health-check-interval" not in workload.setup.annotations:
         yield 'habitat.sh/health-check-interval: "5"  # seconds between runs of a health-check hook'
     if workload.license:
         yield "habitat.sh/license: accept-no-persist  # accepts Chef's license for these pods"
@@ -354,7 +373,9 @@ def _config(description: Description, workload: WorkloadOptions) -> Iterator[str
     comments when the user uncomments the annotation.
     """
     defaults_command = f"{PROGRAM} new {workload.source or description.package} --defaults"
-    if workload.passwords:
+    if workload.setup.hooks:
+        defaults_command += " --topology leader"
+    if workload.secret_config:
         yield f"habitat.sh/config-secret: {workload.secret_name}"
     yield from (f"# {setting.path}: {setting.reason}." for setting in workload.added_settings)
     if workload.config:

@@ -12,7 +12,7 @@ import rtoml
 
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import Config, Port, merge_config, port_settings, split_words
-from webhook.plans.catalog import Password, Plan, Setting
+from webhook.plans.catalog import LeaderSetup, Password, Plan, Setting
 from webhook.plans.protection import CHECKS_REPLICATION
 
 _MAX_PORT_NAME_LENGTH = 15
@@ -63,24 +63,33 @@ class WorkloadOptions:
         return f"{self.name}-passwords"
 
     @property
+    def hooks_name(self) -> str:
+        """The name of the ConfigMap with our own hooks."""
+        return f"{self.name}-hooks"
+
+    @property
     def secret_config(self) -> Config:
         """The settings that have one of the passwords."""
         config: Config = {}
         for password, value in self.passwords.items():
-            for path in password.settings:
+            for path in () if password.folder else password.settings:
                 config = merge_config(config, nested_setting(path, value))
         return config
 
     @property
+    def setup(self) -> LeaderSetup:
+        """What the plan adds to this workload."""
+        return self.plan.leader if self.plan and self.leader else LeaderSetup()
+
+    @property
     def defect(self) -> str:
         """What is known to go wrong in this leader group, or ""."""
-        return self.plan.defect if self.plan and self.leader else ""
+        return self.plan.defect if self.plan and self.leader and not self.setup.hooks else ""
 
     @property
     def risks_data(self) -> bool:
         """Whether a rollout of this leader group can lose all of its data, with volumes or without."""
-        is_vouched_for = self.plan is not None and self.plan.leader.annotations.get(CHECKS_REPLICATION) == "true"
-        return self.leader and not self.ready_command and not is_vouched_for
+        return self.leader and not self.ready_command and self.setup.annotations.get(CHECKS_REPLICATION) != "true"
 
     def effective_config(self, description: Description) -> Config:
         """Return the package's default configuration with the user's settings applied."""

@@ -68,7 +68,7 @@ def remaining_steps(description: Description, workload: WorkloadOptions, *, is_o
 def _password_note(workload: WorkloadOptions, *, is_offline: bool) -> str:
     keys = list_names([password.key for password in workload.passwords])
     text = f"the manifest has the Secret {workload.secret_name}, so keep it out of Git. Clients need its key {keys}"
-    if workload.plan and workload.ready_command != workload.plan.leader.ready_command:
+    if workload.ready_command != workload.setup.ready_command:
         text += ", and so may your readiness command"
     return f"{text}. Each run without a cluster generates new values" if is_offline else text
 
