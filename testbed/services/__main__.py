@@ -38,7 +38,17 @@ from testbed.services import (
     web,
 )
 from testbed.services.connection import connected, require_tools
-from testbed.services.packages import HTTP_PORT, RECONFIGURING_REDIS, REDIS, REDIS_DEFAULTS, REDIS_PORT, WEB, packages
+from testbed.services.packages import (
+    HTTP_PORT,
+    POSTGRESQL,
+    POSTGRESQL_PORT,
+    RECONFIGURING_REDIS,
+    REDIS,
+    REDIS_DEFAULTS,
+    REDIS_PORT,
+    WEB,
+    packages,
+)
 from testbed.services.product import Product, tree_of
 from testbed.services.results import report, table
 from testbed.services.scenario import Options, Run, Scenario, matches
@@ -47,7 +57,6 @@ from webhook.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, restarts, edits, upgrade)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
-OPERATIONS = [operation for scenario in SCENARIOS for operation in scenario.operations]
 ERRORS = (
     NodeError,
     ProgramError,
@@ -61,11 +70,12 @@ SIGNALS = (signal.SIGINT, signal.SIGTERM)
 PLAN = "pkg_exports=([port]=port)\npkg_exposes=(port)"
 
 
-def _parser() -> argparse.ArgumentParser:
+def _parser(available: Sequence[Scenario]) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="python -m testbed.services",
         description=__doc__,
-        epilog="operations:\n  " + "\n  ".join(OPERATIONS),
+        epilog="operations:\n  "
+        + "\n  ".join(operation for scenario in available for operation in scenario.operations),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
@@ -139,6 +149,7 @@ def _installed_product(
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))
+        product.builder.publish(POSTGRESQL, PLAN, f"port = {POSTGRESQL_PORT}\n", (POSTGRESQL_PORT,))
         if product.revision() is None:
             if arguments.reuse:
                 raise NodeError("--reuse needs an installation; create one with --install-only")
@@ -191,21 +202,24 @@ def _needs_workers(operation: str) -> bool:
     return operation.startswith(areas) or operation.endswith(upgrade.NODE_OPERATIONS)
 
 
-def _select(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> list[Scenario]:
+def _select(
+    parser: argparse.ArgumentParser, arguments: argparse.Namespace, available: Sequence[Scenario]
+) -> list[Scenario]:
     """Return the scenarios that the patterns select. A cluster from --kubeconfig has no workers that can fail."""
     options = _options(arguments)
-    possible = [operation for operation in OPERATIONS if not (arguments.kubeconfig and _needs_workers(operation))]
+    known = [operation for scenario in available for operation in scenario.operations]
+    possible = [operation for operation in known if not (arguments.kubeconfig and _needs_workers(operation))]
     for pattern in options.patterns:
-        if not any(matches(operation, pattern) for operation in OPERATIONS):
+        if not any(matches(operation, pattern) for operation in known):
             parser.error(f"no operation matches {pattern!r}; --help lists them")
         if not any(matches(operation, pattern) for operation in possible):
             parser.error(f"{pattern!r} needs workers that can fail; run it without --kubeconfig")
     if arguments.install_only:
         return []
-    selected = set(filter(options.selects, OPERATIONS))
+    selected = set(filter(options.selects, known))
     if omitted := sorted(selected.difference(possible)):
         print(f"not run, because they need workers that can fail: {', '.join(omitted)}", flush=True)
-    return [scenario for scenario in SCENARIOS if selected.intersection(possible, scenario.operations)]
+    return [scenario for scenario in available if selected.intersection(possible, scenario.operations)]
 
 
 def _interrupt(*_: object) -> None:
@@ -215,10 +229,10 @@ def _interrupt(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def main() -> int:
-    parser = _parser()
+def main(available: Sequence[Scenario] = SCENARIOS) -> int:
+    parser = _parser(available)
     arguments = parser.parse_intermixed_args()
-    scenarios = _select(parser, arguments)
+    scenarios = _select(parser, arguments, available)
     for number in SIGNALS:
         signal.signal(number, _interrupt)
     try:

@@ -1,17 +1,17 @@
-"""Measure how long a group accepts no writes after a failure. Its Redis changes its role without a restart."""
+"""Measure how long a group accepts no writes after a failure. Its service changes its role without a restart."""
 
 from __future__ import annotations
 
 import contextlib
 import functools
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from testbed.services import containers, nodes
 from testbed.services.clients import Traffic, client, redis
 from testbed.services.group import POLL_SECONDS, Group, Setup, with_failure, without_failure
 from testbed.services.nodes import FAILING, SECOND, THIRD, Failure
-from testbed.services.packages import FENCED, RECONFIGURING_REDIS, REDIS_SNAPSHOT
+from testbed.services.packages import FENCED, POSTGRESQL, RECONFIGURING_REDIS, REDIS_SNAPSHOT
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, until
@@ -44,17 +44,30 @@ def _direct_writes(group: Group, pod: Pod, clients: contextlib.ExitStack) -> Tra
         return clients.enter_context(group.writes(PER_SECOND, "127.0.0.1"))
 
 
-def _cut_off(run: Run, group: Group, result: Result, failure: Failure) -> None:
+@contextlib.contextmanager
+def _one_writer(group: Group, result: Result) -> Iterator[None]:
+    """Write to all pods during the block, and require that the leader stops accepting before another pod begins."""
     leader = group.workload.leader()
     with contextlib.ExitStack() as clients:
         direct = {pod.uid: _direct_writes(group, pod, clients) for pod in group.pods()}
-        _node_fails(run, group, result, failure)
+        yield
     former = direct.pop(leader.uid).succeeded.values()
     successors = [moment for traffic in direct.values() for moment in traffic.succeeded.values()]
     result.require(former, "the leader accepted no direct write, so the test proves nothing")
     if former and successors:
         overlap = max(former) - min(successors)
         result.require(overlap < 0, f"two pods accepted writes\nThe former leader went on for {overlap:.1f} s.")
+
+
+def _cut_off(run: Run, group: Group, result: Result, failure: Failure) -> None:
+    with _one_writer(group, result):
+        _node_fails(run, group, result, failure)
+
+
+def _open_switchover(run: Run, group: Group, result: Result) -> None:
+    with _one_writer(group, result):
+        run.product.run("switchover", group.workload.reference, "-n", group.workload.namespace)
+        group.judge_recovery(result)
 
 
 def _marked(run: Run, group: Group, result: Result, failure: Failure, limit: float) -> None:
@@ -111,6 +124,7 @@ def _crash_loop(run: Run, group: Group, result: Result) -> None:
 def _scenarios() -> list[Scenario]:
     spread = Setup(RECONFIGURING_REDIS, (FAILING, SECOND, THIRD))
     fenced = Setup(RECONFIGURING_REDIS, spread.layout, FENCED)
+    postgresql = Setup(POSTGRESQL, spread.layout, volumes=True)
     pair = functools.partial(_marked, limit=PAIR_SECONDS)
     rows: list[tuple[str, Setup, Failure, Callable[..., None]]] = [
         ("node-dies", spread, nodes.POWER_OFF, _node_fails),
@@ -121,6 +135,8 @@ def _scenarios() -> list[Scenario]:
         ("kubelet-hangs", spread, nodes.KUBELET_HANGS, functools.partial(_marked, limit=KUBELET_SECONDS)),
         ("controller/node-dies", spread, nodes.POWER_OFF_WITH_CONTROLLER, _node_fails),
         ("controller/cut-off", fenced, nodes.CUT_WITH_CONTROLLER, _cut_off),
+        ("postgresql/node-dies", postgresql, nodes.POWER_OFF, _node_fails),
+        ("postgresql/cut-off", postgresql, nodes.CUT, _cut_off),
     ]
     return [
         *(
@@ -128,6 +144,7 @@ def _scenarios() -> list[Scenario]:
             for name, setup, failure, attempt in rows
         ),
         without_failure("availability/crash-loop", Setup(RECONFIGURING_REDIS), _crash_loop),
+        without_failure("availability/postgresql/direct-clients", Setup(POSTGRESQL, volumes=True), _open_switchover),
     ]
 
 

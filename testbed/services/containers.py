@@ -51,12 +51,13 @@ def inside(pod: Pod) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def cut_off(pod: Pod, others: Sequence[Pod]) -> Iterator[None]:
-    """Drop all packets between a pod and other pods. The rules exist only in the pod's network namespace."""
+def cut_off(pod: Pod, others: Sequence[Pod], port: int = 0) -> Iterator[None]:
+    """Drop the packets between a pod and other pods, or one port of theirs. The rules exist only in the pod."""
+    source, target = (f"tcp sport {port}", f"tcp dport {port}") if port else ("", "")
     addresses = ", ".join(other.address for other in others)
     rules = f"""table {_TABLE} {{
-        chain input {{ type filter hook input priority 0; ip saddr {{ {addresses} }} drop; }}
-        chain output {{ type filter hook output priority 0; ip daddr {{ {addresses} }} drop; }}
+        chain input {{ type filter hook input priority 0; ip saddr {{ {addresses} }} {source} drop; }}
+        chain output {{ type filter hook output priority 0; ip daddr {{ {addresses} }} {target} drop; }}
     }}"""
     # The open file keeps the namespace reachable if the container restarts.
     with _network(pod).open() as handle:

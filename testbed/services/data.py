@@ -4,19 +4,20 @@ from __future__ import annotations
 
 import contextlib
 import json
+import time
 
 from testbed.services import containers, nodes, replication
 from testbed.services.clients import FAILURES, http_get, redis
 from testbed.services.evidence import GATEWAY_PORT
 from testbed.services.group import POLL_SECONDS, START_SECONDS, Group, Setup, with_failure, without_failure
 from testbed.services.nodes import FAILING, POWER_OFF, SECOND, THIRD
-from testbed.services.packages import NO_SNAPSHOTS, RECONFIGURING_REDIS, REDIS
+from testbed.services.packages import NO_SNAPSHOTS, POSTGRESQL, POSTGRESQL_PORT, RECONFIGURING_REDIS, REDIS
 from testbed.services.results import Result
 from testbed.services.scenario import Run
 from testbed.services.workload import LEADER, Pod, until
 
 PER_SECOND = 1
-_COPY_DELAY_SECONDS = 3600
+_COPY_DELAY_SECONDS, _LAG_SECONDS = 3600, 3
 
 
 def node_off(run: Run, group: Group, result: Result) -> None:
@@ -80,6 +81,28 @@ def _kill_process(_: Run, group: Group, result: Result) -> None:
         group.settle()
 
 
+def _stop_all(_: Run, group: Group, result: Result) -> None:
+    with group.writes(PER_SECOND) as result.traffic:
+        group.scale(0)
+        group.scale(3)
+        group.judge_recovery(result)
+
+
+def _lagging_follower(_: Run, group: Group, result: Result) -> None:
+    """Kill the leader while the follower that has been Ready longest, and still is, lacks the last commits."""
+    leader = group.workload.leader()
+    lagging = min((pod for pod in group.pods() if pod.uid != leader.uid), key=lambda pod: pod.ready_changed)
+    with group.writes(5 * PER_SECOND) as result.traffic:
+        with containers.cut_off(lagging, [leader], POSTGRESQL_PORT):
+            before = len(result.traffic.succeeded)
+            time.sleep(_LAG_SECONDS)
+            result.require(len(result.traffic.succeeded) > before + 1, "no follower lagged, so the test proves nothing")
+            containers.kill(leader)
+        group.judge_recovery(result)
+    result.require(group.workload.leader().uid != lagging.uid, "the lagging follower leads")
+
+
+_POSTGRESQL = Setup(POSTGRESQL, volumes=True)
 SCENARIOS = [
     with_failure("data/copying", Setup(REDIS, (FAILING, SECOND, THIRD)), POWER_OFF, _copying),
     with_failure("data/leader-and-follower", Setup(REDIS, (FAILING, FAILING, SECOND)), POWER_OFF, node_off),
@@ -87,4 +110,7 @@ SCENARIOS = [
     without_failure("data/scale-1-0-3", Setup(REDIS, volumes=True, replicas=1), _scale_from_one),
     without_failure("data/scale-3-2-0-3", Setup(REDIS, volumes=True), _scale_with_stale_volume),
     without_failure("data/killed-process", Setup(RECONFIGURING_REDIS, config=NO_SNAPSHOTS), _kill_process),
+    without_failure("data/postgresql/killed-process", _POSTGRESQL, _kill_process),
+    without_failure("data/postgresql/lagging-follower", _POSTGRESQL, _lagging_follower),
+    without_failure("data/postgresql/stop-all", _POSTGRESQL, _stop_all),
 ]

@@ -18,6 +18,8 @@ class Database(Protocol):
     PROGRAM: str
     OPTIONS: list[str]
     """The options that `new` needs beside the topology."""
+    COST: int
+    """The factor by which `operations` reduces its entries and requests, which take more CPU time than in Redis."""
     SYNCHRONOUS: bool
     """Whether acknowledged writes must survive a crash of the leader."""
 

@@ -12,13 +12,14 @@ from datetime import UTC, datetime
 from testbed.services import containers, replication
 from testbed.services.clients import FAILURES, Redis, Traffic, client
 from testbed.services.databases import Database, database_of, has_entries, lost_writes
-from testbed.services.packages import RECONFIGURING_REDIS, REDIS
+from testbed.services.packages import POSTGRESQL, RECONFIGURING_REDIS, REDIS
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import FOLLOWER, LEADER, Workload, host_volumes, until
 
 PER_SECOND = 20
 FOLLOWER_READS = 40
+SWITCHOVER_SECONDS = 4
 
 _OLD_ENTRIES_KEY = "old"
 _KILLED = "Service killed"
@@ -99,11 +100,13 @@ def _follower_problem(database: Database, group: Workload) -> str:
 
 def _measure(run: Run, database: Database, group: Workload, name: str) -> None:
     operation = name.rpartition("/")[2]
-    entries, address = run.options.entries, group.address("-leader")
+    entries, address = max(1, run.options.entries // database.COST), group.address("-leader")
     _fill(database, group, entries)
     key, kept_key, kept = uuid.uuid4().hex, uuid.uuid4().hex, None
     with contextlib.ExitStack() as clients:
-        traffic = clients.enter_context(client(functools.partial(database.add, address, key), PER_SECOND))
+        traffic = clients.enter_context(
+            client(functools.partial(database.add, address, key), PER_SECOND / database.COST)
+        )
         if run.options.kept_connection and database is replication:
             connection = clients.enter_context(contextlib.closing(Redis(address)))
             kept = clients.enter_context(
@@ -117,6 +120,8 @@ def _measure(run: Run, database: Database, group: Workload, name: str) -> None:
     result = Result(name, seconds, traffic, (old, len(acknowledged)))
     result.require(traffic.succeeded, "no write succeeded")
     result.require(not old, "old entries were lost")
+    if database.SYNCHRONOUS and operation == "switchover":
+        result.require(traffic.longest_gap <= SWITCHOVER_SECONDS, f"no write for more than {SWITCHOVER_SECONDS} s")
     # Redis replicates asynchronously, so a crash can lose its last writes.
     if acknowledged and (database.SYNCHRONOUS or operation != "kill-leader"):
         first, last = (
@@ -148,7 +153,13 @@ def _scenario(run: Run, kind: str, package: str) -> None:
 
 
 _PACKAGES = {"redis/deployment": REDIS, "redis/statefulset": REDIS, "redis/reconfigure": RECONFIGURING_REDIS}
+_PACKAGES["postgresql/statefulset"] = POSTGRESQL
 SCENARIOS = [
-    Scenario(kind, [f"{kind}/{name}" for name in _OPERATIONS], functools.partial(_scenario, kind=kind, package=package))
+    Scenario(
+        kind,
+        [f"{kind}/{name}" for name in _OPERATIONS],
+        functools.partial(_scenario, kind=kind, package=package),
+        grouped=package == POSTGRESQL,
+    )
     for kind, package in _PACKAGES.items()
 ]

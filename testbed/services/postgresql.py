@@ -16,8 +16,8 @@ from testbed.services.clients import BULK_TIMEOUT_SECONDS, FAILURES, TIMEOUT_SEC
 from testbed.services.packages import POSTGRESQL_PORT
 from testbed.services.workload import LEADER, Pod, Workload
 
-PROGRAM, SYNCHRONOUS = "postgres", True
-OPTIONS: list[str] = []
+PROGRAM, COST, SYNCHRONOUS = "postgres", 4, True
+OPTIONS = ["--restricted"]
 USER, PASSWORD = "admin", "a test's: pass\\word"
 
 _PROTOCOL_VERSION, _SASL, _SASL_CONTINUE = 3 << 16, 10, 11
@@ -61,7 +61,8 @@ def _scram() -> Generator[bytes, str]:
 
 
 def prepare(workload: Workload) -> None:
-    """Replace the generated password with one that the clients know, and that needs escaping."""
+    """Enforce Pod Security, and replace the password with one that the clients know, and that needs escaping."""
+    workload.kubectl("label", "namespace", workload.namespace, "pod-security.kubernetes.io/enforce=restricted")
     (secret,) = (manifest for manifest in workload.manifests if manifest["kind"] == "Secret")
     secret["stringData"]["password"] = PASSWORD
 

@@ -12,7 +12,7 @@ from testbed.services.workload import LEADER, POLL_SECONDS, WAIT_SECONDS, Pod, W
 READY_COMMAND = (
     'redis-cli ping | grep -q PONG && redis-cli info replication | grep -Eq "^(role:master|master_link_status:up)"'
 )
-PROGRAM, SYNCHRONOUS = "redis-server", False
+PROGRAM, COST, SYNCHRONOUS = "redis-server", 1, False
 OPTIONS = [f"--ready-command={READY_COMMAND}"]
 STABLE_SECONDS = 3
 
