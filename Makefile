@@ -23,7 +23,7 @@ DASHBOARD := deploy/chart/dashboards/habitat-webhook.json
 .SUFFIXES:
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 SHELL := /bin/sh
-.PHONY: help venv run cluster test test-cluster test-faults test-go test-node test-services test-all lint bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check screenshot install-yaml compatibility record-release clean lock fmt
+.PHONY: help venv run cluster test test-cluster test-faults test-mutations test-go test-node test-services test-all lint bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check screenshot install-yaml compatibility record-release clean lock fmt
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -48,6 +48,9 @@ test-cluster: venv ## the tests on a real API server, and those of the chart and
 
 test-faults: venv ## random faults and operations in the model, judged by the rules of leadership (HISTORIES=N SEED=N JOBS=N)
 	@$(BIN)/python -m testbed.rings.faults --histories $(or $(HISTORIES),1000) --seed $(or $(SEED),0) --jobs $(JOBS)
+
+test-mutations: venv ## small mistakes in the controller, which those histories must find (JOBS=N)
+	@$(BIN)/python -m testbed.rings.faults.mutations --jobs $(JOBS)
 
 test-go: venv ## the tests that compile Go programs, promtool among them (fetches Go where it is missing)
 	@$(TESTS) -n 2 -m go $(PYTEST)

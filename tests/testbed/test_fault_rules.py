@@ -8,7 +8,9 @@ from contextlib import ExitStack, closing
 import pytest
 
 from testbed.rings.faults.history import History
-from testbed.rings.faults.rules import RELABEL_SECONDS, WARNING_SECONDS, Excuse, Rule
+from testbed.rings.faults.judge.data import WARNING_SECONDS
+from testbed.rings.faults.judge.leaders import RELABEL_SECONDS
+from testbed.rings.faults.judge.verdict import Excuse, Rule
 from testbed.rings.faults.runner import Run
 from testbed.rings.model.apiserver import Event
 from testbed.rings.model.cluster import Setup
@@ -30,8 +32,8 @@ def start(monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
         run = Run(History(0, Setup(**setup), ()))
         clusters.enter_context(closing(run.cluster))
         run.cluster.run(45)
-        assert run.judge.old
-        assert not run.judge.violations
+        assert run.judge.data.old
+        assert not run.judge.verdict.violations
         monkeypatch.setattr(HealingLoop, "_heal", lambda *_: None)
         monkeypatch.setattr(RingController, "_reconcile", lambda *_: None)
         return run
@@ -44,7 +46,7 @@ def test_empty_leader_breaks_the_first_rule_even_if_followers_copy_it_at_once(st
     run = start(package=Package(persists=False))
     run.cluster.labeled.running.service.kill()
     run.cluster.run(10)
-    assert run.judge.violations.keys() == {Rule.DATA}
+    assert run.judge.verdict.violations.keys() == {Rule.DATA, Rule.BEST_COPY}
 
 
 @pytest.mark.parametrize("controllers_run", [True, False])
@@ -55,7 +57,7 @@ def test_election_by_votes_is_excused_only_without_a_controller(start: Start, co
     run.cluster.power_off(run.cluster.labeled.stored.node)
     run.cluster.run(40)
     expected = ({Rule.ELECTION, Rule.RECOVERY}, set()) if controllers_run else (set(), {Excuse.UNREACHABLE})
-    assert (run.judge.violations.keys(), run.judge.excuses) == expected
+    assert (run.judge.verdict.violations.keys(), run.judge.verdict.excuses) == expected
 
 
 def impose(member: Supervisor, leader: str) -> None:
@@ -66,12 +68,12 @@ def impose(member: Supervisor, leader: str) -> None:
 
 
 @pytest.mark.parametrize("fences", [True, False])
-def test_second_service_that_accepts_writes_counts_if_the_template_fences(start: Start, fences: bool) -> None:
+def test_second_service_that_accepts_writes_is_noticed_with_or_without_fencing(start: Start, fences: bool) -> None:
     run = start(package=Package(fences=fences))
     follower = next(pod.running for pod in run.cluster.nodes.pods if not pod.stored.is_labeled)
     impose(follower, follower.identity)
     run.cluster.run(4)
-    assert (Rule.ONE_LEADER in run.judge.violations) is fences
+    assert Rule.ONE_LEADER in run.judge.verdict.violations
 
 
 def test_survivor_must_not_be_promoted_while_a_majority_is_cut_off(start: Start) -> None:
@@ -79,26 +81,27 @@ def test_survivor_must_not_be_promoted_while_a_majority_is_cut_off(start: Start)
     survivor = run.cluster.nodes.pods[-1].running
     run.cluster.nodes.isolated.add("n0")
     for leader in ("another member", survivor.identity):
-        assert not run.judge.violations
+        assert not run.judge.verdict.violations
         impose(survivor, leader)
         run.cluster.run(4)
-    assert Rule.ONE_LEADER in run.judge.violations
+    assert Rule.ONE_LEADER in run.judge.verdict.violations
 
 
 def test_label_that_does_not_return_is_noticed(start: Start) -> None:
     run = start()
     run.cluster.server.update(run.cluster.labeled.stored, labels={})
     run.cluster.run(RELABEL_SECONDS - 1)
-    assert not run.judge.violations
-    assert run.play().violations.keys() == {Rule.LABEL, Rule.RECOVERY}
+    assert run.judge.verdict.violations.keys() == {Rule.STAYS}
+    assert run.play().violations.keys() >= {Rule.LABEL, Rule.RECOVERY, Rule.WARNING}
 
 
-@pytest.mark.parametrize("event_type", ["Normal", "Warning"])
-def test_loss_of_the_last_copy_needs_a_warning(start: Start, event_type: str) -> None:
+@pytest.mark.parametrize("event", [("Normal", "DataLost"), ("Warning", "NodeLost"), ("Warning", "DataLost")])
+def test_loss_of_the_last_copy_needs_its_own_warning(start: Start, event: tuple[str, str]) -> None:
     run = start()
+    run.judge.conditions.has_failed = True
     for pod in run.cluster.nodes.pods:
         pod.running.service.entries = set()
     run.cluster.run(2)
-    run.cluster.server.events.append(Event(run.cluster.clock.now, event_type, "DataLost", ""))
+    run.cluster.server.events.append(Event(run.cluster.clock.now, *event, ""))
     run.cluster.run(WARNING_SECONDS)
-    assert (Rule.WARNING in run.judge.violations) is (event_type == "Normal")
+    assert (Rule.WARNING in run.judge.verdict.violations) is (event != ("Warning", "DataLost"))

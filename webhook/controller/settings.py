@@ -14,7 +14,7 @@ from webhook.annotations.kinds import URL
 from webhook.annotations.rings import shared_rings
 from webhook.images.habitat.defaults import PUBLIC_URL, TARGETS, parse_builder_url, parse_registry_list
 from webhook.rings.config_rollout import Pace
-from webhook.rings.leadership.handover import HANDOVER_DELAY
+from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.runtime.settings import (
     LOG_LEVELS,
     Bounds,

@@ -130,6 +130,21 @@ class RingCode(FindingKind, Enum):
         "Half or more of the members of a leader group are unreachable. They may still run, and have a leader.",
         "The group continues by itself when those members are back, or when their pods are gone.",
     )
+    DATA_IN_ANOTHER_GROUP = (
+        "DataInAnotherGroup",
+        Severity.ERROR,
+        "An edit has moved the new pods of a workload to another leader group. They wait, and the old pods serve.",
+        "Undo the edit, move the data, or start empty. The finding has the commands.",
+    )
+    WRONG_ROLE = (
+        "WrongRole",
+        Severity.ERROR,
+        "A Supervisor has restarted while the leader changed, so its service has kept its old role.",
+        (
+            "The controller repairs this within seconds, unless the pod is the leader and has the only copy. Then "
+            "stop the process of its service, which the Supervisor starts again in the right role."
+        ),
+    )
     DATA_LOST = (
         "DataLost",
         Severity.NOTE,

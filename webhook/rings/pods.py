@@ -8,7 +8,7 @@ and never raises an exception.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -56,7 +56,7 @@ _MAX_ANNOTATION_LENGTH = 1024
 _MAX_NAME_LENGTH = 253
 """The API server limits the names of objects, but not all references to them."""
 
-_MAX_OPTIONAL_PORTS = 8
+_MAX_CHECKED_PORTS = 8
 _MAX_PORT_DIGITS = 5
 _PORT_FALLBACKS = {
     "gossip_port": ("hab-gossip-udp", "HAB_LISTEN_GOSSIP", GOSSIP_PORT),
@@ -157,6 +157,8 @@ class RingPod:
     finished: bool = False
     optional_ports: tuple[int, ...] = ()
     """The ports for which its startup probe waits only for a while, if the controller may connect to them."""
+    service_ports: tuple[int, ...] = ()
+    """The TCP ports that the service of a leader group declares, if the controller may connect to them."""
 
     # Ring
     ring: Ring | None
@@ -207,6 +209,11 @@ class RingPod:
     def workload(self) -> tuple[str, str, str]:
         """The namespace, kind, and name of its workload. All ReplicaSets of a Deployment give the same result."""
         return self.namespace, self.owner.kind, self.owner.name.removesuffix(f"-{self.template_hash}")
+
+    @property
+    def identity(self) -> tuple[Ring | None, str, bool]:
+        """Its ring, its service group, and whether it elects. Pods share their data only if these are the same."""
+        return self.ring, self.service_group, self.has_leader_topology
 
     def belongs_to(self, kind: str, name: str) -> bool:
         """Return whether it belongs to a workload of its namespace, directly or through a Deployment's ReplicaSet."""
@@ -260,7 +267,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         or status.get("phase") in _FINISHED_PHASES,
         deletion_deadline=_parse_time(metadata.get("deletionTimestamp")),
         finished=status.get("phase") in _FINISHED_PHASES,
-        optional_ports=_optional_ports(spec, target),
+        optional_ports=_ports_to_check(spec, checked_ports(mapping(target, "startupProbe")) or ()),
+        service_ports=_ports_to_check(spec, _service_ports(injection, target)) if has_leader_topology else (),
         running_since=running,
         has_started=started,
         ready=ready,
@@ -383,10 +391,15 @@ def _port(field: str, injection: record.Record | None, container: Mapping[str, A
     return next(filter(record.is_port, (declared, listen_port)), default)
 
 
-def _optional_ports(spec: Mapping[str, Any], container: Mapping[str, Any]) -> tuple[int, ...]:
+def _service_ports(injection: record.Record | None, container: Mapping[str, Any]) -> list[Any]:
+    own = [_port(name, injection, container) for name in _PORT_FALLBACKS]
+    declared = (port for port in sequence(container, "ports") if port.get("protocol") in (None, "TCP"))
+    return [port.get("containerPort") for port in declared if port.get("containerPort") not in own]
+
+
+def _ports_to_check(spec: Mapping[str, Any], ports: Sequence[Any]) -> tuple[int, ...]:
     """Return none on the node's network, where a tenant could make the controller scan the ports of the node."""
-    ports = checked_ports(mapping(container, "startupProbe")) or ()
-    is_allowed = not spec.get("hostNetwork") and len(ports) <= _MAX_OPTIONAL_PORTS and all(map(record.is_port, ports))
+    is_allowed = not spec.get("hostNetwork") and len(ports) <= _MAX_CHECKED_PORTS and all(map(record.is_port, ports))
     return tuple(ports) if is_allowed else ()
 
 

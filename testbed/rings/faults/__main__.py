@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 import argparse
-import contextlib
-import gc
 import multiprocessing
-import os
 import sys
 import time
 from collections import Counter
 from collections.abc import Iterator
 
 from testbed.rings.faults.history import generate
-from testbed.rings.faults.rules import Excuse, Rule
-from testbed.rings.faults.runner import Outcome, Run, shrink
-from testbed.rings.faults.sabotage import RULE_NUMBERS, without_rule
+from testbed.rings.faults.judge.verdict import Excuse, Rule
+from testbed.rings.faults.runner import Outcome, Run, prepare_process, shrink
 from testbed.rings.faults.story import Timeline, describe
 
 _SEEDS_SHOWN = 8
@@ -29,7 +25,6 @@ def _parse_arguments() -> argparse.Namespace:
     parser.add_argument("--jobs", type=int, default=1, help="the number of processes")
     parser.add_argument("--rule", type=Rule, choices=list(Rule), help="shrink for this rule, or stop only for it")
     parser.add_argument("--stop", action="store_true", help="stop at the first history that fails")
-    parser.add_argument("--without", type=int, choices=RULE_NUMBERS, help="remove this rule from the controller")
     parser.add_argument("--no-shrink", action="store_true", help="tell the history as it was generated")
     return parser.parse_args()
 
@@ -55,8 +50,6 @@ def _check(seed: int) -> tuple[int, Outcome, float]:
 
 
 def _check_all(seeds: range, jobs: int) -> Iterator[tuple[int, Outcome, float]]:
-    gc.freeze()  # A run creates many cycles, and each collection would otherwise scan all modules.
-    gc.set_threshold(20_000)
     if jobs == 1:
         yield from map(_check, seeds)
     else:
@@ -68,10 +61,13 @@ def summarize(seeds: range, jobs: int, stop_for: set[Rule]) -> bool:
     """Check histories, and print how many broke each rule. Return whether all pass."""
     failures: dict[Rule, list[int]] = {rule: [] for rule in Rule}
     excuses: Counter[Excuse] = Counter()
-    failed, checked, seconds = [], 0, 0.0
+    reached: Counter[str] = Counter()
+    failed, checked, seconds, excused, term_raises = [], 0, 0.0, 0, 0
     for seed, outcome, cpu_seconds in _check_all(seeds, jobs):
         checked, seconds = checked + 1, seconds + cpu_seconds
         excuses.update(outcome.excuses)
+        reached.update(outcome.reached)
+        excused, term_raises = excused + bool(outcome.excuses), term_raises + outcome.term_raises
         failed += [seed] if outcome.violations else []
         for rule in outcome.violations:
             failures[rule].append(seed)
@@ -83,7 +79,9 @@ def summarize(seeds: range, jobs: int, stop_for: set[Rule]) -> bool:
     for rule, its_seeds in failures.items():
         first = f"seeds {' '.join(map(str, its_seeds[:_SEEDS_SHOWN]))}" if its_seeds else ""
         print(f"{len(its_seeds):7}  {rule:<36}{first}".rstrip())
-    print("Histories with a case that is not protected:")
+    print(f"The controllers raised the term of a member {term_raises / max(1, checked):.1f} times per history.")
+    print("Histories with:", *(f"{count:7}  {name}" for name, count in sorted(reached.items())), sep="\n")
+    print(f"{excused} histories had a case that is not protected:")
     for excuse in Excuse:
         print(f"{excuses[excuse]:7}  {excuse}")
     if failed:
@@ -93,13 +91,7 @@ def summarize(seeds: range, jobs: int, stop_for: set[Rule]) -> bool:
 
 def main() -> int:
     arguments = _parse_arguments()
-    if os.environ.get("PYTHONHASHSEED") != "0":  # The controller iterates over sets, whose order a seed must decide.
-        os.execve(sys.executable, sys.orig_argv, os.environ | {"PYTHONHASHSEED": "0"})
-    with without_rule(arguments.without) if arguments.without else contextlib.nullcontext():
-        return _run(arguments)
-
-
-def _run(arguments: argparse.Namespace) -> int:
+    prepare_process()
     if arguments.histories is None:
         return int(not tell(arguments.seed, arguments.rule, shrinks=not arguments.no_shrink))
     stop_for = set() if not arguments.stop else {arguments.rule} if arguments.rule else set(Rule)

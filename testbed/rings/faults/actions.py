@@ -6,15 +6,30 @@ import math
 from collections.abc import Callable, Hashable
 from functools import partial
 
-from testbed.rings.faults.history import CONTROLLER, FOLLOWER, LAST_FOLLOWER, LEADER, NEWEST, OPERATIONS, Step
+from testbed.rings.faults.history import (
+    CONTROLLER,
+    EDITS,
+    FOLLOWER,
+    LAST_FOLLOWER,
+    LEADER,
+    NEWEST,
+    OPERATIONS,
+    WAYS_OUT,
+    Step,
+)
 from testbed.rings.model.cluster import NODE_GRACE_SECONDS, TOLERATION_SECONDS, Cluster
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.keys import SWITCHOVER
+from webhook.annotations.rings import Ring
+from webhook.rings.leadership.switchover import forced
 
 LOSS_RATE = 0.3
+LAG_SECONDS = 8.0
 GLITCH_SECONDS = 10.0
 """A single loss that has not happened after this time does not happen."""
+
+_ROLES = (LEADER, FOLLOWER, LAST_FOLLOWER, NEWEST)
 
 
 class Actions:
@@ -23,34 +38,39 @@ class Actions:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.clock, self.nodes, self.workload = cluster, cluster.clock, cluster.nodes, cluster.workload
         self.faults_end_at = 0.0
+        self.term_raises = 0
+        self._panics: dict[Supervisor, float] = {}  # The downtime of those that panic at the next higher term.
         self._ends: dict[Hashable, float] = {}  # The faults that are in effect.
 
-    def take(self, step: Step) -> str:
-        """Carry out a step. Return what its target is, or why the step has no effect."""
-        if step.action in OPERATIONS and not self.cluster.server.available:
-            return "no effect: the API server is down"
+    def take(self, step: Step) -> tuple[bool, Pod | None]:
+        """Carry out a step. Return whether that was possible, and the pod that it has concerned."""
         pod = self._pod(step.target)
-        if pod is None and step.target in (LEADER, FOLLOWER, LAST_FOLLOWER, NEWEST):
-            return "no effect: there is no such pod"
-        target = (
-            f"{pod.stored.name} on {pod.stored.node}" if pod else self._node(None) if step.target == CONTROLLER else ""
-        )
+        needs_api = step.action in OPERATIONS | EDITS | WAYS_OUT
+        if (needs_api and not self.cluster.server.available) or (step.target in _ROLES and pod is None):
+            return False, None
+        node = self._node(None) if step.target == CONTROLLER else ""
         getattr(self, step.action)(pod, step.amount)
-        return target
+        return True, pod or next((pod for pod in self.nodes.pods if pod.node == node), None)
 
     def prepare(self, pod: Pod, process: Supervisor) -> None:
         """Apply the faults that are in effect to a container that starts."""
+        process.on_term_raised = partial(self._on_term_raised, process)
         process.service.crashes_at_start = ("crash", pod) in self._ends
         if "slow copy" in self._ends:
             process.service.copy_seconds = math.inf
 
+    def _on_term_raised(self, process: Supervisor) -> None:
+        self.term_raises += 1
+        if process in self._panics:
+            process.panic(self._panics.pop(process))
+
     def _pod(self, role: str) -> Pod | None:
-        """Return the pod that has a role. The leader is the pod that has had the label last."""
+        """Return the pod that has a role, or a name. The leader is the pod that has had the label last."""
         pods, history = self.nodes.pods, self.cluster.server.leader_history
-        leader = next((pod for pod in pods if pod.stored.uid == history[-1]), None)
+        leader = next((pod for pod in pods if [pod.stored.uid] == history[-1:]), None)
         followers = [pod for pod in self.workload.pods if pod is not leader]
         candidates = {LEADER: [leader], FOLLOWER: followers, LAST_FOLLOWER: followers[::-1], NEWEST: pods[::-1]}
-        return next(iter(candidates.get(role, ())), None)
+        return next(iter(candidates.get(role, [pod for pod in pods if pod.stored.name == role])), None)
 
     def _node(self, pod: Pod | None) -> str:
         """Return the node of a pod, or else that of the active controller."""
@@ -71,7 +91,7 @@ class Actions:
 
     # -- operations ---------------------------------------------------------------------------------------------------
     def roll_out(self, *_: object) -> None:
-        self.workload.revision += 1
+        self.workload.edit()
 
     def drain(self, pod: Pod, _: float) -> None:
         """Drain a node, unless another one is being drained, which might leave no node for the pods."""
@@ -89,6 +109,32 @@ class Actions:
     def delete_pod(self, pod: Pod, _: float) -> None:
         self.workload.delete(pod)
 
+    def force(self, pod: Pod, _: float) -> None:
+        request = {SWITCHOVER: forced(pod.stored.name)}
+        self.cluster.server.update(pod.stored, annotations=pod.stored.annotations | request)
+
+    # -- edits --------------------------------------------------------------------------------------------------------
+    def change_ring(self, *_: object) -> None:
+        self.workload.edit(ring=Ring(self.workload.namespace, "own"))
+
+    def change_group(self, *_: object) -> None:
+        self.workload.edit(group="production")
+
+    def become_leader_group(self, _: None, replicas: float) -> None:
+        self.workload.edit(elects_leader=True)
+        self.workload.replicas = int(replicas)
+
+    def undo(self, *_: object) -> None:
+        if self.workload.revision > 1:
+            self.workload.undo()
+        if not self.workload.template.elects_leader:
+            self.workload.replicas = 1
+
+    def move_data(self, *_: object) -> None:
+        for pod in self.workload.pods:
+            if pod.template != self.workload.template:
+                self.workload.delete(pod)
+
     # -- nodes --------------------------------------------------------------------------------------------------------
     def power_off(self, pod: Pod | None, seconds: float) -> None:
         node = self._node(pod)
@@ -96,6 +142,10 @@ class Actions:
         self._last(("off", node), seconds, partial(self.cluster.power_on, node))
 
     reboot = power_off
+
+    def shut_down(self, pod: Pod, seconds: float) -> None:
+        self.cluster.shut_down(pod.node)
+        self._last(("off", pod.node), seconds, partial(self.cluster.power_on, pod.node))
 
     def lose_node(self, pod: Pod, seconds: float) -> None:
         self.power_off(pod, seconds)
@@ -132,8 +182,27 @@ class Actions:
         """Delete a pod and its claim. The next pod of that name gets a new, empty one."""
         if self.cluster.server.available:
             self.workload.delete(pod)
-            self.nodes.claims.pop(pod.stored.claim, None)
-            self.cluster.server.claims_created.pop(pod.stored.claim, None)
+            self.cluster.server.delete_claim(pod.stored.claim)
+
+    def panic(self, pod: Pod, downtime: float) -> None:
+        if pod.running:
+            pod.running.panic(downtime)
+            self.faults_end_at = max(self.faults_end_at, self.clock.now + downtime)
+
+    def panic_at_next_term(self, pod: Pod, downtime: float) -> None:
+        if process := pod.running:
+            self._panics[process] = downtime
+            self._last(("panic", process), 2 * GLITCH_SECONDS, partial(self._panics.pop, process, None))
+
+    def kill_supervisor(self, pod: Pod, stop_seconds: float) -> None:
+        if pod.running:
+            pod.running.kill_alone(stop_seconds)
+            self.faults_end_at = max(self.faults_end_at, self.clock.now + stop_seconds)
+
+    def lag(self, pod: Pod, seconds: float) -> None:
+        if process := pod.running:
+            service, process.service.lag_seconds = process.service, seconds
+            self._last(("lag", pod), LAG_SECONDS, partial(setattr, service, "lag_seconds", service.package.lag_seconds))
 
     def kill_process(self, pod: Pod, _: float) -> None:
         if pod.running:

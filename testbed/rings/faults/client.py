@@ -13,7 +13,6 @@ class Client:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
         self.acknowledged: list[int] = []
-        self.acknowledged_at = 0.0
         self._service: Service | None = None  # This has acknowledged the last write.
         self._serves_since = 0.0
         self._endpoint: Pod | None = None
@@ -33,7 +32,8 @@ class Client:
     def write(self) -> Pod | None:
         """Send one write, and return the pod that has acknowledged it."""
         now = self.cluster.clock.now
-        labeled = self.cluster.labeled
+        # Before an edit has made it a leader group, the workload has one pod and a Service without the label.
+        labeled = self.cluster.labeled or next((p for p in self.cluster.nodes.pods if not p.stored.elects_leader), None)
         endpoint = labeled if labeled and labeled.stored.ready and not labeled.stored.terminating else None
         if endpoint is not self._endpoint and now - self._synced_at >= PROXY_SECONDS:
             self._endpoint, self._synced_at = endpoint, now
@@ -43,7 +43,6 @@ class Client:
             self._service = None
             return None
         self.acknowledged.append(len(self.acknowledged))
-        self.acknowledged_at = now
         if process.service is not self._service:
             self._pod, self._service, self._serves_since = pod, process.service, now
         return pod

@@ -1,9 +1,10 @@
-"""Generate a group, and the faults and operations that it meets, from a seed."""
+"""Generate a group, and the faults, operations, and edits that it meets, from a seed."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from enum import StrEnum
 from random import Random
 
 from testbed.rings.model.apiserver import Volume
@@ -16,6 +17,7 @@ LEADER, FOLLOWER, LAST_FOLLOWER, NEWEST = "the leader", "the first follower", "t
 CONTROLLER = "the active controller"
 
 _PODS = (LEADER, LEADER, LEADER, FOLLOWER, FOLLOWER, LAST_FOLLOWER, NEWEST)
+_FOLLOWERS = (FOLLOWER, LAST_FOLLOWER)
 _NODES = (*_PODS, CONTROLLER)
 _NO_TARGET = ("",)
 _NODE_SECONDS = (8, 15, 15, 25, 25, 25, 40, 40, 65, 65)
@@ -45,6 +47,7 @@ GLITCHES = {
     ),
     "fail_send": Kind(2, _PODS, (0, 0, 1), "A message to {target} will time out, after {amount:g} others"),
     "slow_copy": Kind(1, _NO_TARGET, (15, 30), "No follower completes a copy for {amount:g} s"),
+    "lag_census": Kind(2, _PODS, (0,), "The census of {target} will miss the result of the next election"),
 }
 """These faults must not cost a planned operation any write."""
 FAILURES = {
@@ -57,6 +60,16 @@ FAILURES = {
     "block_node": Kind(2, _PODS, (8, 25, 40, 65), "The controllers do not reach the node of {target} for {amount:g} s"),
     "hang_kubelet": Kind(1, _PODS, (20, 65), "The kubelet of {target} hangs for {amount:g} s"),
     "kill_container": Kind(4, _PODS, (1, 1, 10), "The container of {target} is killed, and down for {amount:g} s"),
+    "shut_down": Kind(
+        1.5, _PODS, (20, 40), "The node of {target} is shut down gracefully, and back after {amount:g} s"
+    ),
+    "panic": Kind(4, _PODS, (1, 1, 2, 5), "The Supervisor of {target} panics, and is back after {amount:g} s"),
+    "panic_at_next_term": Kind(2, _PODS, (1, 2), "The next higher term makes the Supervisor of {target} panic"),
+    "kill_supervisor": Kind(
+        1.5, _PODS, (0.5, 3, 20), "The Supervisor of {target} is killed, and its service stops after {amount:g} s"
+    ),
+    "lag": Kind(1, _FOLLOWERS, (4,), "The copy in {target} lags by {amount:g} s for a while"),
+    "force": Kind(0.5, _FOLLOWERS, (0,), "A person forces {target} to lead"),
     "kill_process": Kind(2, _PODS, (0,), "The service of {target} is killed"),
     "crash_loop": Kind(1, _PODS, (15, 40), "The service of {target} keeps crashing for {amount:g} s"),
     "lose_packets": Kind(0.5, _NO_TARGET, (5, 15), "Many probes and messages time out for {amount:g} s"),
@@ -67,25 +80,46 @@ FAILURES = {
     "stop_api": Kind(1.5, _NO_TARGET, (3, 8, 20), "The API server is down for {amount:g} s"),
     "kill_controller": Kind(1.5, _NO_TARGET, (3, 20), "The active controller is killed, and down for {amount:g} s"),
     "kill_standby": Kind(0.5, _NO_TARGET, (20,), "The standby controller is killed, and down for {amount:g} s"),
-    "lag_census": Kind(1, _PODS, (0,), "The census of {target} will miss the result of the next election"),
 }
-KINDS = OPERATIONS | GLITCHES | FAILURES
+EDITS = {
+    "change_ring": Kind(1, _NO_TARGET, (0,), "An edit moves the workload to another ring"),
+    "change_group": Kind(1, _NO_TARGET, (0,), "An edit moves the workload to another group"),
+    "become_leader_group": Kind(0, _NO_TARGET, (3,), "An edit makes the workload a leader group of {amount:g}"),
+}
+WAYS_OUT = {
+    "undo": Kind(2, _NO_TARGET, (0,), "The edit is undone"),
+    "move_data": Kind(3, _NO_TARGET, (0,), "The old pods are deleted"),
+    "force": replace(FAILURES["force"], weight=1, targets=(NEWEST,)),
+}
+KINDS = OPERATIONS | GLITCHES | FAILURES | EDITS | WAYS_OUT
 
-_PLANNED_FRACTION = 0.2
 _NEED_READY_FOLLOWERS = ("roll_out", "drain")
 """Kubernetes never completes these in a group whose standbys are not Ready."""
 
 
+class Moment(StrEnum):
+    """What a step waits for. If that does not happen, the step is taken when the group is at rest."""
+
+    NOW = "after the last step"
+    VACANCY = "after the label is removed"
+    HELD = "after the election is held"
+    WAITING = "after the group has begun to wait"
+    APPOINTMENT = "after a member is appointed"
+    COPYING = "after a follower has begun to copy"
+
+
+_BAD_MOMENTS = (Moment.VACANCY, Moment.HELD, Moment.APPOINTMENT, Moment.APPOINTMENT, Moment.COPYING)
+
+
 @dataclass(frozen=True, slots=True)
 class Step:
-    """An action, `wait` seconds after the previous one. `target` names a role, so that steps can be removed."""
+    """An action, `wait` seconds after a moment. `target` names a role, so that steps can be removed."""
 
     wait: float
     action: str
     target: str = ""
     amount: float = 0
-    awaits_vacancy: bool = False
-    """Whether `wait` begins only when no pod has the leader label, so that the step hits a change of the leader."""
+    moment: Moment = Moment.NOW
 
     def __str__(self) -> str:
         return KINDS[self.action].text.format(target=self.target, amount=self.amount) + "."
@@ -99,32 +133,49 @@ class History:
     setup: Setup
     steps: tuple[Step, ...]
 
-    @property
-    def is_planned(self) -> bool:
-        return all(step.action not in FAILURES for step in self.steps)
-
 
 def generate(seed: int) -> History:
+    """Return an operation, an edit, or a failure, with faults that are aimed at its transitions."""
     random = Random(f"history {seed}")
     setup = _draw_setup(random)
-    is_planned = random.random() < _PLANNED_FRACTION
-    steps: list[Step] = []
-    for _ in range(random.choice((1, 2, 2, 3, 3, 4))):
-        steps.append(_draw_step(random, setup, OPERATIONS if is_planned else KINDS, is_first=not steps))
-        if steps[-1].action == "scale" and steps[-1].amount == 0:
-            steps.append(Step(random.choice((2, 10, 10)), "scale", "", random.randint(1, 5)))
-        if is_planned and random.random() < 0.6:
-            steps.append(_draw_step(random, setup, GLITCHES, is_first=False))
+    [kind] = random.choices(("planned", "edit", "failure"), (15, 10 if setup.has_data else 0, 75))
+
+    def draw(kinds: Mapping[str, Kind], moment: Moment, longest: float) -> Step:
+        actions = [action for action in kinds if _is_possible(setup, action)]
+        [action] = random.choices(actions, [kinds[name].weight for name in actions])
+        target, amount = random.choice(kinds[action].targets), random.choice(kinds[action].amounts)
+        amount = max(amount, 2) if action == "scale" and amount and setup.package.synchronous else amount
+        return Step(round(random.uniform(0, longest), 1), action, target, amount, moment)
+
+    def aim(kinds: Mapping[str, Kind]) -> Step:
+        return draw(kinds, random.choice(_BAD_MOMENTS), random.choice((0, 1, 3)))
+
+    if kind == "edit":
+        steps = [draw(EDITS, Moment.NOW, 5), draw(FAILURES, random.choice((Moment.NOW, Moment.WAITING)), 8)]
+        steps.append(draw(WAYS_OUT, Moment.WAITING, 20))
+        if setup.volume is Volume.CLAIM and not setup.package.synchronous and random.random() < 0.4:
+            setup = replace(setup, placement=setup.placement[:1], elects_leader=False)
+            steps[0] = Step(steps[0].wait, "become_leader_group", "", 3)
+    elif kind == "planned":
+        steps = [draw(OPERATIONS, Moment.NOW, 5), aim(GLITCHES)]
+        steps += [draw(OPERATIONS, Moment.NOW, 8), aim(GLITCHES)] if random.random() < 0.6 else []
+    else:
+        steps = [draw(OPERATIONS | FAILURES, Moment.NOW, 5), aim(FAILURES)]
+        for _ in range(random.choice((0, 1, 1, 2))):
+            later = draw(OPERATIONS | GLITCHES | FAILURES, Moment.NOW, random.choice((2, 8, 25)))
+            steps.insert(random.randint(1, len(steps)), later if random.random() < 0.6 else aim(GLITCHES | FAILURES))
+    for index, step in reversed(list(enumerate(steps))):
+        if step.action == "scale" and step.amount == 0:
+            steps.insert(index + 1, Step(random.choice((2, 10, 10)), "scale", "", random.randint(2, 5)))
     return History(seed, setup, tuple(steps))
 
 
-def _draw_step(random: Random, setup: Setup, kinds: Mapping[str, Kind], *, is_first: bool) -> Step:
-    actions = [action for action in kinds if setup.package.replicates or action not in _NEED_READY_FOLLOWERS]
-    [action] = random.choices(actions, [kinds[name].weight for name in actions])
-    awaits_vacancy = not is_first and random.random() < (0.7 if action in GLITCHES else 0.25)
-    longest = 5 if is_first else random.choice((0, 1, 3) if awaits_vacancy else (0.3, 2, 8, 8, 25))
-    target, amount = random.choice(kinds[action].targets), random.choice(kinds[action].amounts)
-    return Step(round(random.uniform(0, longest), 1), action, target, amount, awaits_vacancy)
+def _is_possible(setup: Setup, action: str) -> bool:
+    if action == "lag":  # Only a package that compares its copies can tell that a Ready follower lags.
+        return setup.package.synchronous or "suitability" in setup.package.hooks
+    if action == "move_data":
+        return setup.volume is Volume.CLAIM
+    return setup.package.replicates or action not in _NEED_READY_FOLLOWERS
 
 
 def _draw_setup(random: Random) -> Setup:
@@ -153,7 +204,14 @@ def _draw_setup(random: Random) -> Setup:
         fences=random.random() < 0.3,
         restart_delay=random.choice((0.0, RESTART_DELAY_SECONDS)),
     )
-    [kind] = random.choices(("persistent", "in memory", "standby", "stateless"), (76, 12, 6, 6))
+    [kind] = random.choices(
+        ("persistent", "in memory", "standby", "stateless", "suitability", "synchronous"), (60, 10, 5, 5, 8, 12)
+    )
+    if kind == "suitability":
+        package = replace(package, hooks=package.hooks | {"suitability"})
+    if kind == "synchronous":
+        package = replace(package, synchronous=True, fences=False, hooks=package.hooks | {"health-check"})
+        size, stateful_set, volume = max(size, 2), True, Volume.CLAIM
     if kind == "in memory":
         package = replace(
             package, persists=False, hooks=frozenset({"reconfigure"}), restart_delay=RESTART_DELAY_SECONDS

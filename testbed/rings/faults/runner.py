@@ -2,32 +2,43 @@
 
 from __future__ import annotations
 
+import gc
+import os
+import sys
 import traceback
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from testbed.rings.faults.actions import Actions
 from testbed.rings.faults.client import Client
-from testbed.rings.faults.history import History
-from testbed.rings.faults.rules import Excuse, Judge, Rule, Violation
+from testbed.rings.faults.history import FAILURES, FOLLOWER, NEWEST, History, Moment, Step
+from testbed.rings.faults.judge import Judge
+from testbed.rings.faults.judge.verdict import Excuse, Rule, Violation
 from testbed.rings.faults.story import Timeline
+from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.rings.leadership.record import Obstacle, Phase
 
 WRITE_SECONDS = 0.5
 RECOVERY_SECONDS = 90.0
 """The group must serve within this time after its start, and after the end of the last fault."""
-STABLE_SECONDS = 3.0
-"""The group serves if one leader has acknowledged every write for this long."""
+REST_SECONDS = 240.0
+"""It must be at rest within this time, which is enough for a rollout of five pods."""
 AFTERMATH_SECONDS = 5.0
-"""The time that the last step gets to show an effect."""
+"""The time that a step gets to show an effect."""
+AIM_SECONDS = 25.0
+"""A step waits at most this long for its moment."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
     violations: dict[Rule, Violation]
     excuses: set[Excuse]
+    reached: set[str]
+    """The phases and obstacles that the group has been in, and the moments that steps have hit."""
+    term_raises: int
 
 
 class Run:
@@ -38,98 +49,105 @@ class Run:
         self.cluster = cluster = Cluster(history.setup, history.seed, self._log)
         self.client, self.actions = Client(cluster), Actions(cluster)
         self.judge = Judge(cluster, self.client, lambda text: self._note("judge", text))
+        self._reached: set[str] = set()
+        self._phase, self._appointments = "", 0
         cluster.nodes.on_started = self._on_started
         cluster.clock.after(WRITE_SECONDS / 2, self._tick)
 
     def play(self) -> Outcome:
+        verdict = self.judge.verdict
         try:
-            if self._recovers("after its start"):
-                self.judge.declare_old()
-                self._take_steps()
-                if self._recovers("after the last fault") and self.history.is_planned:
-                    self.judge.check_planned_operations_lose_nothing(self.cluster.labeled.running.service)
+            if self._comes_to_rest("after its start"):
+                for step in self.history.steps:
+                    self._take(step)
+                self.cluster.run(max(AFTERMATH_SECONDS, self.actions.faults_end_at - self.cluster.clock.now))
+                self._note("STEP", "All faults have ended.")
+                self._finish_operations()
+                self._comes_to_rest("after the last fault")
         except Exception:  # noqa: BLE001 -- the history is shrunk and told as any other failure
-            self.judge.fail(Rule.EXCEPTION, traceback.format_exc())
+            verdict.fail(Rule.EXCEPTION, traceback.format_exc())
         finally:
             self.cluster.close()
-        return Outcome(self.judge.violations, self.judge.excuses)
+        return Outcome(verdict.violations, verdict.excuses, self._reached, self.actions.term_raises)
 
-    def _take_steps(self) -> None:
-        cluster = self.cluster
-        for step in self.history.steps:
-            if step.awaits_vacancy:
-                self._await_vacancy()
-            cluster.run(step.wait)
-            target = self.actions.take(step)
-            self.judge.recovery.restart()
-            self._note("STEP", f"{step} ({target})" if target else str(step))
-        cluster.run(max(AFTERMATH_SECONDS, self.actions.faults_end_at - cluster.clock.now))
-        self._note("STEP", "All faults have ended.")
-        if not cluster.workload.replicas:
-            self._scale(len(self.history.setup.placement))
+    def _take(self, step: Step) -> None:
+        if step.moment is not Moment.NOW:
+            self._await(step.moment)
+        self.cluster.run(step.wait)
+        if self.actions.faults_end_at < self.cluster.clock.now - AFTERMATH_SECONDS and self._is_at_rest():
+            self.judge.recovered()
+        is_taken, pod = self.actions.take(step)
+        if is_taken:
+            self.judge.conditions.steps.append((step.action, pod))
+            self.judge.conditions.has_failed |= step.action in FAILURES
+            self.actions.faults_end_at = max(self.actions.faults_end_at, self.cluster.clock.now)
+            self.judge.progress.restart()
+        self._note(
+            "STEP",
+            f"{step} ({pod.stored.name} on {pod.node})" if pod else f"{step}{'' if is_taken else ' (no effect)'}",
+        )
 
-    def _await_vacancy(self) -> None:
-        """Run until no pod has the label, unless the earlier steps turn out not to change the leader."""
-        cluster = self.cluster
-        earliest, latest = cluster.clock.now + AFTERMATH_SECONDS, cluster.clock.now + RECOVERY_SECONDS
-        while cluster.labeled and cluster.clock.now < latest:
-            if cluster.clock.now >= earliest and cluster.workload.is_complete and self.client.is_served:
-                return
-            cluster.run(0.1)
+    def _await(self, moment: Moment) -> None:
+        """Run until the moment has come. If the earlier steps change nothing, another transition will do."""
+        cluster, appointments = self.cluster, self._appointments
+        has_come = {
+            Moment.VACANCY: lambda: cluster.labeled is None,
+            Moment.HELD: lambda: self._phase not in ("", Phase.LEADING),
+            Moment.WAITING: lambda: self._phase == Phase.WAITING,
+            Moment.APPOINTMENT: lambda: self._appointments > appointments,
+            Moment.COPYING: lambda: any(p.running and p.running.service.is_copying for p in cluster.nodes.pods),
+        }[moment]
+        if not cluster.wait(has_come, AFTERMATH_SECONDS, 0.1) and self._is_at_rest() and moment is not Moment.WAITING:
+            self._take(Step(0, "switch_over", "any pod"))
+        if cluster.wait(has_come, AIM_SECONDS if not self._is_at_rest() else AFTERMATH_SECONDS, 0.1):
+            self._reached |= {f"a step {moment}", "a step at any of these moments"}
 
-    def _scale(self, replicas: int) -> None:
-        self.cluster.workload.replicas = replicas
-        self._note("STEP", f"The workload is scaled to {replicas}.")
+    def _finish_operations(self) -> None:
+        """Do what a person would about a workload without pods, and about a rollout that an edit has stalled."""
+        workload = self.cluster.workload
+        if not workload.replicas:
+            self._take(Step(0, "scale", "", len(self.history.setup.placement)))
+        if any(pod.template != workload.template for pod in workload.pods) and self.history.setup.has_data:
+            self.cluster.wait(lambda: self._phase == Phase.WAITING or workload.is_complete, AIM_SECONDS)
+            if not workload.is_complete and not self.judge.conditions.has_taken("undo"):
+                self._take(Step(0, "move_data" if self.history.setup.volume is Volume.CLAIM else "undo"))
 
-    def _recovers(self, when: str) -> bool:
-        """Run until the group is at rest, or for RECOVERY_SECONDS, and return whether it serves."""
-        if self._wait(self._is_at_rest) or self._wait(self._serves, 0 if self._is_stuck() else RECOVERY_SECONDS / 3):
-            return True
-        ordinals = (int(name.rpartition("-")[2]) for name, claim in self.cluster.nodes.claims.items() if claim.entries)
-        if (replicas := max(ordinals, default=0) + 1) > self.cluster.workload.replicas:
-            self._scale(replicas)
-            if self._wait(self._serves):
-                self.judge.excuse(Excuse.UNUSED_CLAIM)
+    def _comes_to_rest(self, when: str) -> bool:
+        """Run until the group is at rest, and return whether it is. A person helps where the manual says."""
+        cluster, progress = self.cluster, self.judge.progress
+        for _ in range(3):
+            if cluster.wait(progress.serves, RECOVERY_SECONDS, 1) and cluster.wait(self._is_at_rest, REST_SECONDS, 1):
+                self.judge.recovered()
                 return True
-        self.judge.fail(Rule.RECOVERY, f"The group does not serve {RECOVERY_SECONDS:g} s {when}.")
+            if not self._help():
+                break
+        rule = Rule.REST if progress.serves() else Rule.RECOVERY
+        self.judge.verdict.fail(rule, f"The group is not at rest {when}: {', '.join(progress.unfinished())}.")
         return False
 
-    def _wait(self, condition: Callable[[], bool], seconds: float = RECOVERY_SECONDS) -> bool:
-        deadline = self.cluster.clock.now + seconds
-        while not condition():
-            if self.cluster.clock.now >= deadline:
-                return False
-            self.cluster.run(1)
+    def _help(self) -> bool:
+        """Do what the manual asks of a person for whom the group waits, and return whether there is such a thing."""
+        cluster, pods = self.cluster, self.cluster.workload.pods
+        record = self.judge.conditions.record_of(pods[0]) if pods else None
+        ordinals = (int(name.rpartition("-")[2]) for name, claim in cluster.nodes.claims.items() if claim.entries)
+        if record and record.phase is Phase.WAITING and (replicas := max(ordinals, default=0) + 1) > len(pods):
+            excuse, step = Excuse.UNUSED_CLAIM, Step(0, "scale", "", replicas)
+        elif record and record.obstacle is Obstacle.LAST_WRITE_UNKNOWN:
+            excuse, step = Excuse.LAST_WRITE, Step(0, "force", NEWEST if len(pods) == 1 else FOLLOWER)
+        elif record and record.leader and record.leader.member_id in record.wrong_roles and self._has_one_copy(pods):
+            excuse, step = Excuse.ONLY_COPY_STUCK, Step(0, "kill_process", record.leader.pod)
+        else:
+            return False
+        self.judge.verdict.excuse(excuse)
+        self._take(step)
         return True
 
-    def _serves(self) -> bool:
-        labeled = self.cluster.labeled
-        is_stable = self.client.served_seconds >= STABLE_SECONDS
-        return is_stable and bool(labeled and labeled.running and labeled.running.service.accepts_writes)
-
-    def _is_stuck(self) -> bool:
-        """Return whether the last write is long ago. Otherwise, a long rollout may be amid a handover."""
-        return self.cluster.clock.now - self.client.acknowledged_at > RECOVERY_SECONDS / 3
+    def _has_one_copy(self, pods: list[Pod]) -> bool:
+        old = self.judge.data.old
+        return sum(bool(pod.running and old <= pod.running.service.entries) for pod in pods) < 2 or not old
 
     def _is_at_rest(self) -> bool:
-        """Return whether the group serves, no operation is in progress, and all members follow the leader."""
-        cluster = self.cluster
-        if (
-            not self._serves()
-            or not cluster.workload.is_complete
-            or cluster.active is None
-            or self.judge.awaits_warning
-        ):
-            return False
-        leader = cluster.labeled.running.identity
-        return all(self._follows(pod, leader) for pod in cluster.nodes.pods)
-
-    def _follows(self, pod: Pod, leader: str) -> bool:
-        process = pod.running
-        if process is None or not process.has_leader or process.census_leader != leader or not process.service.runs:
-            return False
-        is_ready = pod.stored.ready and self.cluster.clock.now - pod.stored.ready_changed_at >= STABLE_SECONDS
-        return is_ready or not (self.history.setup.has_data or self.history.setup.stateless)
+        return not any(self.judge.progress.unfinished())
 
     def _on_started(self, pod: Pod, process: Supervisor) -> None:
         self.actions.prepare(pod, process)
@@ -138,7 +156,7 @@ class Run:
     def _tick(self) -> None:
         self.judge.observe(self.client.write())
         if self.timeline is not None:
-            self.timeline.observe(self.cluster, self.judge.old, is_served=self.client.is_served)
+            self.timeline.observe(self.cluster, self.judge.data.old, is_served=self.client.is_served)
         self.cluster.clock.after(WRITE_SECONDS, self._tick)
 
     def _note(self, source: str, text: str) -> None:
@@ -146,9 +164,23 @@ class Run:
             self.timeline.add(self.cluster.clock.now, source, text)
 
     def _log(self, node: str, level: str, message: str, **fields: object) -> None:
+        """Follow the decisions of the controllers, only to aim the steps and to count the phases."""
+        if message == "leadership decided":
+            self._phase, reason = fields["phase"], fields["reason"]
+            self._appointments += " leads after " in reason
+            obstacle = next((obstacle for obstacle in Obstacle if obstacle.explanation == reason), "")
+            self._reached |= {f"the phase {self._phase}", *([f"the obstacle {obstacle}"] if obstacle else [])}
         if self.timeline is not None:
             details = "".join(f" {name}={value}" for name, value in fields.items())
             self._note(f"controller {node}", f"{level}: {message}{details}")
+
+
+def prepare_process() -> None:
+    """Prepare this process for many runs. The controller iterates over sets, whose order a seed must decide."""
+    if os.environ.get("PYTHONHASHSEED") != "0":
+        os.execve(sys.executable, sys.orig_argv, os.environ | {"PYTHONHASHSEED": "0"})
+    gc.freeze()  # A run creates many cycles, and each collection would otherwise scan all modules.
+    gc.set_threshold(20_000)
 
 
 def shrink(history: History, rule: Rule) -> History:

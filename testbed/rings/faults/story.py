@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 
-from testbed.rings.faults.history import History, Step
+from testbed.rings.faults.history import History
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import Pod
-from testbed.supervisor.running.gossip import ALIVE
+from testbed.supervisor.running.gossip import CONFIRMED, SUSPECT
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.rings.leadership.record import Record, from_text
+from webhook.rings.service import LEADER_RECORDS
 
-_HEALTH = ("alive", "suspect", "confirmed", "departed")
+_DOUBTS = {SUSPECT: "suspect", CONFIRMED: "confirmed"}
 
 
 class Timeline:
@@ -22,7 +24,7 @@ class Timeline:
         self._events = 0
 
     def add(self, time: float, source: str, text: str) -> None:
-        self.lines.append(f"{time:7.2f}  {source:<16}{text}")
+        self.lines.append(f"{time:7.2f}  {source:<15} {text}")
 
     def observe(self, cluster: Cluster, old: set[Hashable], *, is_served: bool) -> None:
         """Add a line for everything that has changed since the last call."""
@@ -32,11 +34,18 @@ class Timeline:
         states = {pod.stored.name: "; ".join(_describe_pod(pod, old)) for pod in cluster.nodes.pods}
         states["client"] = "writes succeed" if is_served else "writes fail"
         for ring, (_, stored) in cluster.server.services.items():
-            states[f"Service {ring.name}"] = " ".join(f"{name}={value}" for name, value in stored.items())
+            for group, record in from_text(stored.get(LEADER_RECORDS, "")).items():
+                states[f"record {ring.name}/{group}"] = _describe_record(record)
         for name, state in (dict.fromkeys(self._states, "is gone") | states).items():
             if self._states.get(name) != state:
                 self.add(cluster.clock.now, name, state)
         self._states = states
+
+
+def _describe_record(record: Record) -> str:
+    in_sync, behind = ([f"{copy.pod}@{copy.epoch}" for copy in copies] for copies in (record.in_sync, record.behind))
+    leader = record.leader.pod if record.leader else "none"
+    return f"{record.phase} {record.obstacle} leader {leader}; in sync {' '.join(in_sync)}; behind {' '.join(behind)}"
 
 
 def _describe_pod(pod: Pod, old: set[Hashable]) -> Iterator[str]:
@@ -56,17 +65,17 @@ def _describe_supervisor(process: Supervisor) -> Iterator[str]:
     service = process.service
     role = "ACCEPTS WRITES" if service.accepts_writes else "in sync" if service.caught_up else "not in sync"
     yield f"{process.identity} {role if service.runs else 'service down'}"
+    if not process.listening or service.leader not in (None, process.census_leader):
+        yield f"follows {service.leader}" if process.listening else "Supervisor down"
     if election := process.elections.get(process.group):
         yield f"term {election.term} {election.status.name.lower()} for {election.leader}"
         if election.finished and election == process.shown[1].get(process.group) != process.census_election:
             yield "census lags"
-    doubted = [f"{i} {_HEALTH[known.health]}" for i, known in sorted(process.members.items()) if known.health != ALIVE]
+    doubted = [
+        f"{i} {_DOUBTS[known.health]}" for i, known in sorted(process.members.items()) if known.health in _DOUBTS
+    ]
     if doubted:
         yield ", ".join(doubted)
-
-
-def _describe_time(step: Step) -> str:
-    return f"{step.wait:g} s after the label is removed" if step.awaits_vacancy else f"After {step.wait:g} s"
 
 
 def describe(history: History) -> str:
@@ -78,6 +87,9 @@ def describe(history: History) -> str:
         "has standbys that are never Ready": not package.replicates,
         "keeps its data only in memory": not package.persists,
         "restarts for a new leader": "reconfigure" not in package.hooks,
+        "starts standalone": not setup.elects_leader,
+        "has a suitability hook": "suitability" in package.hooks,
+        "replicates synchronously": package.synchronous,
         "refuses writes during an election": package.fences,
         f"restarts {package.restart_delay:g} s after a crash": package.restart_delay,
         f"copies in {package.copy_seconds:g} s": True,
@@ -87,6 +99,6 @@ def describe(history: History) -> str:
         f"Volume: {setup.volume}. Active controller: on {setup.controllers[0]}. Standby: on {setup.controllers[1]}.",
         f"The service {', '.join(trait for trait, applies in traits.items() if applies)}."
         + (" The client keeps its connection." if setup.keeps_connection else ""),
-        *(f"  {number}. {_describe_time(step)}: {step}" for number, step in enumerate(history.steps, 1)),
+        *(f"  {number}. {step.wait:g} s {step.moment}: {step}" for number, step in enumerate(history.steps, 1)),
     ]
     return "\n".join(lines)

@@ -93,7 +93,8 @@ class StoredPod:
     volume: Volume = Volume.NONE
     group: str = "default"
     elects_leader: bool = True
-    startup_probe: Mapping[str, Any] | None = None
+    probes: Mapping[str, Any] = field(default_factory=dict)
+    """The startup probe and the readiness probe, as fields of the container."""
     labels: dict[str, str] = field(default_factory=dict)
     """The labels that were added after its creation."""
     annotations: dict[str, str] = field(default_factory=dict)
@@ -190,7 +191,7 @@ class StoredPod:
 
     def _spec(self) -> Object:
         container: Object = {"name": CONTAINER, "env": [self._key_variable()] if self.keyed else []}
-        container |= {"ports": [{"containerPort": PORT}], "startupProbe": self.startup_probe}
+        container |= {"ports": [{"containerPort": PORT}], **self.probes}
         volumes: list[Object] = [{"name": PEERS_VOLUME, "downwardAPI": {}}]
         if self.volume is not Volume.NONE:
             source = {"claimName": self.claim} if self.volume is Volume.CLAIM else {}

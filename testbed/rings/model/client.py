@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 
 from testbed.rings.model.pods import NOW, numbered_pod
 from testbed.supervisor.running.supervisor import Supervisor
@@ -10,13 +10,15 @@ from webhook.rings.gossip.message import Health, Rumor, frame
 from webhook.rings.gossip.reported import (
     Election,
     MembershipEntry,
+    Position,
     ReportedState,
     SupervisorIdentity,
     parse_census_leader,
     parse_identity,
+    parse_position,
     parse_reported_state,
 )
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
 
@@ -67,7 +69,7 @@ class ScriptedClient:
         state = self.fetch_state(target)
         return state if isinstance(state, ProbeError) else state.elections[group].leader or ""
 
-    def refuses_ports(self, target: RingPod) -> bool:
+    def refuses_ports(self, target: RingPod, ports: Collection[int]) -> bool:
         return target.uid in self.refusing
 
     def can_send(self, _: RingPod) -> bool:
@@ -107,7 +109,11 @@ class ModelClient:
         process = self.connect(target)
         return process if isinstance(process, ProbeError) else parse_census_leader(process.census(), group)
 
-    def refuses_ports(self, target: RingPod) -> bool:
+    def fetch_position(self, target: RingPod, group: str) -> Position | ProbeError | None:
+        process = self.connect(target)
+        return process if isinstance(process, ProbeError) else parse_position(process.health)
+
+    def refuses_ports(self, target: RingPod, ports: Collection[int]) -> bool:
         process = self.supervisor_at(target.address)
         return process is None or not process.service.listens
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from functools import cache, partial
 from typing import Any
@@ -23,7 +23,7 @@ from webhook.kube.election import LeaseElection
 from webhook.rings.gossip.message import Rumor
 from webhook.rings.gossip.reported import ReportedState, parse_reported_state
 from webhook.rings.healing.observer import SILENCE_SECONDS
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
 
 MAX_RECONCILE_SECONDS = 0.1
@@ -67,7 +67,7 @@ class LinkClient(ModelClient):
             self._parsed[process] = process.shown, parse_reported_state(process.butterfly())
         return self._parsed[process][1]
 
-    def refuses_ports(self, target: RingPod) -> bool:
+    def refuses_ports(self, target: RingPod, ports: Collection[int]) -> bool:
         """Return whether the service refuses connections, with or without its Supervisor. A timeout is no refusal."""
         if not self.link.connect(target.address, is_message=False):
             return False

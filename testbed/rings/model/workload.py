@@ -135,7 +135,7 @@ class Workload:
                 self.create(revision=revision)
 
     def _reconcile_stateful_set(self) -> None:
-        """Create and delete pods in parallel, and update the highest ordinal while all pods are available."""
+        """Create and delete pods in parallel, and update the highest ordinal while all others are available."""
         server = self.nodes.server
         for stored in [stored for stored in server.pods.values() if stored.final_phase and self.owns(stored)]:
             server.remove(stored)
@@ -151,8 +151,9 @@ class Workload:
         for pod in outdated if self.deletes_unavailable else ():
             if not self._is_available(pod):
                 self.delete(pod)
-        if outdated and len(pods) == self.replicas and all(map(self._is_available, pods)):
-            self.delete(max(outdated, key=lambda pod: pod.stored.name))
+        highest = max(outdated, key=lambda pod: pod.stored.name, default=None)
+        if highest and len(pods) == self.replicas and all(self._is_available(p) for p in pods if p is not highest):
+            self.delete(highest)
 
     def create(self, name: str = "", revision: int = 0) -> None:
         """Create a pod from a revision, or else from the current template, unless there is no node for it."""
@@ -176,7 +177,7 @@ class Workload:
             volume=template.volume,
             group=template.group,
             elects_leader=template.elects_leader,
-            startup_probe=template.container["startupProbe"],
+            probes={name: template.container[name] for name in ("startupProbe", "readinessProbe")},
             annotations={PREFIX + "stateless": "true"} if template.stateless else {},
         )
         self.nodes.create(Pod(stored, template))

@@ -113,12 +113,17 @@ class Gossip:
         self.identity, self.address, self.key = identity, address, key
         self.listening = False
         self.incarnation = 0
+        self.restarts = 0
+        """How often the process has ended, while its container has kept running."""
         self.members: dict[str, Known] = {}
         self.groups: dict[str, str] = {}  # The service group of each member.
         self.elections: dict[str, Election] = {}
         self.on_elected: Callable[[], None] = lambda: None
         """This is called when the members' votes, and not a finished rumor, make this member the leader."""
         self.initial: list[str] = []
+        self._start_afresh()
+
+    def _start_afresh(self) -> None:
         self.seeding_over = False
         self.heat = Heat()
         self._idle_version = 0  # The version at which no rumor was left to send.
@@ -126,6 +131,18 @@ class Gossip:
         self._to_push: list[str] = []
         self._to_check: list[str] = []
         self._to_verify: dict[str, Known] = {}  # These are alive here, but another member reports them as dead.
+
+    def _after(self, seconds: float, call: Callable[..., None], *arguments: object) -> None:
+        """Schedule a call, which does not happen if the process has restarted by then."""
+        self.clock.after(seconds, self._call_in_run, self.restarts, call, arguments)
+
+    def _call_in_run(self, restarts: int, call: Callable[..., None], arguments: tuple[object, ...]) -> None:
+        if restarts == self.restarts:
+            call(*arguments)
+
+    def suitability(self) -> int:
+        """Return the result of the `suitability` hook."""
+        return 0
 
     def _reach(self, address: str) -> Gossip | None:
         """Return the member that listens at an address and can decrypt a message from this one."""
@@ -149,7 +166,7 @@ class Gossip:
             if self.members[identity].health <= SUSPECT:
                 self._probe(identity)
                 break
-        self.clock.after(ROUND_SECONDS, self.round)
+        self._after(ROUND_SECONDS, self.round)
 
     def _ping_initial_members(self) -> None:
         if self.seeding_over or not self.initial:
@@ -191,7 +208,7 @@ class Gossip:
         member = self.members[identity]
         responder = self._ping(member.address, identity)
         if responder is None or responder.identity != identity:
-            self.clock.after(PING_SECONDS, self._probe_by_others, identity, member)
+            self._after(PING_SECONDS, self._probe_by_others, identity, member)
 
     def _probe_by_others(self, identity: str, member: Known) -> None:
         """Ask a few members to ping it, and suspect it if none of them gets an ack."""
@@ -208,7 +225,7 @@ class Gossip:
             if target is not None and target.identity == identity:
                 self.receive_swim(target.build_swim(self.identity))
                 return
-        self.clock.after(PING_BY_OTHERS_SECONDS, self._suspect, identity, member)
+        self._after(PING_BY_OTHERS_SECONDS, self._suspect, identity, member)
 
     def _suspect(self, identity: str, member: Known) -> None:
         if self.listening:
@@ -228,7 +245,7 @@ class Gossip:
         if other is not None and other.identity == identity:
             self.round()
         else:
-            self.clock.after(PING_SECONDS, self._on_verify_timeout, identity, entry)
+            self._after(PING_SECONDS, self._on_verify_timeout, identity, entry)
 
     def _on_verify_timeout(self, identity: str, entry: Known) -> None:
         if self.listening:
@@ -241,7 +258,7 @@ class Gossip:
             return
         if self._idle_version != self.heat.news:
             self._push()
-        self.clock.after(PUSH_SECONDS, self.push)
+        self._after(PUSH_SECONDS, self.push)
 
     def _push(self) -> None:
         if not self._to_push:
@@ -299,7 +316,7 @@ class Gossip:
         self.heat.start((MEMBER, identity))
         if member.health == SUSPECT:
             seconds = CONFIRM_SECONDS + self.random.uniform(0, EXPIRE_SECONDS)
-            self.clock.after(seconds, self._confirm, identity, member)
+            self._after(seconds, self._confirm, identity, member)
 
     def announce_departure(self) -> None:
         """Announce the departure to a few members, including dead ones whose addresses may be in another ring now."""
@@ -341,7 +358,7 @@ class Gossip:
     def _start_term(self, group: str, term: int) -> None:
         """Replace the stored election. A member that it names claims the highest suitability, even if it never led."""
         was_named = self.elections.pop(group).leader == self.identity
-        self.start_election(group, term, LAST_LEADER if was_named else 0)
+        self.start_election(group, term, LAST_LEADER if was_named else self.suitability())
 
     def receive_election(self, received: Election) -> None:
         """Process another view of an election, as `insert_election` in components/butterfly/src/server.rs does."""

@@ -48,6 +48,8 @@ class Package:
     """Whether each entry is written to the data directory. Otherwise, the data ends with the process."""
     replicates: bool = True
     """Whether followers copy the leader. Otherwise they are standbys, which never catch up."""
+    synchronous: bool = False
+    """Whether the leader acknowledges a write only when a follower has it. Its health check then prints a position."""
     restart_delay: float = 0.0
     """The Supervisor's --service-min-backoff-period. It delays only the restart after a crash."""
 
@@ -108,9 +110,11 @@ class Service:
         self.storage = storage if storage is not None and package.persists else Storage()
         self.started_at: float | None = None
         self.status = ProcessStatus(clock.now)
+        self.crashes = 0
+        """How often the process was killed, whether a Supervisor has noticed that or not."""
         self.crashes_at_start = False
         """Whether each process that is started from now on exits at once."""
-        self.copy_seconds = package.copy_seconds
+        self.copy_seconds, self.lag_seconds = package.copy_seconds, package.lag_seconds
         self.on_copied: Callable[[], None] = lambda: None
         """This is called just before a follower replaces its entries by those of this service."""
         self.leader: str | None = None
@@ -119,7 +123,9 @@ class Service:
         """The user.toml with which the process runs."""
         self._pid = FIRST_PID
         self._killed = self._fenced = False
-        self._backoff_until = 0.0
+        self._rendered: tuple[str | None, str] | None = None  # A hook runs only in the step in which this changes.
+        self._is_orphaned = False
+        self._backoff_until = self._receives_until = 0.0
         self._steps_until_start = RESTART_STEPS
         self._source: Service | None = None
         self._copying_since: float | None = None
@@ -139,21 +145,33 @@ class Service:
 
     def wait(self) -> None:
         """Let a step pass in which the Supervisor runs no hooks."""
-        self._fenced = self.package.fences
-        self._replicate()
+        if self.package.fences:
+            self._fenced, self._rendered = True, None
+        self.replicate()
+
+    def lose_supervisor(self) -> None:
+        """Get a new Supervisor, which knows nothing of the process until it sees a finished election."""
+        self._is_orphaned, self.status = True, ProcessStatus(self.clock.now)
+        self._steps_until_start = RESTART_STEPS
 
     def step(self, leader: str | None, config: str = "") -> None:
         """Do what the Supervisor's main loop does once the service may run. `leader` is None outside a leader group."""
-        if self.started_at is None:
+        has_changed, self._rendered = self._rendered != (leader, config), (leader, config)
+        self._fenced = self.package.fences and leader not in (None, self._identity)
+        if self._is_orphaned and self.runs:
+            self.status = ProcessStatus(self.clock.now, self._pid)
+        elif self._is_orphaned or self.started_at is None:
+            self.started_at = None
             if self.clock.now > self._backoff_until or self.status.last_exit is None:
                 self._initialize(leader, config)
         elif not self.runs:
             self._log("O", "simulated failure: this release exits")
             self._log("SV", f"Child for service '{self._group}' with PID {self._pid} exited with code exit status: 1")
             self._restart("run_hook_failed", self.restart_count + 1, self.package.restart_delay)
-        elif self._fenced or leader != self.leader or config != self.config:
+        elif has_changed:
             self._reconfigure(leader, config)
-        self._replicate()
+        self._is_orphaned = False
+        self.replicate()
 
     def _initialize(self, leader: str | None, config: str) -> None:
         if self._steps_until_start == RESTART_STEPS and self.status.last_exit is not None:
@@ -165,7 +183,7 @@ class Service:
     def _start(self, leader: str | None, config: str) -> None:
         self.started_at, self.leader, self.config = self.clock.now, leader, config
         self._pid += 1
-        self._killed, self._fenced = self.crashes_at_start, False
+        self._killed = self.crashes_at_start
         self.status = replace(self.status, since=self.clock.now, pid=self._pid)
         self._log("SR", "Initializing")
         self._log("SV", "Starting service as user=hab, group=hab")
@@ -173,7 +191,7 @@ class Service:
 
     def _reconfigure(self, leader: str | None, config: str) -> None:
         if "reconfigure" in self.package.hooks:
-            self.leader, self.config, self._fenced = leader, config, False
+            self.leader, self.config = leader, config
             self._log("O", "simulated service: reloaded its configuration")
             self._log_settings()
         else:
@@ -187,13 +205,17 @@ class Service:
 
     def kill(self) -> None:
         """End the process without the Supervisor's knowledge."""
+        self.crashes += 1
+        self._end()
+
+    def _end(self) -> None:
         self._killed = True
         self._source = self._copying_since = None
         if not self.package.persists:
             self.entries = set()
 
     def stop(self) -> None:
-        self.kill()
+        self._end()
         self.started_at = None
 
     def _restart(self, reason: str, count: int, delay: float = 0.0) -> None:
@@ -223,26 +245,46 @@ class Service:
     def healthy(self) -> bool:
         """Whether the gateway reports 200. Without a hook, it does until the Supervisor notices an exit."""
         checked = self.started_at is not None and self.clock.now >= self.started_at + FIRST_CHECK_SECONDS
-        return checked and ("health-check" not in self.package.hooks or self.listens)
+        return checked and not self._is_orphaned and ("health-check" not in self.package.hooks or self.listens)
+
+    def health_output(self) -> dict[str, str]:
+        if not self.package.synchronous or self.status.pid is None or not self.listens:
+            return {}
+        return {"status": "OK", "stdout": f"position: {len(self.entries)}\nsynchronous: true\n"}
 
     # -- data ---------------------------------------------------------------------------------------------------------
     @property
     def accepts_writes(self) -> bool:
-        return self.leader == self._identity and not self._fenced and self.listens
+        return self.leader in (self._identity, None) and not self._fenced and self.listens
 
     @property
     def caught_up(self) -> bool:
         """Whether a readiness probe that knows about replication passes."""
         return self.accepts_writes or (self._source is not None and self._source is self._upstream())
 
+    @property
+    def is_copying(self) -> bool:
+        """Whether it follows a leader, and has not caught up yet."""
+        return self.leader not in (None, self._identity) and self.package.replicates and self._source is None
+
+    @property
+    def has_followers(self) -> bool:
+        return any(follower._upstream() is self for follower in self._followers)
+
     def write(self, entry: Hashable) -> bool:
         """Store an entry, and return whether the write is acknowledged. Followers get the entry afterwards."""
         if not self.accepts_writes:
             return False
-        self.entries.add(entry)
         self._followers = [follower for follower in self._followers if follower._source is self]
+        if self.package.synchronous:
+            prompt = [f for f in self._followers if f.lag_seconds == f.package.lag_seconds and f._upstream() is self]
+            if not prompt:
+                return False
+            prompt[0].entries |= {*self.entries, entry}
+        self.entries.add(entry)
         for follower in self._followers:
-            self.clock.after(self.package.lag_seconds, follower._receive, self, entry)
+            follower._receives_until = max(follower._receives_until, self.clock.now + follower.lag_seconds)
+            self.clock.at(follower._receives_until, follower._receive, self, entry)
         return True
 
     def _receive(self, source: Service, entry: Hashable) -> None:
@@ -260,7 +302,7 @@ class Service:
         leader = self._find(self.leader)
         return leader if leader is not None and leader.accepts_writes else None
 
-    def _replicate(self) -> None:
+    def replicate(self) -> None:
         upstream = self._upstream()
         if upstream is None:
             self._source = self._copying_since = None
@@ -270,5 +312,6 @@ class Service:
             if self.clock.now - self._copying_since >= self.copy_seconds:
                 upstream.on_copied()
                 self._source, self._copying_since, self.entries = upstream, None, set(upstream.entries)
+                self._receives_until = 0.0
                 if self not in upstream._followers:
                     upstream._followers.append(self)

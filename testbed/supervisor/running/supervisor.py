@@ -4,7 +4,8 @@ The model includes each behavior that can break a ring:
 
 - The peers file is read only while no member is known, and a line that is not an address ends the process.
 - Its addresses are pinged until more members are known than half of the list, and then never again.
-- A restarted Supervisor has forgotten everything, and is a new member.
+- The Supervisor of a restarted container has forgotten everything, and is a new member.
+- After a panic, the launcher starts it again as the same member, and it adopts its service without running a hook.
 - A service in leader topology starts when an election has finished, and keeps running whatever happens to its ring.
 - Services follow the census, which can miss the last rumor that arrived.
 - A service with strict binds starts when each bound group has a live member.
@@ -20,7 +21,7 @@ from testbed.supervisor.running import gateway
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.election import Election
 from testbed.supervisor.running.frames import read
-from testbed.supervisor.running.gossip import ALIVE, PUSH_SECONDS, SUSPECT, Gossip, Known, Network
+from testbed.supervisor.running.gossip import ALIVE, PUSH_SECONDS, SERVICE, SUSPECT, Gossip, Known, Network
 from testbed.supervisor.running.peersfile import parse
 from testbed.supervisor.running.service import HEALTHY, Package, Service, Storage
 
@@ -30,6 +31,8 @@ POLL_SECONDS = 1.0
 """The interval at which the peers file is checked for changes."""
 LOOP_SECONDS = 1.0
 """The interval of the main loop."""
+PERSIST_SECONDS = 30.0
+"""The interval at which the rumors are written to a file, from which a restarted Supervisor loads them."""
 FATAL_EXIT_CODE = 86
 
 
@@ -91,6 +94,12 @@ class Supervisor(Gossip):
 
         The census then lacks it until any other rumor changes (`update_from_rumors` in components/sup/src/census.rs).
         """
+        self.on_term_raised: Callable[[], None] = lambda: None
+        """This is called when a frame has raised the term, which is when a real Supervisor may panic."""
+        self.health: dict[str, str] = {}
+        """The response to GET /services/NAME/GROUP/health."""
+        self._persisted_at, self._persisted = clock.now, ({}, {}, {})
+        self._addresses: dict[str, str] = {}  # The service stays connected, whatever its Supervisor forgets.
         self._shown_status = self.service.status
         self._last_wait: list[str] = []
         self.shown: tuple[Mapping[str, Known], Mapping[str, Election]] = ({}, {})
@@ -114,8 +123,8 @@ class Supervisor(Gossip):
         self._peers_text = self.file() if self.file else None
         self._main_loop()
         if self.file:
-            self.clock.after(self.random.uniform(0, POLL_SECONDS), self._watch_peers_file)
-        self.clock.after(self.random.uniform(0, PUSH_SECONDS), self.push)
+            self._after(self.random.uniform(0, POLL_SECONDS), self._watch_peers_file)
+        self._after(self.random.uniform(0, PUSH_SECONDS), self.push)
 
     def _stand(self) -> None:
         """Stand for election in term 0, as a Supervisor does whenever it loads a service in leader topology."""
@@ -131,10 +140,58 @@ class Supervisor(Gossip):
 
     def kill(self) -> None:
         """End as on SIGKILL, without notifying any member."""
-        self.running = self.listening = False
+        self.running = False
         self.service.stop()
+        self._close_ports()
+
+    def _close_ports(self) -> None:
+        self.listening = False
         while self.on_ended:
             self.on_ended.pop()()
+
+    def panic(self, downtime: float) -> None:
+        """End alone with an exit code. The launcher starts it again, and the service keeps running."""
+        if self.listening:
+            self._end_alone()
+            self._after(downtime, self._restart)
+
+    def kill_alone(self, stop_seconds: float) -> None:
+        """End alone by SIGKILL. The launcher then stops the service, and ends the container."""
+        if self.listening:
+            self._end_alone()
+            self._after(stop_seconds, self._exit, 0)
+
+    def _end_alone(self) -> None:
+        self.restarts += 1
+        self._close_ports()
+        self._run_without_supervisor()
+
+    def _run_without_supervisor(self) -> None:
+        if self.running and not self.listening:
+            self.service.replicate()
+            self._after(LOOP_SECONDS, self._run_without_supervisor)
+
+    def _restart(self) -> None:
+        self._start_afresh()
+        self.members, self.groups, self.elections = map(dict, self._persisted)
+        for identity, known in list(self.members.items()):
+            self._store_member(identity, known)
+        for identity in self.groups:
+            self.heat.start((SERVICE, identity))
+        self.census_election = self.census_leader = None
+        self._shown_version, self._peers_changed = -1, True
+        self.service.lose_supervisor()
+        self._start()
+
+    def _exit(self, code: int) -> None:
+        if self.running:
+            self.kill()
+            self.exited(code)
+
+    def suitability(self) -> int:
+        """Return what a hook would that counts the entries. It does not run before the service is initialized."""
+        service = self.service
+        return len(service.entries) if "suitability" in service.package.hooks and service.status.pid else 0
 
     def _main_loop(self) -> None:
         """Load the peers while no member is known, update the election and the gateway, and then the service."""
@@ -149,14 +206,16 @@ class Supervisor(Gossip):
             self._shown_version = self.heat.news
             self.shown, self._shown_groups = (dict(self.members), dict(self.elections)), dict(self.groups)
             self._update_census()
-        self._shown_status = self.service.status
+        self._shown_status, self.health = self.service.status, self.service.health_output()
         if not self.running:
             return
+        if self.clock.now - self._persisted_at >= PERSIST_SECONDS:
+            self._persisted_at, self._persisted = self.clock.now, (self.shown[0], self._shown_groups, self.shown[1])
         if self._service_must_wait():
             self.service.wait()
         else:
             self.service.step(self.census_leader, self._read_config())
-        self.clock.after(LOOP_SECONDS, self._main_loop)
+        self._after(LOOP_SECONDS, self._main_loop)
 
     def _update_census(self) -> None:
         election = self.elections.get(self.group) if self.leads else None
@@ -211,8 +270,9 @@ class Supervisor(Gossip):
         self._log(f"{self.group}({component}): {line}")
 
     def _service_of(self, identity: str) -> Service | None:
-        known = self.members.get(identity)
-        other = self.network.reach(self.address, known.address) if known else None
+        if known := self.members.get(identity):
+            self._addresses[identity] = known.address
+        other = self.network.reach(self.address, self._addresses[identity]) if identity in self._addresses else None
         return other.service if other is not None and other.identity == identity else None
 
     def _watch_peers_file(self) -> None:
@@ -221,14 +281,13 @@ class Supervisor(Gossip):
         content = self.file()
         if content != self._peers_text:
             self._peers_text, self._peers_changed = content, True
-        self.clock.after(POLL_SECONDS, self._watch_peers_file)
+        self._after(POLL_SECONDS, self._watch_peers_file)
 
     def _load_peers(self) -> None:
         try:
             self.initial = parse(self._peers_text)
         except ValueError:
-            self.kill()
-            self.exited(FATAL_EXIT_CODE)
+            self._exit(FATAL_EXIT_CODE)
 
     def receive(self, frame: bytes) -> None:
         """Process a frame that was pushed to the gossip port."""
@@ -238,7 +297,10 @@ class Supervisor(Gossip):
         if isinstance(rumor, tuple):
             self.receive_member(*rumor)
         elif rumor is not None:
+            before = self.elections.get(rumor.group)
             self.receive_election(rumor)
+            if before and self.elections[rumor.group].term > before.term:
+                self.on_term_raised()
 
     def butterfly(self) -> dict[str, Any]:
         return gateway.butterfly(*self.shown, self._shown_groups)

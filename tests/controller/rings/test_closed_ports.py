@@ -32,9 +32,9 @@ class Client(ScriptedClient):
     def identify(self, target):
         return replace(super().identify(target), hooks=frozenset())
 
-    def refuses_ports(self, target):
+    def refuses_ports(self, target, ports):
         self.connections += 1
-        return super().refuses_ports(target)
+        return super().refuses_ports(target, ports)
 
 
 def check(checker, pods, *times):
@@ -91,7 +91,7 @@ def test_tenant_can_name_only_a_few_ports_of_its_own_pod(ports, spec, expected):
 def test_only_a_refusal_on_every_port_counts(monkeypatch):
     def refuses(*sockets):
         ports = tuple(bound.getsockname()[1] for bound in sockets)
-        return HttpGossipClient(lambda _: None).refuses_ports(pod(1, address="127.0.0.1", optional_ports=ports))
+        return HttpGossipClient(lambda _: None).refuses_ports(pod(1, address="127.0.0.1"), ports)
 
     def time_out(*_):
         raise TimeoutError

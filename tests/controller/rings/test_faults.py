@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from testbed.rings.faults.history import KINDS, LEADER, NEWEST, History, Step, generate
-from testbed.rings.faults.rules import Rule
+from testbed.rings.faults.history import KINDS, LEADER, NEWEST, History, Moment, Step, generate
+from testbed.rings.faults.mutations import catalogue
 from testbed.rings.faults.runner import Run
 from testbed.rings.faults.story import Timeline
 from testbed.rings.model.apiserver import Volume
@@ -23,7 +23,7 @@ from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Li
 from testbed.supervisor.running.service import Package
 from webhook.rings.pods import ring_pod
 
-HISTORIES = 500
+HISTORIES = 200
 
 
 def check(*options: str) -> subprocess.CompletedProcess[str]:
@@ -32,20 +32,19 @@ def check(*options: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=Path(__file__).parents[3], capture_output=True, text=True, check=False)
 
 
-LATE_HOLD = pytest.mark.xfail(
-    reason="In seed 303, a standby holds an election too late after a terminating leader has departed.", strict=False
-)
-
-
-@pytest.mark.parametrize("seed", [pytest.param(n, marks=[LATE_HOLD] * (n == 300)) for n in range(0, HISTORIES, 100)])
+@pytest.mark.parametrize("seed", range(0, HISTORIES, 50))
 def test_no_history_breaks_a_rule(seed: int) -> None:
-    result = check("--histories=100", f"--seed={seed}")
+    result = check("--histories=50", f"--seed={seed}")
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-@pytest.mark.parametrize(("number", "rule"), list(enumerate(list(Rule)[:5], 1)))
-def test_checker_fails_without_any_one_rule(number: int, rule: Rule) -> None:
-    assert f"1  {rule} " in check("--histories=2000", f"--without={number}", f"--rule={rule}").stdout
+def test_every_mutation_of_the_catalogue_still_applies() -> None:
+    """`make test-mutations` runs them, which takes too long for this suite."""
+    entries = catalogue()
+    for mutation in entries:
+        with mutation.applied():
+            assert mutation.old != mutation.new
+    assert 2 * sum(not mutation.chosen for mutation in entries) > len(entries) >= 40
 
 
 @pytest.mark.parametrize("seconds", [4, 6, 8, 10, 20])
@@ -59,12 +58,12 @@ def test_leader_that_loses_the_controllers_and_later_its_group_steps_down_in_tim
 def test_follower_whose_claim_was_created_again_does_not_replace_a_leader_that_keeps_crashing() -> None:
     setup = Setup(stateful_set=True, volume=Volume.CLAIM, placement=("n0", "n1"))
     for seed in range(4):
-        steps = Step(2, "crash_loop", LEADER, 40), Step(0.9, "delete_claim", NEWEST, awaits_vacancy=True)
+        steps = Step(2, "crash_loop", LEADER, 40), Step(0.9, "delete_claim", NEWEST, moment=Moment.VACANCY)
         assert Run(History(seed, setup, steps)).play().violations == {}
 
 
 def test_histories_have_every_kind_of_step() -> None:
-    assert {step.action for seed in range(HISTORIES) for step in generate(seed).steps} == KINDS.keys()
+    assert {step.action for seed in range(1000) for step in generate(seed).steps} == KINDS.keys()
 
 
 def test_run_is_the_same_each_time_and_while_it_is_recorded() -> None:

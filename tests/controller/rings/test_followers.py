@@ -15,8 +15,7 @@ from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.rings.leadership.follower_label import SwitchoverResponse, follower_changes
 from webhook.rings.leadership.leader_label import LEADS, LabelChange
-from webhook.rings.leadership.state import Leadership
-from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.state import ChangeReason, Leadership
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.pods import RingPod
 

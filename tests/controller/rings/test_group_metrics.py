@@ -15,8 +15,7 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings import group_metrics
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.leadership.record import Copy, Followers, Obstacle, Phase, Record
-from webhook.rings.leadership.state import Change, Leadership
-from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.state import Change, ChangeReason, Leadership
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import Owner, RingPod

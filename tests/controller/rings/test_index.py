@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import PropertyMock
 
 import pytest
 
@@ -116,7 +116,7 @@ def test_electing_separately_compares_only_the_pods_of_one_workload(
     index: PodIndex, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Every leader is looked up in every round. With 2,000 groups, comparing all pods would take seconds."""
-    monkeypatch.setattr(RingPod, "elects_separately_from", compare := Mock(return_value=False))
+    monkeypatch.setattr(RingPod, "identity", compare := PropertyMock(return_value=()))
     for number in range(50):
         index.put(last := leader(1, f"u{number}", f"ring-{number}", workload=f"web-{number}"))
-    assert (index.electing_separately(last), compare.call_count) == ([], 1)
+    assert (index.electing_separately(last), compare.call_count) == ([], 2)

@@ -38,8 +38,7 @@ from webhook.rings.leadership.leader_label import (
     waits_for_older_pods,
 )
 from webhook.rings.leadership.record import Copy
-from webhook.rings.leadership.state import Change, Leadership
-from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.state import Change, ChangeReason, Leadership
 from webhook.rings.pods import DELETION_COST, LEADER_MANAGER, RingPod, ring_pod
 
 GROUP = "web.default"

@@ -11,8 +11,7 @@ from webhook.controller.rings.staleness import claim_created
 from webhook.kube.errors import ApiError
 from webhook.rings import service
 from webhook.rings.leadership import record
-from webhook.rings.leadership.rules import Notice
-from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.state import Leadership, Notice
 
 
 def decided(harness: Harness, **fields) -> list[str]:

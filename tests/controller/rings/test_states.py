@@ -22,8 +22,8 @@ from webhook.rings.healing.healer import HealResult
 from webhook.rings.healing.health import NameSample, RingHealth, from_text, to_text
 from webhook.rings.healing.health_findings import health_findings
 from webhook.rings.healing.service_state import CrashingPods, GroupState
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.crash_loops import CrashLoop
-from webhook.rings.observation.registry import ProbeError
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
 

@@ -18,7 +18,7 @@ from webhook.rings import service
 from webhook.rings.healing.health import NameSample, RingHealth, to_text
 from webhook.rings.leadership import record
 from webhook.rings.leadership.record import Copy, Obstacle, Phase, Record
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 
 LATER = NOW.timestamp() + 600
 GROUP = "web.default"

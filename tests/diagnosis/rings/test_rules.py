@@ -13,7 +13,7 @@ from webhook.diagnosis.rings.report import PeerListState, PodState, Presence, Ri
 from webhook.rings import service
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import NameSample, RingHealth, to_text
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod, ring_pod
 from webhook.runtime.findings import Severity, join_names
 

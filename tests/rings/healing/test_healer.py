@@ -15,10 +15,11 @@ from testbed.supervisor.lab import STEP, A, B, C, D, Lab, elected, leader
 from webhook.rings.gossip.message import ElectionRumor, Health
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
 from webhook.rings.healing.healer import Healer, HealResult
-from webhook.rings.leadership.handover import HANDOVER_DELAY
-from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.state import ChangeReason
+from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.votes import MAX_VOTERS_PROBED
-from webhook.rings.observation.registry import MAX_ENTRIES_PER_ROUND, ProbeError
+from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.registry import MAX_ENTRIES_PER_ROUND
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import Repair, RepairKind
 
@@ -33,7 +34,7 @@ class Ring:
         self.real = ModelClient(self.processes.get)
         self.client = Mock(wraps=self.real)
         self.healer = Healer(self.client)
-        self.pods = {address: pod(n, address=address) for n, address in enumerate((A, B, C), 1)}
+        self.pods = {address: pod(n, address=address, service_ports=(6379,)) for n, address in enumerate((A, B, C), 1)}
         while self.round().requeue_after is not None:
             pass
         self.lab.wait(10)

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from webhook.rings.healing.health import NameSample, RingHealth, from_text, to_text
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.service import STATE_LENGTH
 
 WORDS = st.text("abc-./:0", min_size=1, max_size=90).map(lambda word: "x" + word)

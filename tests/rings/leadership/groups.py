@@ -31,13 +31,15 @@ def view(*alive: int, leader: int | None = 1, suspect=(), dead=(), term: int = T
 ALL = view(1, 2, 3)
 
 
-def member(number: int, report: ReportedState | None = ALL, *, crashed_at: float = 0, **fields: Any) -> Member:
+def member(number: int, report: ReportedState | None = ALL, *, crashed_at=0, adoption=None, **fields: Any) -> Member:
     """Return a member that answers. Keywords are fields of its LiveSupervisor, or else of its pod."""
-    own = {name: fields.pop(name) for name in ("hooks", "crash_loop", "census", "member_id") if name in fields}
+    own = {
+        name: fields.pop(name) for name in ("hooks", "crash_loop", "census", "member_id", "position") if name in fields
+    }
     since = {"ready_since": NOW - 900 + number} if fields.get("ready", True) else {"unready_since": NOW - 1}
     its_pod = pod(number, **(since | fields))
     supervisor = replace(LiveSupervisor(its_pod, f"id{number}", reported=report, census=Census.CURRENT), **own)
-    return Member(its_pod, supervisor, supervisor.member_id, crashed_at=crashed_at)
+    return Member(its_pod, supervisor, supervisor.member_id, crashed_at=crashed_at, adoption=adoption)
 
 
 def leading(number: int = 1, report: ReportedState | None = ALL, **fields: Any) -> Member:
@@ -76,7 +78,7 @@ def state(*in_sync: int, leader: int = 1, behind=(), claims: bool = False, **fie
         term=TERM,
         phase=Phase.LEADING,
     )
-    return GroupState(record=replace(record, **fields), term=Term(TERM))
+    return GroupState(record=replace(record, **fields), term=Term(TERM, f"id{leader}"))
 
 
 def group(*members: Member, after: float = 0, **fields: Any) -> Group:
@@ -85,6 +87,7 @@ def group(*members: Member, after: float = 0, **fields: Any) -> Group:
     votes = count_votes(
         supervisors, [m.pod for m in members], NOW + after, [m.pod.uid for m in members if not m.may_run]
     )
+    fields = {"pods_confirmed": True, "record_stored": True} | fields
     return Group(name=GROUP, members=members, now=NOW + after, votes=votes, ring_size=len(members), **fields)
 
 

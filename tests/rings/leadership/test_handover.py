@@ -9,10 +9,10 @@ import pytest
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
 from tests.rings.leadership.groups import ALL, copy, group, leader_of, leading, member, new, sent, silent, state, view
-from webhook.rings.leadership.handover import HANDOVER_DELAY
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Phase
 from webhook.rings.leadership.switchover import Refusal
+from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.observation.census import Census
 
 FOLLOWERS = member(2), member(3)
@@ -55,15 +55,15 @@ def test_lost_probe_is_no_step_down_and_a_lost_message_is_repeated() -> None:
     assert handover.at(1, UNLABELED, delivered=False) == ["1 follows 2"]
     assert handover.at(5, silent(1, 0, switchover="any")) == []
     assert handover.at(6, UNLABELED) == ["1 follows 2"]
-    assert handover.at(8, silent(1, 0, switchover="any")) == []
-    assert handover.at(9, silent(1, 0, switchover="any")) == ["2 follows 2", "3 follows 2"]
+    assert handover.at(19, silent(1, 0, switchover="any")) == []
+    assert handover.at(19.5, silent(1, 0, switchover="any")) == ["2 follows 2", "3 follows 2"]
 
 
 def test_leader_has_stepped_down_only_when_its_census_says_so() -> None:
     handover = Handover()
     handover.at(1, UNLABELED)
     assert handover.at(3, member(1, STEPPED_DOWN.report, switchover="any", census=Census.STALE)) == ["1 follows 2"]
-    assert handover.decision.messages[0].rumor.term == 30
+    assert handover.decision.messages[0].rumor.term == 20
 
 
 def test_successor_is_not_appointed_after_most_members_have_been_cut_off() -> None:

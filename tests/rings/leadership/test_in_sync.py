@@ -22,12 +22,20 @@ def in_sync_after(seconds: float, *members, before=None) -> list[int]:
     return names(updated(group(*members, after=seconds), first).record.in_sync)
 
 
-@pytest.mark.parametrize("away", [member(3, ready=False), silent(3, 0)], ids=["not Ready", "unreachable"])
-def test_follower_falls_behind_only_while_the_leader_serves(away) -> None:
-    assert in_sync_after(4, leading(), member(2), away) == [1, 2, 3]
-    assert in_sync_after(5, leading(), member(2), away) == [1, 2]
-    for not_serving in (leading(ready=False), member(1), silent(1, 0, leader_label="true")):
+@pytest.mark.parametrize(
+    ("report", "away"),
+    [(view(1, 2, 3), member(3, ready=False)), (view(1, 2, suspect=[3]), silent(3, 0))],
+    ids=["not Ready", "unreachable"],
+)
+def test_follower_falls_behind_only_while_the_leader_serves(report, away) -> None:
+    assert in_sync_after(4, leading(1, report), member(2), away) == [1, 2, 3]
+    assert in_sync_after(5, leading(1, report), member(2), away) == [1, 2]
+    for not_serving in (leading(1, report, ready=False), member(1, report), silent(1, 0, leader_label="true")):
         assert in_sync_after(600, not_serving, member(2), away) == [1, 2, 3]
+
+
+def test_ready_follower_that_only_the_controller_does_not_reach_stays_in_sync() -> None:
+    assert in_sync_after(600, leading(), member(2), silent(3, 0)) == [1, 2, 3]
 
 
 def test_follower_that_has_ended_falls_behind_at_once_and_is_remembered_if_it_has_a_volume() -> None:
@@ -40,7 +48,7 @@ def test_follower_that_has_ended_falls_behind_at_once_and_is_remembered_if_it_ha
 
 def test_followers_that_have_all_lost_their_leader_stay_in_sync() -> None:
     unready = member(2, ready=False), member(3, ready=False)
-    assert (in_sync_after(11, leading(), *unready), in_sync_after(12, leading(), *unready)) == ([1, 2, 3], [1])
+    assert (in_sync_after(12, leading(), *unready), in_sync_after(13, leading(), *unready)) == ([1, 2, 3], [1])
     suspecting = (member(n, view(2, 3, suspect=[1]), ready=False) for n in (2, 3))
     assert in_sync_after(600, leading(), *suspecting) == [1, 2, 3]
 

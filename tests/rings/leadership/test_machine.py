@@ -26,9 +26,9 @@ from tests.rings.leadership.groups import (
 )
 from webhook.rings.data_volume import DataVolume
 from webhook.rings.leadership.machine import decide
+from webhook.rings.leadership.pace import Pace, pace_after
 from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Phase
-from webhook.rings.leadership.state import GroupState
-from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.state import ChangeReason, GroupState
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.observation.census import Census
 
@@ -46,8 +46,9 @@ def after_waiting(*members, before: GroupState, **fields):
 
 
 def test_quiet_group_gets_no_message_and_keeps_its_state() -> None:
-    decision = decide(group(leading(), member(2), member(3, None)), state())
-    assert (decision.state, sent(decision), decision.leader, decision.settled) == (state(), [], pod(1).uid, True)
+    decision = decide(quiet := group(leading(), member(2), member(3, None)), state())
+    assert (decision.state, sent(decision), decision.leader) == (state(), [], pod(1).uid)
+    assert pace_after(quiet, decision) == Pace(settled=True)
 
 
 def test_group_of_an_earlier_version_keeps_its_leader_and_gets_a_record_and_a_higher_term() -> None:
@@ -201,21 +202,39 @@ def test_term_is_raised_once_when_a_member_becomes_unreachable() -> None:
 
 def test_crashed_leader_does_not_succeed_itself_before_its_followers_are_probed() -> None:
     crashed, before = leading(1, ready=False, crashed_at=NOW - 1, **on_claim(1)), state(1, 2, claims=True)
-    first = decide(group(crashed, member(2, None, **on_claim(2)), new(3)), before)
+    first = decide(partly := group(crashed, member(2, None, **on_claim(2)), new(3)), before)
     second = decide(group(crashed, member(2, **on_claim(2)), new(3), after=0.25), first.state)
-    assert (first.settled, leader_of(second)) == (False, 2)
+    assert (pace_after(partly, first).settled, leader_of(second)) == (False, 2)
 
 
-def test_stale_census_gets_the_result_again_in_a_new_term() -> None:
-    decision = decide(group(leading(), member(2, census=Census.STALE), member(3)), state())
-    assert [message.rumor.term for message in decision.messages] == [20] * 3
+def test_stale_census_gets_a_changed_result_in_the_same_term() -> None:
+    [message] = decide(group(leading(), member(2, census=Census.STALE), member(3)), state()).messages
+    [first], second = message.preceded_by, message.rumor
+    assert (first.term, second.term, first.payload() != second.payload()) == (TERM, TERM, True)
 
 
-@pytest.mark.parametrize("fields", [{"hooks": frozenset({"suitability"})}, {"controller_picks_leader": False}])
-def test_members_that_choose_their_leader_are_not_held_and_get_more_time(fields) -> None:
-    voting = reported(2, 3, candidate=3, term=11)
+def test_appointment_uses_the_term_of_the_hold() -> None:
+    held = decide(group(silent(1, 6), member(2, WITHOUT_1), member(3, WITHOUT_1)), state())
+    waiting = view(2, 3, suspect=[1], leader=None, term=20)
+    appointed = decide(group(silent(1, 6), member(2, waiting), member(3, waiting), after=8), held.state)
+    assert (sent(appointed), {m.rumor.term for m in (*held.messages, *appointed.messages)}) == (
+        ["2 follows 2", "3 follows 2"],
+        {20},
+    )
+
+
+def test_members_that_choose_their_leader_are_not_held_and_get_more_time() -> None:
+    voting, fields = reported(2, 3, candidate=3, term=11), {"controller_picks_leader": False}
     decision = decide(group(ended(1), member(2, voting, **fields), member(3, voting, **fields)), state())
-    assert (sent(decision), {m.grace_period for m in decision.messages}) == (["2 follows 3", "3 follows 3"], {10})
+    assert (sent(decision), min(m.grace_period for m in decision.messages) > 10) == (
+        ["2 follows 3", "3 follows 3"],
+        True,
+    )
+
+
+def test_switchover_is_refused_if_the_members_choose_their_leader() -> None:
+    decision = decide(group(leading(switchover="web-2", controller_picks_leader=False), member(2)), state(1, 2))
+    assert decision.refusals == {pod(1).uid: Refusal.APPOINTMENT_OFF}
 
 
 def test_group_that_follows_a_member_outside_the_cluster_is_left_alone() -> None:
@@ -284,7 +303,7 @@ def test_leader_without_a_quorum_keeps_its_label_and_gets_a_term_that_the_others
 def test_leader_that_is_cut_off_from_its_group_is_replaced_unless_it_refutes_that() -> None:
     members = leading(1, view(1, suspect=[2, 3], leader=None)), member(2, WITHOUT_1), member(3, WITHOUT_1)
     first = decide(group(*members), state())
-    assert (leader_of(first), leader_of(decide(group(*members, after=4), first.state))) == (1, 2)
+    assert (leader_of(first), leader_of(decide(group(*members, after=4.2), first.state))) == (1, 2)
 
 
 def test_leader_that_notices_a_partition_before_its_followers_is_replaced() -> None:

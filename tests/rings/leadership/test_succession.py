@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -9,13 +10,8 @@ import pytest
 from testbed.rings.model.pods import NOW
 from tests.rings.leadership.groups import group, member, names, state, view
 from webhook.rings.leadership.group import Member
-from webhook.rings.leadership.succession import (
-    ChangeReason,
-    RunningLeader,
-    after_failure,
-    best_successor,
-    plan_handover,
-)
+from webhook.rings.leadership.state import ChangeReason
+from webhook.rings.leadership.succession import RunningLeader, after_failure, best_successor, plan_handover
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.pods import Owner
@@ -32,20 +28,20 @@ def a_member(number: int, template: str = "a", *, kind: str = "ReplicaSet", read
     )
 
 
-def record_of(*members: Member, leader: int = 1):
-    return state(*names(m.copy(NOW) for m in members), leader=leader).record
+def state_of(*members: Member, leader: int = 1, replaced: tuple[str, ...] = ()):
+    return replace(state(*names(m.copy(NOW) for m in members), leader=leader), replaced_at=dict.fromkeys(replaced, NOW))
 
 
 def handover(leader: Member, *others: Member, replaced: tuple[str, ...] = ()) -> Any:
     """Return the successor's id and the reason of the handover, or else the refusal, or None if the leader stays."""
-    plan = plan_handover(RunningLeader(group(leader, *others), record_of(leader, *others), leader, replaced))
+    plan = plan_handover(RunningLeader(group(leader, *others), state_of(leader, *others, replaced=replaced), leader))
     return plan and ((plan.choice.member_id, plan.reason) if isinstance(plan.choice, Member) else plan.choice)
 
 
 def successor(*members: Member, former: Member | None = None) -> str:
     former = former or a_member(9, terminating_or_finished=True)
-    record = record_of(*members, leader=names([former.copy(NOW)])[0])
-    return best_successor(group(former, *members), record, members).member_id
+    before = state_of(*members, leader=names([former.copy(NOW)])[0])
+    return best_successor(group(former, *members), before, members).member_id
 
 
 @pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet"])
@@ -62,9 +58,8 @@ def test_deleted_leader_waits_for_a_ready_member() -> None:
     assert handover(a_member(1, terminating_or_finished=True), a_member(2, ready=False)) is None
 
 
-@pytest.mark.parametrize("fields", [WITH_HOOK, {"controller_picks_leader": False}], ids=["hook", "annotation"])
-def test_members_that_choose_their_leader_get_no_handover(fields: dict[str, Any]) -> None:
-    assert handover(a_member(1, terminating_or_finished=True), a_member(2, **fields)) is None
+def test_deleted_leader_with_a_suitability_hook_stops_before_its_followers_are_compared() -> None:
+    assert handover(a_member(1, terminating_or_finished=True, **WITH_HOOK), a_member(2, **WITH_HOOK)) is None
 
 
 def test_leader_whose_kubelet_hangs_hands_over_to_a_member_on_another_node() -> None:
@@ -99,7 +94,9 @@ def test_member_whose_service_has_crashed_comes_last() -> None:
 def test_leadership_of_a_stateless_group_does_not_move_in_circles_when_each_leader_crashes() -> None:
     members = a_member(1, crashed_at=NOW, stateless=True), a_member(2, stateless=True)
     for replaced, expected in (((), "id2"), (("id2",), "id1")):
-        chosen = after_failure(group(*members), record_of(*members), members, ChangeReason.SERVICE_CRASHED, replaced)
+        chosen = after_failure(
+            group(*members), state_of(*members, replaced=replaced), members, ChangeReason.SERVICE_CRASHED
+        )
         assert chosen.member_id == expected
 
 
@@ -137,8 +134,7 @@ def test_leader_stays_until_it_has_been_unhealthy_for_the_configured_time(leader
         ({"switchover": "web-2"}, [a_member(2, **CRASHING)], Refusal.TARGET_CRASHES),
         ({"switchover": "any"}, [a_member(2, ready=False)], Refusal.NO_READY_MEMBER),
         ({"switchover": "any"}, [a_member(2, **CRASHING)], Refusal.NO_READY_MEMBER),
-        ({"switchover": "any"}, [a_member(2, **WITH_HOOK)], Refusal.TARGET_REQUIRED),
-        ({"switchover": "web-2", "controller_picks_leader": False}, [a_member(2)], Refusal.APPOINTMENT_OFF),
+        ({"switchover": "any", **WITH_HOOK}, [a_member(2, **WITH_HOOK)], Refusal.TARGET_REQUIRED),
     ],
 )
 def test_switchover_is_done_or_refused_with_a_reason(leader: Any, others: list[Member], expected: Any) -> None:

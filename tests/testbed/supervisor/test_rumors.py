@@ -6,6 +6,8 @@ against them.
 
 from __future__ import annotations
 
+from unittest.mock import ANY
+
 import pytest
 
 from testbed.supervisor.lab import (
@@ -61,7 +63,7 @@ def test_controller_can_parse_the_gateway_responses() -> None:
     state = parse_reported_state(a.butterfly())
     assert {identity: entry.address for identity, entry in state.members.items()} == {a.identity: A, b.identity: B}
     assert state.elections["web.default"].leader == leader(a, b)
-    assert parse_identity(a.services()) == SupervisorIdentity(a.identity, hooks=frozenset())
+    assert parse_identity(a.services()) == SupervisorIdentity(a.identity, hooks=frozenset(), process=ANY)
     assert parse_identity_from_census(a.census()) == SupervisorIdentity(a.identity)
 
 

@@ -98,7 +98,11 @@ class RingController:
             self._index.pods,
             allowed=allowed,
             cluster=Cluster(
-                partial(match_api_server, client, log, settings.shared()), partial(claim_created, client, log)
+                is_current=partial(match_api_server, client, log, settings.shared()),
+                claim_created=partial(claim_created, client, log),
+                store_record=self._reconciler.records.store,
+                related=self._reconciler.records.related,
+                shared_rings=settings.shared(),
             ),
             read_records=self._reconciler.records.stored,
             lease_is_vacant=context.lease_is_vacant,

@@ -100,15 +100,18 @@ class PodIndex:
             return list(self._rings[ring].values()) if ring in self._rings else []
 
     def electing_separately(self, pod: RingPod) -> list[RingPod]:
-        """Return the pods of the same workload that elect another leader.
+        """Return the pods of the same workload that elect another leader."""
+        return [p for p in self.in_other_groups(pod) if p.elects_separately_from(pod) and self.ring_of(p).name]
+
+    def in_other_groups(self, pod: RingPod) -> list[RingPod]:
+        """Return the pods of the same workload that have another ring, service group, or topology.
 
         The result is limited, because pods can claim to belong to a workload that has thousands of rings.
         """
         with self._lock:
-            pods = (self._pods[uid] for uid in self._uids_by_key.get(("leaders", *pod.workload), ()))
-            return list(
-                islice((p for p in pods if p.elects_separately_from(pod) and self.ring_of(p).name), MAX_SEPARATE_PODS)
-            )
+            pods = (self._pods[uid] for uid in self._uids_by_key.get(("workload", *pod.workload), ()))
+            others = (p for p in pods if p.identity != pod.identity)
+            return list(islice(others, MAX_SEPARATE_PODS))
 
     def size(self, ring: Ring) -> int:
         with self._lock:
@@ -126,7 +129,7 @@ class PodIndex:
 
 
 def _lookup_keys(pod: RingPod) -> list[_Key]:
-    """Return what a pod is looked up by: the sources of its configuration, and its workload if that elects leaders."""
+    """Return what a pod is looked up by: the sources of its configuration, and its workload if it may have data."""
     sources = (("ConfigMap", pod.config.map), ("Secret", pod.config.secret))
     keys: list[_Key] = [(kind, pod.namespace, name) for kind, name in sources if name]
-    return [*keys, ("leaders", *pod.workload)] if pod.has_leader_topology else keys
+    return [*keys, ("workload", *pod.workload)] if pod.has_leader_topology or pod.keeps_data else keys

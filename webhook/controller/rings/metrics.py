@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from webhook.controller.rings import group_metrics
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.repairs import RepairKind
 from webhook.runtime.metrics import MetricsRegistry
 

@@ -49,7 +49,10 @@ def match_api_server(client: Client, log: Log, shared: Collection[str], pods: Se
 
 
 def claim_created(client: Client, log: Log, namespace: str, name: str) -> float | None:
-    """Return when a PersistentVolumeClaim was created, None if there is none, or 0 if the API server does not say."""
+    """Return when a PersistentVolumeClaim was created, None if it was deleted, or 0 if that is unknown.
+
+    A deleted claim stays Terminating while a pod on a dead node still uses it.
+    """
     try:
         claim = client.get(path_to("/api/v1/namespaces", namespace, "persistentvolumeclaims", name))
     except ApiError as error:
@@ -57,4 +60,6 @@ def claim_created(client: Client, log: Log, namespace: str, name: str) -> float 
             return None
         log("warning", "claim not read, so it counts as present", claim=f"{namespace}/{name}", error=str(error))
         return 0.0
+    if claim["metadata"].get("deletionTimestamp"):
+        return None
     return datetime.fromisoformat(claim["metadata"]["creationTimestamp"]).timestamp()

@@ -15,7 +15,7 @@ from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.leadership.record import NO_RECORD, Copy, Obstacle, Phase
 from webhook.rings.leadership.waiting import describe_wait
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.placement import majority_node
 from webhook.rings.pods import RingPod, full_name
 from webhook.runtime.findings import Finding, join_names

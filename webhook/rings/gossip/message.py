@@ -62,14 +62,19 @@ class ElectionRumor:
     group: str
     term: int
     finished: bool = True
+    suitability: int = MAX_SUITABILITY
+    """This applies to an open election. With the highest suitability, its candidate stays."""
+    extra_vote: str = ""
+    """This makes a result differ from the one that a Supervisor has, so that it updates its census."""
 
     def payload(self) -> bytes:
-        """Return the protobuf message. An open election has the highest suitability, so that its candidate stays."""
+        """Return the protobuf message."""
         election = _text(1, self.candidate) + _text(2, self.group) + _number(3, self.term)
         if self.finished:
             election += _number(4, 0) + _number(5, _FINISHED) + _text(6, self.candidate)
+            election += _text(6, self.extra_vote) if self.extra_vote else b""
         else:
-            election += _number(4, MAX_SUITABILITY) + _number(5, _RUNNING)
+            election += _number(4, self.suitability) + _number(5, _RUNNING)
         return _rumor(_ELECTION, self.candidate, 8, election)
 
 

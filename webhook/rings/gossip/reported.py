@@ -5,6 +5,7 @@ Any program in a pod can respond. So values that no Supervisor would send are om
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -20,6 +21,9 @@ _MAX_ENTRIES = 5000
 
 _MAX_TERM = 2**63
 """No group reaches this term, and the controller can still add to it."""
+
+_POSITION = re.compile(r"^position: ([0-9]{1,40})$", re.MULTILINE)
+_SYNCHRONOUS = re.compile(r"^synchronous: true$", re.MULTILINE)
 
 _HEALTH = {"Alive": Health.ALIVE, "Suspect": Health.SUSPECT, "Confirmed": Health.CONFIRMED, "Departed": Health.DEPARTED}
 
@@ -41,6 +45,26 @@ class Crashes:
 
 
 @dataclass(frozen=True, slots=True)
+class Process:
+    """The process of a service, as far as its Supervisor knows it."""
+
+    pid: int | None
+    since: float
+    """When the Supervisor found it up or down, in seconds since the epoch."""
+    has_ended_before: bool
+    """Whether this Supervisor has ever seen the service exit, or has stopped it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Position:
+    """How much data a member has, according to the output of its `health-check` hook."""
+
+    value: int
+    synchronous: bool = False
+    """Whether the leader acknowledges a write only when a follower has it."""
+
+
+@dataclass(frozen=True, slots=True)
 class SupervisorIdentity:
     """The Supervisor that answers at an address."""
 
@@ -50,6 +74,8 @@ class SupervisorIdentity:
     hooks: frozenset[str] | None = None
     """The `OPTIONAL_HOOKS` that its package has, or None while it reports no service."""
     crashes: Crashes | None = None
+    process: Process | None = None
+    """This is None while it reports no service, and for a Supervisor that does not report the end of a process."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +102,8 @@ class Election:
     candidate: str
     """The id of the member that has won, or is about to."""
     finished: bool
+    suitability: int = field(default=0, compare=False)
+    """The result of the candidate's `suitability` hook."""
 
     @property
     def held(self) -> bool:
@@ -133,7 +161,8 @@ def parse_reported_state(response: Any) -> ReportedState:
         if isinstance(candidate, str) and len(candidate) <= _MAX_ID_LENGTH and len(group) <= _MAX_NAME_LENGTH:
             finished = election.get("status") == "Finished"
             name = sys.intern(group.partition("@")[0])
-            elections[name] = Election(group, min(_number(election.get("term")), _MAX_TERM), candidate, finished)
+            term = min(_number(election.get("term")), _MAX_TERM)
+            elections[name] = Election(group, term, candidate, finished, _number(election.get("suitability")))
             groups[name] = frozenset(member_id for member_id in mapping(services, group) if member_id in members)
     return ReportedState(members, elections, groups)
 
@@ -152,7 +181,27 @@ def parse_identity(services: Any) -> SupervisorIdentity | None:
         if isinstance(member_id, str) and member_id and len(member_id) <= _MAX_ID_LENGTH and isinstance(hostname, str):
             declared_hooks = mapping(service, "hooks")
             hooks = frozenset(hook for hook in OPTIONAL_HOOKS if declared_hooks.get(hook.replace("-", "_")) is not None)
-            return SupervisorIdentity(member_id, hostname[:_MAX_NAME_LENGTH], hooks, _crashes(service))
+            return SupervisorIdentity(
+                member_id, hostname[:_MAX_NAME_LENGTH], hooks, _crashes(service), _process(service)
+            )
+    return None
+
+
+def _process(service: Mapping[str, Any]) -> Process | None:
+    if "last_process_state" not in service:
+        return None
+    process, has_ended_before = mapping(service, "process"), bool(service["last_process_state"])
+    return Process(_number(process.get("pid")) or None, _number(process.get("state_entered")), has_ended_before)
+
+
+def parse_position(health: Any) -> Position | None:
+    """Parse the response to GET /services/NAME/GROUP/health, which has the output of the hook.
+
+    The output stays there when a restarted Supervisor does not run the hook. The status is then UNKNOWN.
+    """
+    output = health.get("stdout") if isinstance(health, dict) and health.get("status") != "UNKNOWN" else None
+    if isinstance(output, str) and (position := _POSITION.search(output)):
+        return Position(int(position[1]), synchronous=bool(_SYNCHRONOUS.search(output)))
     return None
 
 

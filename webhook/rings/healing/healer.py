@@ -12,12 +12,13 @@ from webhook.rings.healing.observer import Observer
 from webhook.rings.healing.planner import plan_repairs
 from webhook.rings.healing.schedule import ProbeSchedule
 from webhook.rings.healing.sender import RepairSender
-from webhook.rings.leadership.handover import HANDOVER_DELAY
 from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.tracker import Cluster, LeaderTracker
+from webhook.rings.observation.client import MapPods, ProbeError, SupervisorClient
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.ports import PortChecker
-from webhook.rings.observation.registry import MapPods, ProbeError, SupervisorClient, SupervisorRegistry
+from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import Repair, RepairHistory, RepairKind

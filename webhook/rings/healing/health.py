@@ -22,8 +22,8 @@ from webhook.rings.gossip.message import Health
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.healing.health_nodes import NodeHealth
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
-from webhook.rings.observation.registry import ProbeError
 from webhook.rings.observation.supervisors import LiveSupervisor, by_group
 from webhook.rings.pods import RingPod, short_name
 from webhook.rings.service import STATE_LENGTH

@@ -9,7 +9,7 @@ from webhook.annotations.rings import Ring
 from webhook.rings.finding_codes import WITHOUT_KEY, RingCode
 from webhook.rings.healing.health import KeyProblem, NameSample, RingHealth, UnknownKey
 from webhook.rings.healing.service_state import ServiceState
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.runtime.findings import Finding, join_names
 
 _PROBE_ERRORS = {

@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 
 from webhook.rings.gossip.message import Health
 from webhook.rings.healing.healer import HealResult
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
 
 MARK_SECONDS = 50

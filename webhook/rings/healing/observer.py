@@ -7,9 +7,10 @@ from dataclasses import dataclass, replace
 
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.healing.schedule import ProbeSchedule
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.links import BrokenLinks
-from webhook.rings.observation.registry import ProbeError, SupervisorRegistry
+from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 from webhook.rings.pods import RingPod
 
@@ -45,10 +46,13 @@ class Observer:
         responses = self._probe(known, disconnected, now, thorough=membership_changed or bool(disconnected))
         for uid, seconds_ago in disconnected.items():
             self.registry.backdate_failure(uid, now - min(seconds_ago, _MAX_CLOSED_SECONDS) - SILENCE_SECONDS)
-        self._notice_ends(_with_reports(known, responses), responses, now)
+        self._notice_ends(_with_reports(known, responses), now)
         answering = _with_reports(self.registry.supervisors, responses)
-        census = self.registry.check_census(answering, now)
-        answering = [replace(s, census=census[s.pod.uid]) if s.pod.uid in census else s for s in answering]
+        census, positions = self.registry.check_census(answering, now), self.registry.fetch_positions(answering)
+        answering = [
+            replace(s, census=census.get(s.pod.uid, s.census), position=positions.get(s.pod.uid)) if s.election else s
+            for s in answering
+        ]
         voters = [supervisor for supervisor in answering if supervisor.pod.live]
         return Observation(
             pods=pods,
@@ -84,16 +88,15 @@ class Observer:
                 self.registry.mark_unreachable(uid, response, now)
         return responses
 
-    def _notice_ends(self, supervisors: Sequence[LiveSupervisor], responses: _Responses, now: float) -> None:
+    def _notice_ends(self, supervisors: Sequence[LiveSupervisor], now: float) -> None:
         """Notice the members of leader groups whose container has ended before Kubernetes reports that."""
         # A leader that seems to have stepped down may be another Supervisor, after a restart.
         stepped_down = [
             s for s in supervisors if s.pod.leader_label and s.reported and s.reported_leader != s.member_id
         ]
         self.registry.verify([supervisor.pod for supervisor in stepped_down], now)
-        for supervisor in supervisors:
-            if supervisor.pod.has_leader_topology and responses.get(supervisor.pod.uid) is ProbeError.CLOSED:
-                self.containers.mark_ended(supervisor.pod, now)
+        for pod in self.registry.find_ended():
+            self.containers.mark_ended(pod, now)
 
     def _ended_members(self, supervisors: Sequence[LiveSupervisor], now: float) -> set[str]:
         """Return the listed members at whose address a container has ended, or another Supervisor answers."""

@@ -12,8 +12,9 @@ from itertools import groupby
 
 from webhook.rings.gossip.message import ElectionRumor, MemberRumor
 from webhook.rings.gossip.reported import SupervisorIdentity
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.containers import ContainerHistory
-from webhook.rings.observation.registry import ProbeError, SupervisorRegistry, still_runs
+from webhook.rings.observation.registry import SupervisorRegistry, still_runs
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import Repair, RepairHistory, RepairKind
 

@@ -7,19 +7,15 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from webhook.rings.gossip.message import Health
-from webhook.rings.gossip.reported import Election, ReportedState
-from webhook.rings.leadership.record import Copy
+from webhook.rings.gossip.reported import Election, Position, ReportedState
+from webhook.rings.leadership import timings
+from webhook.rings.leadership.record import Copy, Record
 from webhook.rings.leadership.switchover import forced
 from webhook.rings.leadership.votes import MAX_VOTERS_PROBED, Votes
 from webhook.rings.observation.census import Census
+from webhook.rings.observation.roles import Adoption
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
-
-_LOST_SECONDS = 60.0
-"""Kubernetes marks the pods of a lost node after 40 to 50 s. That leaves no trace on a pod that was not Ready, or that
-has readiness gates, so such a pod counts as lost when it has been unreachable for this long."""
-
-_STARTING_SECONDS = 30.0
 
 
 @dataclass(eq=False)
@@ -35,6 +31,10 @@ class Member:
     """This is set while its container may still run, but does not answer."""
     crashed_at: float = 0.0
     """The last known crash of its service, by the node's clock."""
+    is_down: bool = False
+    """Whether its Supervisor refuses connections, while its service may still run."""
+    adoption: Adoption | None = None
+    """This is set if its Supervisor has restarted, and has run no hook for the service since."""
 
     @cached_property
     def report(self) -> ReportedState | None:
@@ -66,6 +66,23 @@ class Member:
     @property
     def census(self) -> Census:
         return self.supervisor.census if self.supervisor else Census.UNKNOWN
+
+    @property
+    def position(self) -> Position | None:
+        return self.supervisor.position if self.supervisor else None
+
+    @property
+    def has_suitability_hook(self) -> bool:
+        return self.supervisor is not None and self.supervisor.has_suitability_hook
+
+    @property
+    def has_wrong_role(self) -> bool:
+        """Whether its service has missed the result of an election."""
+        return self.adoption is not None and bool(self.adoption.skipped)
+
+    def misses(self, leader: Member) -> bool:
+        """Return whether its service would not follow a leader, even if its Supervisor did."""
+        return self.adoption is not None and self.adoption.misses(leader.member_id)
 
     def follows(self, leader: Member) -> bool:
         """Return whether it reports a finished election that this member has won."""
@@ -109,7 +126,7 @@ class Member:
     def is_lost(self, now: float) -> bool:
         """Return whether it is unreachable, and Kubernetes has given its node up."""
         since = self.unreachable_since
-        return since is not None and (self.pod.node_lost or now - since >= _LOST_SECONDS)
+        return since is not None and (self.pod.node_lost or now - since >= timings.NODE_LOST)
 
     def is_abandoned(self, now: float) -> bool:
         """Return whether it was deleted on a lost node. Its kubelet stops it as soon as the node is back."""
@@ -119,16 +136,28 @@ class Member:
         """Return whether its pod or its container is so new that it will probably join in a moment."""
         pod = self.pod
         changed_at = max(pod.created, pod.running_since or pod.unready_since or 0.0)
-        return not pod.terminating_or_finished and not pod.node_lost and now - changed_at < _STARTING_SECONDS
+        return not pod.terminating_or_finished and not pod.node_lost and now - changed_at < timings.POD_START
 
-    def copy(self, now: float) -> Copy:
+    def copy(self, now: float, epoch: int = 0) -> Copy:
         """Return the copy of the data that it has now."""
-        return Copy.of(self.pod, self.member_id, self.crashed_at, now)
+        return Copy.of(self.pod, self.member_id, self.crashed_at, now, epoch)
+
+
+@dataclass(frozen=True, slots=True)
+class Predecessor:
+    """The group in which a workload had its data before an edit."""
+
+    record: Record
+    pods: Sequence[RingPod]
+    """Its pods that may still run."""
 
 
 @dataclass(eq=False, kw_only=True)
 class Group:
-    """The pods of one service group that elects a leader, including terminating ones. Do not change it."""
+    """The pods of one service group that elects a leader, including terminating ones.
+
+    The tracker adds the last five fields when a decision needs them. Do not change the others.
+    """
 
     name: str
     members: Sequence[Member]
@@ -139,12 +168,17 @@ class Group:
     """The ids of the ring's members whose container has ended."""
     ring_size: int = 0
     """The number of running pods in the ring, of all groups."""
-    claims_created: Mapping[tuple[str, str], float | None] = field(default_factory=dict)
-    """When each claim was created, by namespace and name. The value is None if it no longer exists."""
     has_key: bool = True
     """Whether the controller can send messages, because the ring has no key or the controller knows it."""
-    pods_confirmed: bool = True
-    """Whether the list of pods is current. Without that, the leader does not change."""
+    predecessor: Predecessor | None = None
+    claims_created: Mapping[tuple[str, str], float | None] = field(default_factory=dict)
+    """When each claim was created, by namespace and name. The value is None if it was deleted."""
+    pods_confirmed: bool = False
+    """Whether the API server has confirmed that the list of pods is current."""
+    ended_leader_answers: bool = False
+    """Whether the last leader answers, although Kubernetes reports that its container has ended."""
+    record_stored: bool = False
+    """Whether the API server has stored the record that the state machine has proposed."""
 
     @cached_property
     def reporting(self) -> Sequence[Member]:
@@ -163,9 +197,18 @@ class Group:
         return sum(bool(m.supervisor and m.supervisor.reported) for m in self.members) < answering <= MAX_VOTERS_PROBED
 
     @cached_property
-    def forced(self) -> Member | None:
+    def asks_to_lead(self) -> Member | None:
         """The member that a person wants to lead, whatever data it has."""
         return next((m for m in self.members if m.pod.live and m.pod.switchover == forced(m.pod.name)), None)
+
+    @property
+    def forced(self) -> Member | None:
+        """That member, if it answers. It leads in spite of rules 1 and 6, and of a majority that may run elsewhere."""
+        return member if (member := self.asks_to_lead) and member.supervisor else None
+
+    @cached_property
+    def step_down_seconds(self) -> float:
+        return timings.step_down_seconds(sum(member.may_run for member in self.members), self.ring_size)
 
     @cached_property
     def followed(self) -> frozenset[str]:
@@ -177,9 +220,10 @@ class Group:
         is_pod = member_id in self.ended or any(member.member_id == member_id for member in self.members)
         return not is_pod and witness.voters.get(member_id) is Health.ALIVE
 
-    @cached_property
-    def follows_outsider(self) -> bool:
-        """Whether most members follow a live leader that is not one of the pods."""
+    def follows_outsider(self, last_leader: Copy | None) -> bool:
+        """Return whether most members follow a live leader that is not one of the pods, and none the last one."""
+        if last_leader and last_leader.member_id in self.followed:
+            return False
         following = (
             m.election and m.election.leader and self.is_outsider(m.election.leader, m) for m in self.reporting
         )
@@ -201,12 +245,9 @@ class Group:
 
     @cached_property
     def members_elect(self) -> bool:
-        """Whether the group chooses its own leader. Only the members can compare their `suitability` hooks."""
-        return not self.has_key or any(
-            not member.pod.controller_picks_leader or (member.supervisor and member.supervisor.has_suitability_hook)
-            for member in self.members
-            if not member.pod.terminating_or_finished
-        )
+        """Whether the controller cannot or may not appoint its leader."""
+        staying = (member.pod for member in self.members if not member.pod.terminating_or_finished)
+        return not self.has_key or not all(pod.controller_picks_leader for pod in staying)
 
     @cached_property
     def stateless(self) -> bool:
@@ -217,6 +258,12 @@ class Group:
         """Return the member that may still run the container in which a copy was recorded."""
         member = self.by_uid.get(copy.uid) if copy else None
         return member if copy and member and member.may_run and member.runs_container_of(copy) else None
+
+    def running_leader(self, record: Record) -> Member:
+        """Return the recorded leader of a group in which it has not failed."""
+        leader = self.running(record.leader)
+        assert leader is not None  # noqa: S101 -- only a group with a running leader gets here
+        return leader
 
     def holder(self, copy: Copy) -> Member | None:
         """Return the member that has a copy: in the same container, in the same pod's volume, or on the same claim."""
@@ -233,8 +280,13 @@ class Group:
         return bool(copy.claim) and created is not None and created <= copy.since
 
     def may_return(self, copy: Copy) -> bool:
-        """Return whether a member that has this copy runs, or can run again."""
+        """Return whether a member that has this copy runs, or can run again.
+
+        A deleted claim stays Terminating while its pod exists, but the person who deleted it has given the copy up.
+        """
         holder = self.holder(copy)
+        if holder and copy.claim and not holder.supervisor and not self.claim_exists(copy):
+            return False
         if holder and not holder.pod.terminating_or_finished:
             return True
         return self.claim_exists(copy) and len(self._claim_users.get((copy.namespace, copy.claim), ())) < 2

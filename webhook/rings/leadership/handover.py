@@ -1,4 +1,4 @@
-"""Track the steps of a handover, in which two pods never accept writes at the same time.
+"""Take the steps of a handover, in which two pods never accept writes at the same time.
 
 1. The leader loses the label habitat.sh/leader, which takes it out of its Service.
 2. After half of the delay, the leader alone learns who leads next. Its service then stops accepting writes, also on
@@ -11,57 +11,86 @@ If a step does not succeed in time, the handover fails. The leader then leads ag
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from enum import Enum, auto
+from dataclasses import replace
 
-from webhook.rings.leadership import rules
-from webhook.rings.leadership.group import Member
-from webhook.rings.leadership.succession import ChangeReason
-from webhook.rings.observation.census import Census
-
-HANDOVER_DELAY = 1.5
-"""By default, kube-proxy applies changes at most once a second. The rest is for the last writes to reach followers."""
-
-_STEP_DOWN_SECONDS = 3.0
-"""A leader that has received the message but then stops answering has stepped down after this time."""
+from webhook.rings.leadership import ranking, rules, succession, timings, updates
+from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.record import Phase
+from webhook.rings.leadership.state import GroupState, Handover
+from webhook.rings.leadership.succession import RunningLeader
+from webhook.rings.leadership.switchover import Refusal
+from webhook.rings.leadership.terms import Term
 
 
-class Step(Enum):
-    """What a handover does next."""
+def advance(group: Group, state: GroupState, delay: float) -> GroupState:
+    """Return the state after a handover from a running leader has begun, continued, succeeded, or failed."""
+    running = RunningLeader(group, state, group.running_leader(state.record))
+    if state.handover:
+        return _continue(running, state.handover)
+    plan = succession.plan_handover(running)
+    if plan is None or not isinstance(plan.choice, Member) or _has_just_failed(running):
+        return state
+    if not rules.never_take_what_cannot_be_given_back(running.member, plan.choice):
+        return state
+    handover = Handover(plan.choice.pod.uid, plan.reason, group.now, delay)
+    return replace(state, handover=_observing(running, handover), term=Term(), held_since=None)
 
-    WAIT = auto()
-    NOTIFY_LEADER = auto()
-    APPOINT = auto()
-    GIVE_UP = auto()
+
+def _continue(running: RunningLeader, handover: Handover) -> GroupState:
+    group, state = running.group, running.state
+    successor, handover = group.by_uid.get(handover.successor_uid), _observing(running, handover)
+    can_succeed = successor is not None and succession.can_still_succeed(running, successor)
+    if successor and can_succeed and _may_appoint(running, handover, successor):
+        return updates.with_leader(group, state, successor, handover.reason)
+    if can_succeed and not rules.label_must_return(group, handover, running.member):
+        return replace(state, handover=handover)
+    return replace(state, handover=None, handover_failed_at=group.now, term=Term())
 
 
-@dataclass(frozen=True, slots=True)
-class Handover:
-    """A planned change of the leader. Each time is None until its step has been taken."""
+def _observing(running: RunningLeader, handover: Handover) -> Handover:
+    """Return the handover with the times at which the leader was first seen without its label, and stepped down."""
+    now, leader = running.group.now, running.member
+    if leader.pod.leader_label:
+        return replace(handover, unlabeled_at=None)
+    has_stepped_down = rules.has_stepped_down(running.group, leader, handover.notified_at)
+    stepped_down_at = (handover.stepped_down_at or now) if has_stepped_down else None
+    return replace(handover, unlabeled_at=handover.unlabeled_at or now, stepped_down_at=stepped_down_at)
 
-    successor_uid: str
-    reason: ChangeReason
-    started_at: float
-    delay: float
-    """The minimum number of seconds from step 1 to step 3."""
-    unlabeled_at: float | None = None
-    notified_at: float | None = None
 
-    def observing(self, leader: Member, now: float) -> Handover:
-        """Return the handover with the time of step 1, once Kubernetes has reported it."""
-        if leader.pod.leader_label:
-            return replace(self, unlabeled_at=None)
-        return replace(self, unlabeled_at=now) if self.unlabeled_at is None else self
+def _may_appoint(running: RunningLeader, handover: Handover, successor: Member) -> bool:
+    group, record = running.group, running.state.record
+    if handover.unlabeled_at is None or handover.stepped_down_at is None:
+        return False
+    if group.now < handover.unlabeled_at + handover.delay or not has_majority(group, running.state, successor):
+        return False
+    if successor is group.forced:
+        return True
+    has_positions = ranking.has_current_positions(group, handover.stepped_down_at)
+    return has_positions and rules.has_every_acknowledged_write(group, record, successor)
 
-    def next_step(self, leader: Member, successor: Member, now: float, *, has_majority: bool) -> Step:
-        """Return the step that is due. A probe that fails says nothing about the leader."""
-        overdue = rules.label_must_return(now - self.started_at - self.delay)
-        if self.unlabeled_at is None or not has_majority or now < self.unlabeled_at + self.delay / 2:
-            return Step.GIVE_UP if overdue else Step.WAIT
-        reported = leader.follows(successor) and leader.census is Census.CURRENT
-        presumed = (
-            not leader.supervisor and self.notified_at is not None and now >= self.notified_at + _STEP_DOWN_SECONDS
-        )
-        if reported or presumed:
-            return Step.APPOINT if now >= self.unlabeled_at + self.delay else Step.WAIT
-        return Step.GIVE_UP if overdue else Step.NOTIFY_LEADER
+
+def has_majority(group: Group, state: GroupState, member: Member) -> bool:
+    """Return whether rule 3 lets a member lead, or a person has overruled it."""
+    return member is group.forced or rules.never_two_leaders(group, state.record, member)
+
+
+def _has_just_failed(running: RunningLeader) -> bool:
+    """Return whether the last handover has failed a moment ago. A leader that is being deleted cannot wait."""
+    is_recent = running.group.now - running.state.handover_failed_at < timings.RETRY
+    return is_recent and not running.pod.terminating_or_finished
+
+
+def refusals(group: Group, state: GroupState) -> dict[str, Refusal]:
+    """Return why requests for a switchover are refused, by the uid of the pod that has the request."""
+    refused = succession.refuse_forced_request(group)
+    leader = group.running(state.record.leader)
+    has_request = leader is not None and (leader.pod.switchover is not None or group.forced is not None)
+    if leader is None or not has_request or state.record.phase is Phase.HANDING_OVER:
+        return refused
+    running = RunningLeader(group, state, leader)
+    plan = succession.plan_handover(running)
+    if plan and plan.requested_on and isinstance(plan.choice, Refusal):
+        return refused | {plan.requested_on: plan.choice}
+    if plan and plan.requested_on and plan.choice and _has_just_failed(running):
+        return refused | {plan.requested_on: Refusal.NOT_DELIVERED}
+    return refused

@@ -1,8 +1,8 @@
 """Keep track of which members have the data of a group. Kafka calls them the in-sync replicas.
 
 The controller knows nothing about a service's replication, so it relies on readiness. A follower is in sync from the
-time when it is Ready. It falls behind if it is unreachable or not Ready *while the leader serves*. So a follower that
-stops being Ready because the leader has failed stays in sync.
+time when it is Ready. It falls behind if it is not Ready or the leader does not reach it, *while the leader serves*.
+So a follower that stops being Ready because the leader has failed stays in sync.
 """
 
 from __future__ import annotations
@@ -11,25 +11,9 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
+from webhook.rings.leadership import timings
 from webhook.rings.leadership.group import Group, Member
-from webhook.rings.leadership.record import MAX_COPIES, Copy, Followers, Record
-
-LAG_SECONDS = 5.0
-"""A follower falls behind after this time. Kubernetes may report it as not Ready before the leader that has failed."""
-
-_MAJORITY_LAG_SECONDS = 12.0
-"""If most members stop being Ready at once, the leader may be cut off from them. They suspect it within this time."""
-
-_STALE_STATUS_SECONDS = 15.0
-"""A pod that was cut off, or that led, stays Ready until its probe has failed and its kubelet has reported that."""
-
-_SKEW_SECONDS = 2.0
-
-_RECENT_CRASH_SECONDS = 30.0
-
-_FIRST_COPY_SECONDS, _EMPTY_COPY_SECONDS = 600.0, 20.0
-"""Followers that are not Ready after this time are standbys. The second time applies if the leader started empty."""
-_TOGETHER_SECONDS = 10.0
+from webhook.rings.leadership.record import MAX_COPIES, NO_RECORD, Copy, Followers, Phase, Record
 
 
 def keeps_data(group: Group, record: Record) -> bool:
@@ -42,8 +26,38 @@ def copy_of(group: Group, copies: Iterable[Copy], member: Member) -> Copy | None
     return next((copy for copy in copies if group.holder(copy) is member), None)
 
 
+def claims_to_read(group: Group, record: Record) -> list[tuple[str, str]]:
+    """Return the claims on whose creation or deletion a decision may depend. A quiet group needs none."""
+    if record is NO_RECORD:
+        return [(m.pod.namespace, v.claim) for m in group.members if (v := m.pod.data_volume) and v.claim]
+    namespaces = {member.pod.namespace for member in group.members}  # Anyone who may change Services writes records.
+    copies = [copy for copy in (*record.in_sync, *record.behind) if copy.claim and copy.namespace in namespaces]
+    leader = group.running(record.leader)
+    if record.phase is Phase.LEADING and leader and leader.supervisor and not group.forced:
+        has_unready = record.followers is Followers.UNKNOWN and not all(m.pod.ready for m in group.members)
+        # A new pod may have a new claim of the same name, and must not take over as if it were in sync.
+        replaced = [copy for copy in copies if copy in record.in_sync and copy.uid not in group.by_uid]
+        copies = replaced + [copy for copy in copies if has_unready and copy.uid == leader.pod.uid]
+    else:
+        copies = [copy for copy in copies if not ((member := group.by_uid.get(copy.uid)) and member.supervisor)]
+    return [(copy.namespace, copy.claim) for copy in copies]
+
+
+def first_record(group: Group) -> Record:
+    """Return the record of a group that has none, or NO_RECORD while no member can have data that others lack."""
+    elected = group.by_uid.get(group.votes.leader)
+    leader = elected or next((m for m in group.members if m.pod.leader_label and m.may_run), None)
+    if leader or (group.reporting and not group.followed and any(m.pod.has_been_ready for m in group.members)):
+        return from_pods(group, leader)
+    # A claim that is older than its pod has been used before, for example by a standalone pod or by a restore.
+    used = [m for m in group.members if 0 < _data_created(group, m) < m.pod.created - timings.CREATED_TOGETHER]
+    if 0 < len(used) < len(group.members) and not group.members_elect:
+        return Record(in_sync=tuple(member.copy(group.now) for member in used[:MAX_COPIES]))
+    return NO_RECORD
+
+
 def from_pods(group: Group, leader: Member | None) -> Record:
-    """Return the first record of a group, which may have run for a long time under an earlier version."""
+    """Return the record of a group that has had a leader, maybe for a long time under an earlier version."""
     running = [member for member in group.members if member.may_run]
     ready = [m for m in running if m.pod.ready] or [m for m in running if m.pod.has_been_ready]
     if leader and ready:
@@ -57,7 +71,7 @@ def has_crashed(group: Group, record: Record, leader: Member) -> bool:
     """Return whether the leader's service has crashed, and the followers may not have copied it since."""
     if record.leader is None or not leader.has_crashed_since(record.leader):
         return False
-    return not leader.pod.ready or group.now - leader.crashed_at < _RECENT_CRASH_SECONDS
+    return not leader.pod.ready or group.now - leader.crashed_at < timings.RECENT_CRASH
 
 
 def serves(leader: Member) -> bool:
@@ -72,6 +86,30 @@ def without_crashed(group: Group, record: Record) -> Record:
     """
     crashed = [copy for copy in record.in_sync if _may_be_empty(group, copy)]
     return _move_behind(record, crashed, since=0) if len(crashed) < len(record.in_sync) else record
+
+
+def after_unnoticed_crash(group: Group, record: Record, leader: Member) -> Record:
+    """Return the record of a group whose leader has crashed, and has led again before the controller could act."""
+    if leader.pod.data_volume is None and keeps_data(group, record):
+        record = only(group, record, leader)
+    return replace(record, leader=leader.copy(group.now, record.epoch))
+
+
+def with_epochs(group: Group, record: Record) -> Record:
+    """Return the record in which the copies whose members have followed the last leader have its epoch.
+
+    A member that has lost that leader is one term ahead of it, until the controller holds its election.
+    """
+
+    def has_followed(copy: Copy) -> bool:
+        member = group.running(copy)
+        if copy.epoch == record.epoch or member is None or member.election is None or record.leader is None:
+            return False
+        has_lost_it = record.phase is Phase.LEADING and member.election.term == record.term + 1
+        return (member.election.leader == record.leader.member_id or has_lost_it) and member.adoption is None
+
+    in_sync = tuple(replace(copy, epoch=record.epoch) if has_followed(copy) else copy for copy in record.in_sync)
+    return record if in_sync == record.in_sync else replace(record, in_sync=in_sync)
 
 
 def is_intact(group: Group, copy: Copy) -> bool:
@@ -118,7 +156,7 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     if not keeps_data(group, record) or not group.candidates or any(is_intact(group, c) for c in record.in_sync):
         return record
     older = [copy for copy in record.behind if is_intact(group, copy)]
-    newest = tuple(copy for copy in older if copy.since >= older[0].since - 1)
+    newest = tuple(copy for copy in older if copy.epoch == older[0].epoch and copy.since >= older[0].since - 1)
     in_sync = newest or _current_copies(group, record.in_sync) or _current_copies(group, record.behind)
     holders = {group.holder(copy) for copy in in_sync} - {None}
     behind = tuple(
@@ -134,14 +172,16 @@ def _current_copies(group: Group, copies: Iterable[Copy]) -> tuple[Copy, ...]:
 
 
 def with_member(group: Group, record: Record, member: Member) -> Record:
-    """Return the record with a Ready member of a group that has more of them than the record can name."""
-    return replace(record, in_sync=(*record.in_sync[: MAX_COPIES - 1], member.copy(group.now)))
+    """Return the record with a member that has the data, although the record does not name it."""
+    behind = tuple(copy for copy in record.behind if group.holder(copy) is not member)
+    in_sync = (*record.in_sync[: MAX_COPIES - 1], member.copy(group.now, record.epoch))
+    return replace(record, in_sync=in_sync, behind=behind)
 
 
 def only(group: Group, record: Record, member: Member) -> Record:
     """Return the record of a group in which a member leads although it is not in sync."""
     behind = tuple(copy for copy in record.behind if group.holder(copy) is not member)
-    return replace(record, in_sync=(member.copy(group.now),), behind=behind, data_lost_at=group.now // 1)
+    return replace(record, in_sync=(member.copy(group.now, record.epoch),), behind=behind, data_lost_at=group.now // 1)
 
 
 def returning(group: Group, record: Record, leader: Member, before: Mapping[str, float]) -> dict[str, float]:
@@ -153,30 +193,30 @@ def returning(group: Group, record: Record, leader: Member, before: Mapping[str,
 
 def with_ready_members(group: Group, record: Record, leader: Member, following_since: Mapping[str, float]) -> Record:
     """Return the record with the leader and the followers that are Ready. The leader must not have crashed."""
-    in_sync, behind, followers = list(record.in_sync), record.behind, record.followers
     ready = [m for m in group.candidates if m is not leader and m.pod.ready and _follows(m, leader)]
     # Kubernetes may report a follower as Ready before its leader.
     for member in (leader, *ready) if leader.pod.ready or ready else ():
-        recorded = copy_of(group, in_sync, member)
+        recorded = copy_of(group, record.in_sync, member)
         is_current = recorded and member.runs_container_of(recorded) and not member.has_crashed_since(recorded)
         if is_current or (recorded and not member.pod.ready):
             continue
-        earlier = (
-            recorded or copy_of(group, behind, member) or next((c for c in behind if c.uid == member.pod.uid), None)
-        )
-        if member is not leader and (
-            len(in_sync) >= MAX_COPIES or _has_stale_status(group, member, earlier, following_since)
-        ):
-            continue
-        in_sync = [*[copy for copy in in_sync if copy is not recorded][: MAX_COPIES - 1], member.copy(group.now)]
-        behind = tuple(copy for copy in behind if copy is not earlier)
-    if len(in_sync) > 1 and any(member.pod.ready and member is not leader for member in group.candidates):
-        followers = Followers.REPLICAS if leader.pod.ready else followers
-    elif followers is Followers.UNKNOWN and _has_standbys(group, leader):
-        followers = Followers.STANDBYS
-    if (tuple(in_sync), followers) == (record.in_sync, record.followers):
-        return record
-    return replace(record, in_sync=tuple(in_sync), behind=behind, followers=followers)
+        earlier = recorded or copy_of(group, record.behind, member)
+        earlier = earlier or next((copy for copy in record.behind if copy.uid == member.pod.uid), None)
+        is_full = len(record.in_sync) >= MAX_COPIES
+        if member is leader or not (is_full or _has_stale_status(group, member, earlier, following_since)):
+            in_sync, behind = (
+                tuple(c for c in copies if c is not earlier) for copies in (record.in_sync, record.behind)
+            )
+            record = with_member(group, replace(record, in_sync=in_sync, behind=behind), member)
+    followers = _kind_of_followers(group, record, leader)
+    return record if followers is record.followers else replace(record, followers=followers)
+
+
+def _kind_of_followers(group: Group, record: Record, leader: Member) -> Followers:
+    if len(record.in_sync) > 1 and any(member.pod.ready and member is not leader for member in group.candidates):
+        return Followers.REPLICAS if leader.pod.ready else record.followers
+    is_standby = record.followers is Followers.UNKNOWN and _has_standbys(group, leader)
+    return Followers.STANDBYS if is_standby else record.followers
 
 
 def has_unrecorded_followers(group: Group, record: Record) -> bool:
@@ -187,20 +227,20 @@ def has_unrecorded_followers(group: Group, record: Record) -> bool:
 
 
 def _follows(member: Member, leader: Member) -> bool:
-    return member.follows(leader) and member.sees(leader)
+    return member.follows(leader) and member.sees(leader) and not member.misses(leader)
 
 
 def _has_stale_status(group: Group, member: Member, earlier: Copy | None, following_since: Mapping[str, float]) -> bool:
     """Return whether a pod may be Ready only because Kubernetes has not noticed what has happened to it."""
     ready_since = member.pod.ready_since or 0.0
-    if member.crashed_at >= ready_since and group.now - member.crashed_at < _RECENT_CRASH_SECONDS:
+    if member.crashed_at >= ready_since and group.now - member.crashed_at < timings.RECENT_CRASH:
         return True
     if earlier is None or (member.pod.uid, member.pod.running_since) != (earlier.uid, earlier.started_at):
         return False
     if not member.runs_container_of(earlier):
         return True  # Another Supervisor answers, so the container has restarted.
     since = following_since.get(member.pod.uid, group.now)
-    return ready_since < max(since - _SKEW_SECONDS, earlier.since) and group.now - since < _STALE_STATUS_SECONDS
+    return ready_since < max(since - timings.CLOCK_SKEW, earlier.since) and group.now - since < timings.STALE_STATUS
 
 
 def _has_standbys(group: Group, leader: Member) -> bool:
@@ -209,9 +249,9 @@ def _has_standbys(group: Group, leader: Member) -> bool:
         return False
     for member in group.candidates:
         if _follows(member, leader) and not member.pod.has_been_ready and not member.crashed_at:
-            started_empty = abs(member.pod.created - _data_created(group, leader)) <= _TOGETHER_SECONDS
+            started_empty = abs(member.pod.created - _data_created(group, leader)) <= timings.CREATED_TOGETHER
             waited = group.now - max(member.pod.running_since or 0.0, leader.pod.ready_since or 0.0)
-            if waited >= (_EMPTY_COPY_SECONDS if started_empty else _FIRST_COPY_SECONDS):
+            if waited >= (timings.EMPTY_COPY if started_empty else timings.FIRST_COPY):
                 return True
     return False
 
@@ -224,42 +264,43 @@ def _data_created(group: Group, member: Member) -> float:
     return pod.created
 
 
-def lagging(group: Group, record: Record, leader: Member, before: Mapping[Copy, float]) -> dict[Copy, float]:
-    """Return since when each copy in sync has missed writes. `before` is the result of the last round."""
+def lagging(group: Group, record: Record, leader: Member, before: Mapping[str, float]) -> dict[str, float]:
+    """Return since when each copy in sync has missed writes, by pod uid. `before` is the result of the last round."""
     if leader.report is None:
         return dict(before)  # One lost probe must not restart the times.
-    if not serves(leader):
-        return {}
     result = {}
-    for copy in record.in_sync:
+    for copy in record.in_sync if serves(leader) else ():
         member = group.holder(copy)
-        if member is None or not member.may_run or not member.runs_container_of(copy):
-            result[copy] = before.get(copy, group.now) - (0 if member is leader else LAG_SECONDS)
-        elif not member.pod.ready or not member.supervisor or not leader.reaches(member):
-            result[copy] = before.get(copy, min(group.now, member.unreachable_since or group.now))
-    return {copy: since for copy, since in result.items() if group.holder(copy) is not leader}
+        if member is leader:
+            continue
+        if member is None or not member.may_run or not member.runs_container_of(copy) or member.has_wrong_role:
+            result[copy.uid] = -math.inf
+        elif not member.pod.ready or not leader.reaches(member):
+            result[copy.uid] = before.get(copy.uid, min(group.now, member.unreachable_since or group.now))
+    return result
 
 
-def without_lagging(group: Group, record: Record, leader: Member, since: Mapping[Copy, float]) -> Record:
+def without_lagging(group: Group, record: Record, leader: Member, since: Mapping[str, float]) -> Record:
     """Return the record without the copies that have missed writes for too long."""
     if not serves(leader) or not copy_of(group, record.in_sync, leader):
         return record
-    deadlines = {copy: time + LAG_SECONDS for copy, time in since.items()}
-    answering = [copy for copy in since if (member := group.running(copy)) and member.supervisor]
-    size = sum(member.may_run for member in group.members)
+    copies = [copy for copy in record.in_sync if copy.uid in since]
+    answering = [copy for copy in copies if (member := group.running(copy)) and member.supervisor]
+    size, limits = sum(member.may_run for member in group.members), dict.fromkeys(copies, timings.LAG)
     if group.is_isolated(leader) and 2 * (len(group.reporting) - 1) > size:
-        deadlines |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
+        limits |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
     elif 2 * len(answering) > size:
-        deadlines |= {copy: since[copy] + _MAJORITY_LAG_SECONDS for copy in answering}
-    record = _move_behind(record, [copy for copy in since if group.now >= deadlines[copy]], since=group.now // 1)
+        limits |= dict.fromkeys(answering, timings.ISOLATION)  # The leader may be cut off from them.
+    overdue = [copy for copy in copies if group.now - since[copy.uid] >= limits[copy]]
+    record = _move_behind(record, overdue, since=group.now // 1)
     behind = tuple(copy for copy in record.behind if group.may_return(copy))
     return record if behind == record.behind else replace(record, behind=behind)
 
 
 def _move_behind(record: Record, copies: Sequence[Copy], *, since: float) -> Record:
-    """Return a record in which these copies are behind. A copy whose data is in doubt has the time 0."""
+    """Return a record in which these copies are behind. One whose data is in doubt comes last."""
     if not copies:
         return record
-    moved = (replace(copy, since=since or (copy.since if copy.claim else 0)) for copy in copies)
-    behind = sorted([*moved, *record.behind], key=lambda copy: -copy.since)[:MAX_COPIES]
+    moved = (replace(c, since=since) if since else c if c.claim else replace(c, since=0, epoch=0) for c in copies)
+    behind = sorted([*moved, *record.behind], key=lambda copy: (-copy.epoch, -copy.since))[:MAX_COPIES]
     return replace(record, in_sync=tuple(c for c in record.in_sync if c not in copies), behind=tuple(behind))

@@ -9,13 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from webhook.rings.gossip.message import NO_CANDIDATE, ElectionRumor, Health, MemberRumor
-from webhook.rings.leadership import in_sync, rules
+from webhook.rings.leadership import in_sync, rules, timings
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.record import Record
 from webhook.rings.leadership.terms import held_term
+from webhook.rings.observation.census import Census
 from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairKind
 
-_ALONE_SECONDS = 15.0
 _MAX_DEPARTURES = 16
 
 
@@ -34,18 +34,29 @@ def hold(member: Member, term: int = 0) -> Iterator[Repair]:
 
 def hold_unled_members(group: Group, record: Record) -> Iterator[Repair]:
     """Yield the holds for members that have no leader, or may be about to lose it. They decide nothing."""
-    last = group.running(record.leader)
     for member in group.reporting:
-        leader_id = member.election.leader if member.election else None
-        leader = group.by_id.get(leader_id or "")
-        if leader and leader is last and in_sync.has_crashed(group, record, leader):
-            leader = None  # A Supervisor does not restart its service while the election is open.
-        elif (leader and leader.claims_to_lead and leader.has_quorum) or member.voters.get(
-            leader_id or ""
-        ) is Health.ALIVE:
-            continue
-        if rules.members_never_finish_an_election(member, leader):
+        if not _keeps_its_leader(group, record, member):
             yield from hold(member)
+
+
+def _keeps_its_leader(group: Group, record: Record, member: Member) -> bool:
+    leader_id = (member.election.leader if member.election else None) or ""
+    leader = group.by_id.get(leader_id)
+    if leader and leader is group.running(record.leader) and in_sync.has_crashed(group, record, leader):
+        leader = None  # A Supervisor does not restart its service while the election is open.
+    elif (leader and leader.claims_to_lead and leader.has_quorum) or member.voters.get(leader_id) is Health.ALIVE:
+        return True
+    return not rules.members_never_finish_an_election(member, leader)
+
+
+def candidacy(member: Member, term: int) -> Iterator[Repair]:
+    """Yield the message that makes a held member run its `suitability` hook, and stand for election in a term."""
+    election, supervisor = member.election, member.supervisor
+    if election and supervisor and election.term < term:
+        opening = ElectionRumor(NO_CANDIDATE, election.group, term, finished=False, suitability=0)
+        # If the hook returns 0, the member must still win against the candidate of the hold.
+        own = ElectionRumor(member.member_id, election.group, term, finished=False, suitability=1)
+        yield Repair(RepairKind.RESULT, supervisor, own, preceded_by=(opening,))
 
 
 def result(
@@ -59,6 +70,15 @@ def result(
     in_own_term = ElectionRumor(leader.member_id, election.group, election.term)
     preceded_by = () if in_own_term == rumor or member.follows(leader) else (in_own_term,)
     yield Repair(kind, supervisor, rumor, leader.supervisor, grace_period, preceded_by)
+
+
+def refresh_census(member: Member, leader: Member, term: int = 0) -> Iterator[Repair]:
+    """Yield the result that a member has, with another vote. Any changed rumor makes a stale census catch up."""
+    election, supervisor = member.election, member.supervisor
+    if election and supervisor and member.census is Census.STALE and member.follows(leader) and election.term >= term:
+        rumor = ElectionRumor(leader.member_id, election.group, election.term, extra_vote=NO_CANDIDATE)
+        plain = ElectionRumor(leader.member_id, election.group, election.term)
+        yield Repair(RepairKind.RESULT, supervisor, rumor, leader.supervisor, preceded_by=(plain,))
 
 
 def all_get_messages(group: Group, leader: Member) -> bool:
@@ -81,7 +101,7 @@ def restore_quorum(group: Group, leader: Member) -> Iterator[Repair]:
         rumor = MemberRumor(member_id, entry.address, entry.incarnation, Health.DEPARTED)
         yield Repair(RepairKind.DEPARTURE, leader.supervisor, rumor)
     # A Supervisor learns of itself only from others.
-    alone = group.ring_size == 1 or group.now - (leader.pod.running_since or 0.0) > _ALONE_SECONDS
+    alone = group.ring_size == 1 or group.now - (leader.pod.running_since or 0.0) > timings.ALONE
     if alone and leader.voters.get(leader.member_id) is not Health.ALIVE:
         known = leader.report.members.get(leader.member_id)
         rumor = MemberRumor(leader.member_id, leader.pod.address, known.incarnation + 1 if known else 0, Health.ALIVE)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from enum import StrEnum
 from typing import Any, TypeVar
 
@@ -50,6 +50,10 @@ class Obstacle(StrEnum):
     NO_DATA = "NoMemberHasData"
     NO_MAJORITY = "NoMajority"
     PODS_UNCONFIRMED = "PodsUnconfirmed"
+    DATA_ELSEWHERE = "DataInAnotherGroup"
+    COMPARING = "ComparingCopies"
+    LAST_WRITE_UNKNOWN = "LastWriteUnknown"
+    WRONG_ROLE = "WrongRole"
 
     @property
     def explanation(self) -> str:
@@ -63,6 +67,10 @@ _EXPLANATIONS = {
     Obstacle.NO_DATA: "no member that answers has the data",
     Obstacle.NO_MAJORITY: "no member that has the data reaches a majority of the group",
     Obstacle.PODS_UNCONFIRMED: "the API server has not confirmed that the leader is gone",
+    Obstacle.DATA_ELSEWHERE: "an edit has moved these pods, and the data is still in the workload's old pods",
+    Obstacle.COMPARING: "the controller compares how much data the members have",
+    Obstacle.LAST_WRITE_UNKNOWN: "a follower that may have the last acknowledged write does not report its position",
+    Obstacle.WRONG_ROLE: "a restarted Supervisor has left its service in the wrong role, which is being repaired",
 }
 
 
@@ -95,9 +103,11 @@ class Copy:
     """The last crash of the service before this copy was recorded. After a later one, the data may be gone."""
     since: float = 0.0
     """When the copy caught up with the leader, or fell behind."""
+    epoch: int = 0
+    """The epoch of the last leader that it has followed."""
 
     @classmethod
-    def of(cls, pod: RingPod, member_id: str, crashed_at: float, now: float) -> Copy:
+    def of(cls, pod: RingPod, member_id: str, crashed_at: float, now: float, epoch: int = 0) -> Copy:
         """Return the copy that a running pod has now."""
         return cls(
             namespace=pod.namespace,
@@ -110,12 +120,31 @@ class Copy:
             claim=pod.data_volume.claim if pod.data_volume else "",
             crashed_at=crashed_at,
             since=now // 1,
+            epoch=epoch,
         )
+
+    def has_place_of(self, other: Copy | None) -> bool:
+        """Return whether two copies were recorded in the same pod, or on the same claim."""
+        if other is None or self.namespace != other.namespace:
+            return False
+        return self.uid == other.uid or (bool(self.claim) and self.claim == other.claim)
 
     def describe(self) -> str:
         """Return where the copy is, for a message."""
         place = f"pod {self.pod} on node {self.node}" if self.node else f"pod {self.pod}"
         return f"volume {self.claim} (last used by {place})" if self.claim else place
+
+
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """Where a workload had its data before an edit."""
+
+    ring: str
+    """The ring as "name.namespace", or "" if the pods were in none."""
+    group: str
+    pods: tuple[str, ...] = ()
+    """The names of the old pods that still exist."""
+    standalone: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,13 +157,25 @@ class Record:
     """The copies that have all data, except for the last writes. It is empty until a leader has been Ready."""
     behind: tuple[Copy, ...] = ()
     """The copies that were in sync earlier, the most recent first."""
+    epoch: int = 0
+    """This counts the changes of the leader, as Kafka's leader epoch does."""
     followers: Followers = Followers.UNKNOWN
     term: int = 0
-    """The highest term that the leader has reported."""
+    """The highest term that the leader has reported, or in which it was appointed."""
     phase: Phase = Phase.STARTING
     obstacle: Obstacle = Obstacle.NONE
     data_lost_at: float = 0.0
     """When the group last continued without its latest data, or 0 if it never has."""
+    synchronous: bool = False
+    """Whether the leader acknowledges a write only when a follower has it."""
+    wrong_roles: tuple[str, ...] = ()
+    """The ids of the members whose service has missed the result of an election."""
+    moved_from: Origin | None = None
+    """This is set while the group has only inherited its record, and has not had a leader of its own."""
+
+    @property
+    def led_since(self) -> float:
+        return self.leader.since if self.leader else 0.0
 
     @property
     def has_claims(self) -> bool:
@@ -153,14 +194,10 @@ def updated_text(stored: str, current: Mapping[str, Record | None]) -> str:
     are kept, so that the loss of their data is reported if they start again.
     """
     records = from_text(stored) | {name: record for name, record in current.items() if record}
-    podless = sorted(records.keys() - current.keys(), key=lambda name: (-_led_since(records[name]), name))
+    podless = sorted(records.keys() - current.keys(), key=lambda name: (-records[name].led_since, name))
     with_claims = [name for name in podless if records[name].has_claims]
     others = [name for name in podless if not records[name].has_claims][:_MAX_GROUPS_WITHOUT_DATA]
     return to_text({name: records[name] for name in (*sorted(current), *with_claims, *others) if name in records})
-
-
-def _led_since(record: Record) -> float:
-    return record.leader.since if record.leader else 0.0
 
 
 def to_text(records: Mapping[str, Record]) -> str:
@@ -176,6 +213,10 @@ def to_text(records: Mapping[str, Record]) -> str:
             phase=record.phase,
             obstacle=record.obstacle,
             dataLostAt=int(record.data_lost_at),
+            epoch=record.epoch,
+            synchronous=record.synchronous,
+            wrongRoles=[member_id for member_id in record.wrong_roles[:MAX_COPIES] if _MEMBER_ID.fullmatch(member_id)],
+            movedFrom=_without_defaults(**asdict(record.moved_from)) if record.moved_from else None,
         )
         length += len(orjson.dumps({name: fields}))
         if length > LEADER_RECORDS_LENGTH:
@@ -196,6 +237,7 @@ def _copy_to_json(copy: Copy) -> dict[str, Any]:
         claim=copy.claim,
         crashedAt=int(copy.crashed_at),
         since=int(copy.since),
+        epoch=copy.epoch,
     )
 
 
@@ -226,7 +268,17 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         phase=_read_choice(fields.get("phase"), Phase.HELD),
         obstacle=_read_choice(fields.get("obstacle"), Obstacle.NONE),
         data_lost_at=_read_number(fields.get("dataLostAt")),
+        epoch=_read_number(fields.get("epoch")),
+        synchronous=fields.get("synchronous") is True,
+        wrong_roles=_read_texts(fields.get("wrongRoles"), _MEMBER_ID),
+        moved_from=_read_origin(mapping(fields, "movedFrom")),
     )
+
+
+def _read_origin(fields: Mapping[str, Any]) -> Origin | None:
+    ring, group = _read_text(fields.get("ring"), _NAME), _read_text(fields.get("group"), _NAME)
+    pods = _read_texts(fields.get("pods"), _NAME)
+    return Origin(ring, group, pods, standalone=fields.get("standalone") is True) if group else None
 
 
 def _read_copy(fields: object) -> Copy | None:
@@ -243,12 +295,18 @@ def _read_copy(fields: object) -> Copy | None:
         claim=_read_text(fields.get("claim"), _NAME),
         crashed_at=_read_number(fields.get("crashedAt")),
         since=_read_number(fields.get("since")),
+        epoch=_read_number(fields.get("epoch")),
     )
     return copy if copy.namespace and copy.pod and copy.uid else None
 
 
 def _read_text(value: object, pattern: re.Pattern[str]) -> str:
     return value if isinstance(value, str) and pattern.fullmatch(value) else ""
+
+
+def _read_texts(values: object, pattern: re.Pattern[str]) -> tuple[str, ...]:
+    listed = values[:MAX_COPIES] if isinstance(values, list) else []
+    return tuple(filter(None, (_read_text(value, pattern) for value in listed)))
 
 
 def _read_number(value: object) -> int:

@@ -1,48 +1,44 @@
-"""State the five rules that protect the data of a group whose leader the controller appoints.
+"""State the six rules that protect the data of a group whose leader the controller appoints.
 
-Many services copy everything from their leader, so one wrong leader erases the data everywhere. `machine.py` asks these
-functions before it acts. The fault checker (testbed/rings/faults) fails if any of them is removed.
+Many services copy everything from their leader, so one wrong leader erases the data everywhere. The state machine asks
+these functions before it acts. The fault checker (testbed/rings/faults) judges it by the same rules.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 from webhook.annotations.context import DOCS_URL
+from webhook.rings.leadership import timings
 from webhook.rings.leadership.group import Group, Member
-from webhook.rings.leadership.in_sync import copy_of, keeps_data
+from webhook.rings.leadership.in_sync import copy_of, is_intact, keeps_data
 from webhook.rings.leadership.record import Record
+from webhook.rings.leadership.state import GroupState, Handover, Notice
+from webhook.rings.observation.census import Census
 from webhook.runtime.findings import join_names
 
 FAILURES_URL = f"{DOCS_URL}/leaders.md#failures"
-
-_PROBE_SECONDS = 3.1
-"""A Supervisor probes one member of its ring in this time (docs/notes/supervisor.md#membership)."""
-_SUSPECT_PROBES = 3
-"""It confirms a suspect as dead after this many probes, and then skips it."""
-_NOTICE_PROBES = 2
-"""Members usually suspect a silent leader within this many probes. They need at least one."""
-_MAIN_LOOP_SECONDS = 1.0
-_MAX_STEP_DOWN_SECONDS = 60.0
-"""In a large ring, a leader needs minutes to notice that it is alone. Kubernetes has marked its pod by this time."""
-
-_JOIN_SECONDS = 10.0
-_HANDOVER_TIMEOUT_SECONDS = 8.0
-
-
-@dataclass(frozen=True, slots=True)
-class Notice:
-    """A Warning Event about a group."""
-
-    reason: str
-    note: str
 
 
 def only_a_member_with_the_data_leads(group: Group, record: Record, member: Member) -> bool:
     """Rule 1. Return whether a member may lead, as far as data is concerned. If none may, the group waits."""
     return not keeps_data(group, record) or copy_of(group, record.in_sync, member) is not None
+
+
+def has_every_acknowledged_write(group: Group, record: Record, member: Member) -> bool:
+    """Rule 1, for synchronous replication. Return whether no follower can have a write that a member lacks.
+
+    The last leader has every write, and so has the most advanced follower. That one is known only if all followers
+    that may return report their position.
+    """
+    last_leader = group.holder(record.leader) if record.leader else None
+    if not record.synchronous or member is last_leader:
+        return True
+    copies = [copy for copy in record.in_sync if is_intact(group, copy) and not copy.has_place_of(record.leader)]
+    followers = [holder for copy in copies if (holder := group.holder(copy)) is not member]
+    position = member.position
+    return all(position and f and f.position and f.position.value <= position.value for f in followers)
 
 
 def members_never_finish_an_election(member: Member, leader: Member | None) -> bool:
@@ -89,48 +85,66 @@ def _known_to_leader(group: Group, record: Record, unreachable_since: float, apa
     Containers that have started later do not count, because that leader has never heard of them. But a leader that is
     alone misses every member that was in sync.
     """
-    earlier = {
-        m.pod.uid for m in group.members if (m.pod.running_since or math.inf) < unreachable_since - _JOIN_SECONDS
-    }
+    earlier = {m.pod.uid for m in group.members if (m.pod.running_since or math.inf) < unreachable_since - timings.JOIN}
     in_sync = {copy.uid for copy in record.in_sync if len(apart) == 1 or group.running(copy)}
     return len((earlier | in_sync) - {member.pod.uid for member in apart})
 
 
-def time_to_step_down(group: Group, leader: Member, reached_at: float, doubted_since: float | None) -> float:
+def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     """Rule 3, for an unreachable leader. Return the seconds until it has noticed that it has no quorum.
-
-    It probes all members of its ring in a random order, and steps down when it suspects half of its group. At worst, it
-    first probes all others, and in a new order those of them that it has not confirmed as dead yet.
 
     The time counts from its last answer to the controller. But the members may have reached it for longer. If they
     still did in a later round, it counts at the earliest from shortly before they were seen to suspect it.
+
+    A service whose Supervisor is down cannot step down at all. The launcher restarts that Supervisor or stops the
+    service, and otherwise the liveness probe ends the container.
     """
-    if leader.unreachable_since is None:
-        return 0.0
-    size = sum(member.may_run for member in group.members)
-    others = max(0, group.ring_size - size) + (size + 1) // 2 - 1
-    probes = 1 + others + min(others, _SUSPECT_PROBES) + 1
-    seconds = min(probes * _PROBE_SECONDS + _MAIN_LOOP_SECONDS, _MAX_STEP_DOWN_SECONDS)
     since = leader.unreachable_since
-    if reached_at > since:
-        since = max(since, (doubted_since or group.now) - _NOTICE_PROBES * _PROBE_SECONDS)
-    return max(0.0, since + seconds - group.now)
+    if since is None:
+        return 0.0
+    if leader.is_down and not leader.is_lost(group.now):
+        return since + timings.NODE_LOST - group.now
+    if state.reached_at > since:
+        since = max(since, (state.doubted_since or group.now) - timings.SUSPICION)
+    return max(0.0, since + group.step_down_seconds - group.now)
 
 
-def leaders_to_step_down(group: Group, successor: Member) -> list[Member]:
+def has_stepped_down(group: Group, former: Member, notified_at: float | None = None) -> bool:
+    """Rule 3, for a leader that was told of its successor. Return whether its service has given up its role.
+
+    Services follow the census, which can lag. A leader that has stopped answering since it was notified gets the same
+    time as one that is cut off.
+    """
+    if former.supervisor:
+        return former.follows_another and former.census is Census.CURRENT and former.adoption is None
+    return notified_at is not None and not former.is_down and group.now >= notified_at + group.step_down_seconds
+
+
+def leaders_to_step_down(group: Group, successor: Member, former: Member | None) -> list[Member]:
     """Rule 3, for leaders that answer. Return those that must step down before a member is appointed."""
-    return [member for member in group.reporting if member is not successor and member.claims_to_lead]
+    return [
+        member
+        for member in group.reporting
+        if member is not successor
+        if member.claims_to_lead
+        or (member is former and member.sees(successor) and not has_stepped_down(group, member))
+    ]
 
 
-def never_take_what_cannot_be_given_back(group: Group, leader: Member, successor: Member) -> bool:
+def never_take_what_cannot_be_given_back(leader: Member, successor: Member) -> bool:
     """Rule 4. Return whether a handover may begin by removing the label, because it can also be completed."""
-    deliverable = group.has_key and group.pods_confirmed and leader.sees(successor) and successor.sees(leader)
-    return deliverable and successor.has_quorum
+    return leader.sees(successor) and successor.sees(leader) and successor.has_quorum
 
 
-def label_must_return(overdue_seconds: float) -> bool:
-    """Rule 4, for a handover that has begun. Return whether it has failed, because it is this much behind its plan."""
-    return overdue_seconds > _HANDOVER_TIMEOUT_SECONDS
+def label_must_return(group: Group, handover: Handover, leader: Member) -> bool:
+    """Rule 4, for a handover that has begun. Return whether it has failed, because it is far behind its plan.
+
+    A leader that was notified and then stopped answering cannot be told to lead again, so it gets its time.
+    """
+    allowed = handover.delay + timings.CONFIRMATION
+    if handover.notified_at is not None and leader.supervisor is None:
+        allowed += group.step_down_seconds
+    return group.now - handover.started_at > allowed
 
 
 def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> Notice | None:
@@ -145,3 +159,8 @@ def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> N
         outcome = "starts empty"
     note = f"{group.name} {outcome}.{lost} Check the data, and restore a backup if necessary."
     return Notice("DataLost", f"{note} See {FAILURES_URL}")
+
+
+def data_belongs_to_the_workload(group: Group) -> bool:
+    """Rule 6. Return whether a group must not start, because its workload's data is in old pods that may still run."""
+    return group.predecessor is not None and bool(group.predecessor.pods)

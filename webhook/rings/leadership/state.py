@@ -4,20 +4,35 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 
-from webhook.rings.leadership.handover import Handover
+from webhook.rings.leadership import timings
 from webhook.rings.leadership.record import NO_RECORD, Copy, Obstacle, Phase, Record
-from webhook.rings.leadership.rules import Notice
-from webhook.rings.leadership.succession import ChangeReason
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.leadership.terms import Term
-from webhook.rings.repairs import Repair
+from webhook.rings.repairs import Repair, RepairKind
 
-POLL_SECONDS = 0.1
-"""Rounds follow this quickly while the leader changes. Members confirm a message within a second, and clients wait."""
 
-_CHANGE_SECONDS = 15.0
-"""A change that the members have not confirmed after this time has failed, for example because no message arrives."""
+class ChangeReason(Enum):
+    """Why a pod no longer leads: a metric label, a clause that follows its name, and how its messages are counted."""
+
+    # The metrics count a handover from a deleted pod as a failover, although it is planned.
+    POD_DELETED = "PodDeleted", "whose pod is being deleted", RepairKind.FAILOVER
+    SWITCHOVER = "Switchover", "which was asked to hand over", RepairKind.HANDOVER
+    FORCED = "ForcedSwitchover", "which was replaced by force", RepairKind.HANDOVER
+    CRASH_LOOP = "CrashLoop", "whose service keeps restarting", RepairKind.REPLACE_UNHEALTHY
+    NOT_READY = "NotReady", "which was not Ready", RepairKind.REPLACE_UNHEALTHY
+    KUBELET_LOST = "KubeletLost", "whose node had stopped reporting to Kubernetes", RepairKind.REPLACE_UNHEALTHY
+    SERVICE_CRASHED = "ServiceCrashed", "whose service has crashed", RepairKind.REPLACE_UNHEALTHY
+    WRONG_ROLE = "WrongRole", "whose service had missed its appointment", RepairKind.HANDOVER
+    CONTAINER_ENDED = "ContainerEnded", "whose container has ended", RepairKind.FAILOVER
+    UNREACHABLE = "Unreachable", "which had stopped answering", RepairKind.FAILOVER
+    QUORUM_LOST = "QuorumLost", "which had lost the majority of its group", RepairKind.FAILOVER
+
+    def __init__(self, code: str, clause: str, kind: RepairKind) -> None:
+        self.code = code
+        self.clause = clause
+        self.kind = kind
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,31 +50,63 @@ class Change:
     """The uid and the request for a switchover of the former leader, until the controller has responded to it."""
 
 
+@dataclass(frozen=True, slots=True)
+class Handover:
+    """A planned change of the leader. Each time is None until its step has been taken."""
+
+    successor_uid: str
+    reason: ChangeReason
+    started_at: float
+    delay: float
+    """The minimum number of seconds from the removal of the label to the appointment."""
+    unlabeled_at: float | None = None
+    notified_at: float | None = None
+    stepped_down_at: float | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    """A comparison of the results of `suitability` hooks."""
+
+    started_at: float
+    members: frozenset[str]
+    """The ids of the members that take part."""
+    term: int = 0
+    """The term in which they stand for election, or 0 until all elections are held."""
+    results: Mapping[str, int] = field(default_factory=dict)
+    """The results that were seen, by member id."""
+    reported: frozenset[str] = frozenset()
+    """The ids of the members that have reported the term."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GroupState:
     """The state of one group. Only the record is stored, so a new controller starts the other times again."""
 
     record: Record = NO_RECORD
+    term: Term = field(default_factory=Term)
+    change: Change | None = None
     handover: Handover | None = None
     handover_failed_at: float = 0.0
-    change: Change | None = None
-    term: Term = field(default_factory=Term)
-    lagging_since: Mapping[Copy, float] = field(default_factory=dict)
-    """Since when each copy in sync has missed writes."""
+    comparison: Comparison | None = None
+    held_since: float | None = None
+    role_repair_since: float | None = None
+    """When the last attempt to repair the role of a service began, while one has the wrong role."""
+    lagging_since: Mapping[str, float] = field(default_factory=dict)
+    """Since when each copy in sync has missed writes, by pod uid."""
     following_since: Mapping[str, float] = field(default_factory=dict)
     """Since when each member that is behind has followed the leader again, by pod uid."""
     doubted_since: float | None = None
     """Since when gossip has failed between the leader and most members."""
     reached_at: float = 0.0
     """When most members last reached a leader that did not answer the controller."""
-    held_since: float | None = None
     replaced_at: Mapping[str, float] = field(default_factory=dict)
     """When members were replaced as unhealthy leaders, by member id."""
 
     def is_changing(self, now: float) -> bool:
         """Return whether the members' reports may be older than the controller's own decision."""
-        change = self.change
-        return bool(self.handover or (change and not change.confirmed and now - change.decided_at < _CHANGE_SECONDS))
+        is_appointing = self.change and not self.change.confirmed and now - self.change.decided_at < timings.APPOINTMENT
+        return bool(self.handover or is_appointing)
 
     def in_phase(self, phase: Phase, obstacle: Obstacle = Obstacle.NONE) -> GroupState:
         if (self.record.phase, self.record.obstacle) == (phase, obstacle):
@@ -73,6 +120,21 @@ class GroupState:
             return self
         notified = message.kind is handover.reason.kind and message.recipient.pod.uid == leader.uid
         return replace(self, handover=replace(handover, notified_at=now)) if notified else self
+
+
+@dataclass(frozen=True, slots=True)
+class Notice:
+    """A Warning Event about a group."""
+
+    reason: str
+    note: str
+
+
+class Prerequisite(Enum):
+    """What the API server must do before the leader may change."""
+
+    CONFIRM_PODS = auto()
+    STORE_RECORD = auto()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,12 +152,9 @@ class Decision:
     notices: Sequence[Notice] = ()
     refusals: Mapping[str, Refusal] = field(default_factory=dict)
     """The requests for a switchover that are refused."""
-    settled: bool = False
-    """Whether nothing is left to do or to observe closely."""
-    recheck_after: float | None = None
-    """The seconds after which the next round must run."""
-    failover_is_near: bool = False
-    """Whether a successor is due so soon that a round with a timeout would delay it."""
+    prerequisite: Prerequisite | None = None
+    """If the caller meets this, it decides again, and the group may get the `proposal` as its record."""
+    proposal: Record = NO_RECORD
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,10 +166,13 @@ class Leadership:
     not_leading: frozenset[str] = frozenset()
     """The pods that must not have the label habitat.sh/leader."""
     dead: frozenset[str] = frozenset()
-    """The pods that the group has lost, although Kubernetes may report them as Ready."""
+    """The pods that the group has lost, or whose service has the wrong role. Kubernetes may report them as Ready."""
     settled: bool = False
+    """Whether nothing is left to do or to observe closely."""
     recheck_after: float | None = None
-    failover_is_near: bool = False
+    """The seconds after which the next round must run."""
+    is_changing: bool = False
+    """Whether the leader is changing or is about to, so that a probe that times out would delay clients."""
     messages: Sequence[Repair] = ()
     followed: frozenset[str] = frozenset()
     """The ids of the leaders that members follow. The departure of one would open an election."""
@@ -122,8 +184,3 @@ class Leadership:
     notices: Sequence[Notice] = ()
     refusals: Mapping[tuple[str, str | None], Refusal] = field(default_factory=dict)
     """The requests for a switchover that are refused, by pod and requested target."""
-
-    @property
-    def is_changing(self) -> bool:
-        """Whether the leader is changing or is about to, so that clients are waiting."""
-        return self.failover_is_near or self.recheck_after == POLL_SECONDS

@@ -9,41 +9,17 @@ reason: the leader's pod has a deletion cost, so a Deployment replaces it last.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from enum import Enum
 
-from webhook.rings.leadership import rules
+from webhook.rings.leadership import ranking, rules, timings
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.in_sync import copy_of, keeps_data
 from webhook.rings.leadership.record import MAX_COPIES, Record
+from webhook.rings.leadership.state import ChangeReason, GroupState
 from webhook.rings.leadership.switchover import ANY, Refusal, forced
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import RepairKind
-
-_READINESS_SECONDS = 8.0
-"""A follower that has not reached a new leader is no longer Ready after this time."""
-
-
-class ChangeReason(Enum):
-    """Why a pod no longer leads: a metric label, a clause that follows its name, and how its messages are counted."""
-
-    # The metrics count a handover from a deleted pod as a failover, although it is planned.
-    POD_DELETED = "PodDeleted", "whose pod is being deleted", RepairKind.FAILOVER
-    SWITCHOVER = "Switchover", "which was asked to hand over", RepairKind.HANDOVER
-    FORCED = "ForcedSwitchover", "which was replaced by force", RepairKind.HANDOVER
-    CRASH_LOOP = "CrashLoop", "whose service keeps restarting", RepairKind.REPLACE_UNHEALTHY
-    NOT_READY = "NotReady", "which was not Ready", RepairKind.REPLACE_UNHEALTHY
-    KUBELET_LOST = "KubeletLost", "whose node had stopped reporting to Kubernetes", RepairKind.REPLACE_UNHEALTHY
-    SERVICE_CRASHED = "ServiceCrashed", "whose service has crashed", RepairKind.REPLACE_UNHEALTHY
-    CONTAINER_ENDED = "ContainerEnded", "whose container has ended", RepairKind.FAILOVER
-    UNREACHABLE = "Unreachable", "which had stopped answering", RepairKind.FAILOVER
-    QUORUM_LOST = "QuorumLost", "which had lost the majority of its group", RepairKind.FAILOVER
-
-    def __init__(self, code: str, clause: str, kind: RepairKind) -> None:
-        self.code = code
-        self.clause = clause
-        self.kind = kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,10 +27,12 @@ class RunningLeader:
     """A leader that answers the controller, and its group."""
 
     group: Group
-    record: Record
+    state: GroupState
     member: Member
-    recently_replaced: Collection[str] = ()
-    """The ids of the members that were replaced as unhealthy leaders within the last hour."""
+
+    @property
+    def record(self) -> Record:
+        return self.state.record
 
     @property
     def pod(self) -> RingPod:
@@ -74,8 +52,11 @@ class RunningLeader:
 
 
 def pod_is_deleted(running: RunningLeader) -> bool:
-    """Hand over before the leader stops, while its preStop hook still runs."""
-    return running.pod.terminating_or_finished
+    """Hand over before the leader stops, while its preStop hook still runs.
+
+    A `suitability` hook can rank the followers only after the last write, so such a group fails over afterwards.
+    """
+    return running.pod.terminating_or_finished and not running.member.has_suitability_hook
 
 
 def switchover_is_requested(running: RunningLeader) -> bool:
@@ -85,7 +66,12 @@ def switchover_is_requested(running: RunningLeader) -> bool:
 
 def switchover_is_forced(running: RunningLeader) -> bool:
     """Hand over if another pod has a request to lead, whatever data it has."""
-    return forced_target(running.group) not in (None, running.member)
+    return running.group.forced not in (None, running.member)
+
+
+def service_has_wrong_role(running: RunningLeader) -> bool:
+    """Hand over if the leader's service has missed its appointment. Its next change of role runs the hook again."""
+    return running.member.has_wrong_role and running.member.misses(running.member)
 
 
 def kubelet_is_lost(running: RunningLeader) -> bool:
@@ -98,13 +84,12 @@ def leader_stays_unready(running: RunningLeader) -> bool:
     pod = running.pod
     if pod.ready or pod.unhealthy_after is None or pod.unready_since is None:
         return False
-    appointed_at = running.record.leader.since if running.record.leader else 0.0
-    return running.group.now - max(pod.unready_since, appointed_at) >= pod.unhealthy_after
+    return running.group.now - max(pod.unready_since, running.record.led_since) >= pod.unhealthy_after
 
 
 def best_ready_member(running: RunningLeader) -> Member | None:
     """Return the best Ready follower. The others may still catch up while the leader runs."""
-    return best_successor(running.group, running.record, (m for m in running.followers if m.pod.ready))
+    return best_successor(running.group, running.state, (m for m in running.followers if m.pod.ready))
 
 
 def best_untried_member(running: RunningLeader) -> Member | None:
@@ -112,28 +97,18 @@ def best_untried_member(running: RunningLeader) -> Member | None:
 
     Skip members that were unhealthy leaders. Leadership would go in circles if leading makes a service unhealthy.
     """
-    untried = (m for m in running.followers if m.member_id not in running.recently_replaced)
-    return best_successor(running.group, running.record, (m for m in untried if m.pod.has_been_ready))
+    untried = (m for m in running.followers if m.member_id not in running.state.replaced_at)
+    return best_successor(running.group, running.state, (m for m in untried if m.pod.has_been_ready))
 
 
 def requested_member(running: RunningLeader) -> Member | Refusal | None:
     """Return the target of a switchover. A named target overrides a `suitability` hook, and may be a canary."""
-    group, pod, name = running.group, running.pod, running.pod.switchover
-    if refusal := _refuse_any_request(group, pod):
-        return refusal
+    pod, name = running.pod, running.pod.switchover
     if name in ("", ANY):
-        if group.members_elect:
-            return Refusal.TARGET_REQUIRED
-        any_ready = any(
-            m.pod.ready and m.pod.live and m.supervisor and not m.crash_looping
-            for m in group.members
-            if m is not running.member
-        )
-        caught_up = (member for member in running.followers if _has_caught_up(running, member))
-        return best_successor(group, running.record, caught_up) if any_ready else Refusal.NO_READY_MEMBER
+        return _any_member(running)
     if name == pod.name:
         return Refusal.ALREADY_LEADS
-    target = next((m for m in group.members if (m.pod.namespace, m.pod.name) == (pod.namespace, name)), None)
+    target = next((m for m in running.group.members if (m.pod.namespace, m.pod.name) == (pod.namespace, name)), None)
     if target is None or not target.supervisor or target.pod.terminating_or_finished:
         return Refusal.NO_SUCH_MEMBER
     if target.crash_looping:
@@ -143,31 +118,35 @@ def requested_member(running: RunningLeader) -> Member | Refusal | None:
     return target if target in running.followers and _has_caught_up(running, target) else None
 
 
+def _any_member(running: RunningLeader) -> Member | Refusal | None:
+    if running.member.has_suitability_hook:
+        return Refusal.TARGET_REQUIRED
+    others = (member for member in running.group.members if member is not running.member)
+    if not any(m.pod.ready and m.pod.live and m.supervisor and not m.crash_looping for m in others):
+        return Refusal.NO_READY_MEMBER
+    return best_successor(running.group, running.state, (m for m in running.followers if _has_caught_up(running, m)))
+
+
 def _has_caught_up(running: RunningLeader, member: Member) -> bool:
     """Return whether a member is Ready with this leader. After a change, its status may be from the time before."""
-    appointed_at = running.record.leader.since if running.record.leader else 0.0
+    appointed_at = running.record.led_since
     is_new_status = (member.pod.ready_since or 0.0) > appointed_at
-    return member.pod.ready and (is_new_status or running.group.now - appointed_at >= _READINESS_SECONDS)
+    return member.pod.ready and (is_new_status or running.group.now - appointed_at >= timings.READINESS)
 
 
 def refuse_forced_request(group: Group) -> dict[str, Refusal]:
-    """Return the refusal of a forced request by pod uid, if there is one."""
-    if (target := group.forced) is None:
-        return {}
-    refusal = _refuse_any_request(group, target.pod) or (None if target.supervisor else Refusal.NO_SUCH_MEMBER)
-    return {target.pod.uid: refusal} if refusal else {}
+    """Return the refusal of a forced request by pod uid, if its pod does not answer."""
+    target = group.asks_to_lead
+    return {target.pod.uid: Refusal.NO_SUCH_MEMBER} if target and not target.supervisor else {}
 
 
-def forced_target(group: Group) -> Member | None:
-    """Return the member that leads in spite of rule 1, and of a majority that may run elsewhere."""
-    return None if refuse_forced_request(group) else group.forced
-
-
-def _refuse_any_request(group: Group, pod: RingPod) -> Refusal | None:
-    """Return why the controller cannot carry out a request on this pod, whatever its target."""
-    if not pod.controller_picks_leader:
-        return Refusal.APPOINTMENT_OFF
-    return None if group.has_key else Refusal.KEY_UNKNOWN
+def refuse_all_requests(group: Group, leader: Member | None) -> dict[str, Refusal]:
+    """Return the refusals in a group whose members elect, by pod uid."""
+    pods = (member.pod for member in (leader, group.asks_to_lead) if member and member.pod.switchover is not None)
+    return {
+        pod.uid: Refusal.APPOINTMENT_OFF if group.has_key or not pod.controller_picks_leader else Refusal.KEY_UNKNOWN
+        for pod in pods
+    }
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,6 +162,7 @@ RULES = (
     HandoverRule(switchover_is_forced, lambda running: running.group.forced, ChangeReason.FORCED),
     HandoverRule(pod_is_deleted, best_ready_member, ChangeReason.POD_DELETED),
     HandoverRule(switchover_is_requested, requested_member, ChangeReason.SWITCHOVER),
+    HandoverRule(service_has_wrong_role, best_untried_member, ChangeReason.WRONG_ROLE),
     HandoverRule(kubelet_is_lost, best_ready_member, ChangeReason.KUBELET_LOST),
     HandoverRule(leader_stays_unready, best_untried_member, ChangeReason.NOT_READY),
 )
@@ -199,17 +179,16 @@ class HandoverPlan:
 
 
 def plan_handover(running: RunningLeader) -> HandoverPlan | None:
-    """Return the plan of the first rule that has a choice, or else of the first one that applies.
-
-    If the members elect their leader, only a request moves it.
-    """
+    """Return the plan of the first rule that has a choice, or else of the first one that applies."""
     group = running.group
     requests = {ChangeReason.SWITCHOVER: running.member, ChangeReason.FORCED: group.forced}
-    plans = [
-        HandoverPlan(rule.choose_successor(running), rule.reason, requester.pod.uid if requester else "")
-        for rule in RULES
-        if rule.applies(running) and ((requester := requests.get(rule.reason)) or not group.members_elect)
-    ]
+    plans = []
+    for rule in RULES:
+        if rule.applies(running):
+            requester = requests.get(rule.reason)
+            plans.append(
+                HandoverPlan(rule.choose_successor(running), rule.reason, requester.pod.uid if requester else "")
+            )
     return min(plans, key=lambda plan: plan.choice is None, default=None)
 
 
@@ -228,22 +207,21 @@ def last_leader_is_starting(group: Group, record: Record, with_data: Iterable[Me
     return not any(group.running(copy_of(group, record.in_sync, member)) for member in with_data)
 
 
-def after_failure(
-    group: Group, record: Record, allowed: Sequence[Member], reason: ChangeReason, recently_replaced: Collection[str]
-) -> Member | None:
+def after_failure(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:
     """Return the member that leads after a failure. After a crash, that is the same one if no other is better."""
-    former = group.running(record.leader)
+    former = group.running(state.record.leader)
     others = [member for member in allowed if member is not former]
     if reason.kind is not RepairKind.REPLACE_UNHEALTHY:
-        return best_successor(group, record, others)
-    if keeps_data(group, record):
-        return best_successor(group, record, allowed)
-    untried = (m for m in others if m.member_id not in recently_replaced and not m.crash_looping)
-    return best_successor(group, record, untried) or (former if former in allowed else None)
+        return best_successor(group, state, others)
+    if keeps_data(group, state.record):
+        return best_successor(group, state, allowed)
+    untried = (m for m in others if m.member_id not in state.replaced_at and not m.crash_looping)
+    return best_successor(group, state, untried) or (former if former in allowed else None)
 
 
-def best_successor(group: Group, record: Record, candidates: Iterable[Member]) -> Member | None:
+def best_successor(group: Group, state: GroupState, candidates: Iterable[Member]) -> Member | None:
     """Return the candidate that is most likely to have the data, and to keep running."""
+    record = state.record
     stable_templates = _stable_templates(group, record)
 
     def rank(member: Member) -> tuple[float | str, ...]:
@@ -255,6 +233,9 @@ def best_successor(group: Group, record: Record, candidates: Iterable[Member]) -
         return (
             member.crash_looping,
             has_restarted,
+            -ranking.advancement(state, member),
+            -copy.epoch if copy else 0,  # A copy is only as good as the leader that it has followed.
+            member.adoption is not None,
             pod.node_lost,
             not (is_last_leader and has_restarted),  # Its volume has the last writes.
             not pod.ready,

@@ -2,16 +2,18 @@
 
 Members raise the term by one, and the controller by ten. So neither a late rumor nor an election in a part of the group
 that was cut off can undo an appointment: a Supervisor ignores a result in a lower term.
+
+A message in a higher term can make a Supervisor panic (docs/notes/supervisor.md#restarts). So the term rises only when
+it has to: an appointment uses the term of the hold before it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.record import Record
-from webhook.rings.observation.census import Census
 
 _STEP = 10
 
@@ -26,35 +28,42 @@ class Term:
     """The term of the controller's last messages to a group. The default makes the next ones use a higher term."""
 
     number: int = 0
+    leader: str = ""
+    """The id of the member that leads in it, or "" if it has had no result. A term never has two results."""
     absent: frozenset[str] = frozenset()
     """The uids of the pods that were unreachable when it was chosen."""
 
     @classmethod
     def of(cls, record: Record) -> Term:
         """Return the term that an earlier controller has chosen, if any has."""
-        return cls(record.term if record.term % _STEP == 0 else 0)
+        return cls(record.term, record.leader.member_id) if record.leader and record.term % _STEP == 0 else cls()
 
-    def for_hold(self, group: Group, record: Record) -> Term:
-        """Return the term in which the elections of all members are held."""
-        return Term(_at_least(self.number, record, map(held_term, group.reporting)), self.absent)
+    def following(self) -> Term:
+        return Term(self.number + _STEP, absent=self.absent)
+
+    def for_hold(self, group: Group, record: Record, members: Iterable[Member]) -> Term:
+        """Return the term in which the elections of these members are held."""
+        number = self._at_least(record, [*map(held_term, members), self.number + bool(self.leader)])
+        return self if number == self.number else Term(number, absent=_unreachable(group.members))
 
     def for_leader(self, group: Group, record: Record, leader: Member) -> Term:
-        """Return the term in which a member leads. It is above that of every member that does not follow it."""
+        """Return the term in which a member leads. It is above that of every result for another one."""
         minimums = []
         for member in group.reporting:
-            term = member.election.term if member.election else 0
-            if not member.sees(leader):
+            if member.sees(leader):
+                minimums.append(held_term(member) - member.follows(leader))
+            else:  # Its election is held, and it must not hear of the result in that term.
                 minimums.append(held_term(member) + 1)
-            else:  # A new rumor makes a stale census catch up.
-                minimums.append(term + (not member.follows(leader) or member.census is Census.STALE))
         # An unreachable member starts the next term by itself, and spreads that when it is back.
-        unreachable = (member for member in group.members if member.member_id and member.unreachable_since is not None)
-        absent = frozenset(member.pod.uid for member in unreachable if not leader.reaches(member))
-        if not absent <= self.absent:
+        absent = _unreachable(member for member in group.members if not leader.reaches(member))
+        if self.leader not in ("", leader.member_id) or not absent <= self.absent:
             minimums.append(self.number + 1)
-        return Term(_at_least(self.number, record, minimums), absent)
+        return replace(self, number=self._at_least(record, minimums), leader=leader.member_id, absent=absent)
+
+    def _at_least(self, record: Record, minimums: Iterable[int]) -> int:
+        needed = max(1, record.term, *minimums)
+        return self.number if self.number >= needed else (needed // _STEP + 1) * _STEP
 
 
-def _at_least(number: int, record: Record, minimums: Iterable[int]) -> int:
-    needed = max(1, record.term, *minimums)
-    return number if number >= needed else (needed // _STEP + 1) * _STEP
+def _unreachable(members: Iterable[Member]) -> frozenset[str]:
+    return frozenset(member.pod.uid for member in members if member.member_id and member.unreachable_since is not None)

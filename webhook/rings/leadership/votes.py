@@ -12,16 +12,12 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from webhook.rings.gossip.reported import ReportedState
+from webhook.rings.leadership import timings
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
 
 MAX_VOTERS_PROBED = 64
 """One round probes at most this many members of a group. That is a majority of 127; larger groups need `VoteCache`."""
-
-_VOTE_RETENTION_SECONDS = 30.0
-
-_JOIN_SECONDS = 20.0
-"""A pod that has never been Ready has no vote for this long after its start."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +42,7 @@ def electorate(pods: Iterable[RingPod], now: float) -> set[str]:
 
 
 def _is_joining(pod: RingPod, now: float) -> bool:
-    return not pod.has_been_ready and now - (pod.running_since or 0.0) < _JOIN_SECONDS
+    return not pod.has_been_ready and now - (pod.running_since or 0.0) < timings.FIRST_VOTE
 
 
 def count_votes(
@@ -94,7 +90,7 @@ class VoteCache:
         if len(supervisors) < 2 * MAX_VOTERS_PROBED:
             self._votes = {}
             return supervisors
-        votes = {member_id: vote for member_id, vote in self._votes.items() if now - vote[0] < _VOTE_RETENTION_SECONDS}
+        votes = {member_id: vote for member_id, vote in self._votes.items() if now - vote[0] < timings.VOTE_RETENTION}
         for supervisor in supervisors:
             if supervisor.reported:
                 elections = supervisor.reported.elections.items()

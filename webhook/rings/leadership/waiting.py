@@ -5,15 +5,34 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from webhook.rings.finding_codes import RingCode
-from webhook.rings.leadership.record import Obstacle, Record
+from webhook.rings.leadership.group import Group
+from webhook.rings.leadership.record import Obstacle, Origin, Phase, Record
+from webhook.rings.leadership.state import Notice
 from webhook.rings.pods import RingPod, full_name
 from webhook.runtime.findings import Finding, join_names
+
+
+def notice(group: Group, before: Record, after: Record) -> Notice | None:
+    """Return the Warning for a group that has begun to wait, or waits for something else now."""
+    if after.phase is not Phase.WAITING or (before.phase, before.obstacle) == (after.phase, after.obstacle):
+        return None
+    wait = describe_wait(group.name, after, [m.pod for m in group.members], [m.pod for m in group.candidates])
+    return Notice(wait.kind.code, f"{wait.message}. {wait.advice}")
 
 
 def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod]) -> Finding:
     """Return the finding about a group in the phase Waiting. `reachable` are those of its pods that could lead."""
     affected = tuple(full_name(pod) for pod in pods)
-    if record.obstacle is Obstacle.NO_DATA:
+    if record.obstacle is Obstacle.DATA_ELSEWHERE and record.moved_from and pods:
+        return _describe_edit(
+            name, record, record.moved_from, min(reachable or pods, key=lambda pod: pod.name), affected
+        )
+    if record.obstacle is Obstacle.LAST_WRITE_UNKNOWN:
+        kind = RingCode.WAITING_FOR_DATA
+        uids = {pod.uid for pod in reachable if pod.has_been_ready}
+        places = join_names([copy.describe() for copy in record.in_sync if copy.uid not in uids] or ["another member"])
+        message = f"{name} has no leader. It waits for its last acknowledged write, which may be only in {places}"
+    elif record.obstacle is Obstacle.NO_DATA:
         kind = RingCode.WAITING_FOR_DATA
         places = join_names([copy.describe() for copy in record.in_sync]) if record.in_sync else "no running pod"
         message = f"{name} has no leader. It waits for its data, which is in {places}"
@@ -35,8 +54,37 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
     return Finding(kind, message, affected, advice=advice)
 
 
+def _describe_edit(name: str, record: Record, origin: Origin, pod: RingPod, affected: tuple[str, ...]) -> Finding:
+    """Return the finding about new pods that wait for the data of old ones, with the three ways out."""
+    edits = []
+    if origin.standalone:
+        edits.append("the topology from standalone to leader")
+    if origin.ring != str(pod.ring):
+        edits.append(f"the ring from {origin.ring or 'none'} to {pod.ring}")
+    if origin.group != name:
+        edits.append(f"the service group from {origin.group} to {name}")
+    workload, namespace = _workload(pod), f"-n {pod.namespace}"
+    message = (
+        f"the rollout of {workload} is stalled, because an edit has changed {join_names(edits)}. "
+        f"The data is still in {join_names(list(origin.pods))}"
+    )
+    ways = [f"To undo the edit, run: kubectl rollout undo {workload} {namespace}"]
+    ways.append("If it was in a default or a policy, revert that, and delete the waiting pods")
+    if record.has_claims and pod.owner.kind == "StatefulSet":
+        ways.append(f"To move the data with a short pause, run: kubectl delete pod {' '.join(origin.pods)} {namespace}")
+    elif record.has_claims:
+        ways.append(
+            f"To move the data, scale back up after you have run: kubectl scale {workload} {namespace} --replicas=0"
+        )
+    ways.append(f"To give the data up, run: {force_command(pod)}")
+    return Finding(RingCode.DATA_IN_ANOTHER_GROUP, message, affected, advice=". ".join(ways))
+
+
+def _workload(pod: RingPod) -> str:
+    _, kind, name = pod.workload
+    return f"{'deployment' if kind == 'ReplicaSet' and name != pod.owner.name else kind.lower()}/{name}"
+
+
 def force_command(pod: RingPod) -> str:
     """Return the command that makes a pod the leader, whatever data it has."""
-    namespace, kind, name = pod.workload
-    workload = "deployment" if kind == "ReplicaSet" and name != pod.owner.name else kind.lower()
-    return f"habitat-webhook switchover {workload}/{name} -n {namespace} --to {pod.name} --force"
+    return f"habitat-webhook switchover {_workload(pod)} -n {pod.namespace} --to {pod.name} --force"

@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from webhook.inject.startup import OPTIONAL_PORT_SECONDS
-from webhook.rings.observation.registry import MapPods, SupervisorClient
+from webhook.rings.observation.client import MapPods, SupervisorClient
 from webhook.rings.pods import RingPod
 
 _GRACE_SECONDS = 15.0
@@ -71,7 +71,8 @@ class PortChecker:
         checks = ((pod, self._checks[pod.uid, pod.running_since]) for pod in pods)
         due = [(pod, check) for pod, check in checks if check.due_at is not None and check.due_at <= now]
         due = due[:_MAX_CHECKS_PER_ROUND]
-        for (_, check), refuses in zip(due, self.map_pods(self.client.refuses_ports, [p for p, _ in due]), strict=True):
+        refusals = self.map_pods(lambda pod: self.client.refuses_ports(pod, pod.optional_ports), [p for p, _ in due])
+        for (_, check), refuses in zip(due, refusals, strict=True):
             if refuses:
                 check.refused_since = now if check.refused_since is None else check.refused_since
                 waited = now - check.refused_since

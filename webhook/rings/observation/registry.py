@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
-from enum import StrEnum
-from typing import Any, Protocol
 
-from webhook.rings.gossip.message import Rumor
-from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
+from webhook.rings.gossip.reported import HEALTH_HOOK, Position, Process, ReportedState, SupervisorIdentity
 from webhook.rings.observation.census import Census, CensusCheck
+from webhook.rings.observation.client import MapPods, ProbeError, SupervisorClient
 from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
+from webhook.rings.observation.roles import Adoption, RoleCheck
 from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
 from webhook.rings.pods import RingPod
 
@@ -42,41 +41,6 @@ MAX_ENTRIES_PER_ROUND = 30_000
 
 _MAX_MEMBERS_KEPT = 128
 
-MapPods = Callable[..., Iterable[Any]]
-"""A function like the built-in `map`. Pass one that uses threads to probe several pods in parallel."""
-
-
-class ProbeError(StrEnum):
-    """Why a Supervisor cannot be probed or sent a message. The values are metric labels, and are stored on Services."""
-
-    CLOSED = "closed"
-    UNREACHABLE = "unreachable"
-    TOKEN = "token"  # noqa: S105 -- the word, not a token
-    INVALID_RESPONSE = "hidden"
-    KEY = "key"
-
-
-class SupervisorClient(Protocol):
-    """Talks to Supervisors. Its methods block, and several threads call them."""
-
-    def identify(self, pod: RingPod) -> SupervisorIdentity | ProbeError:
-        """Return which Supervisor answers at the pod's address now."""
-
-    def fetch_state(self, pod: RingPod) -> ReportedState | ProbeError:
-        """Return the members and elections that the pod's Supervisor knows."""
-
-    def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
-        """Return the leader that the pod's service follows, or "" if it has none."""
-
-    def refuses_ports(self, pod: RingPod) -> bool:
-        """Return whether the pod refuses connections on all of its optional ports. A timeout is no refusal."""
-
-    def can_send(self, pod: RingPod) -> bool:
-        """Return whether the pod's ring has no key, or one that the controller knows."""
-
-    def send(self, pod: RingPod, *rumors: Rumor) -> ProbeError | None:
-        """Send rumors in this order, and return the error if they were not delivered."""
-
 
 @dataclass(frozen=True, slots=True)
 class LastKnown:
@@ -86,6 +50,9 @@ class LastKnown:
     unreachable_since: float | None = None
     """This is None if it answers, and also if it has certainly ended."""
     crashed_at: float = 0.0
+    is_down: bool = False
+    """Whether the Supervisor refuses connections, while its service may still run."""
+    adoption: Adoption | None = None
 
 
 @dataclass(slots=True, eq=False)
@@ -104,22 +71,46 @@ class _Container:
     """The id with which the Supervisor answered last."""
     failing_since: float | None = None
     """When the first probe failed after the last response."""
+    has_ended: bool = False
+    """Whether the Supervisor that answered last and its service have both ended, before Kubernetes reports it."""
     census: CensusCheck = field(default_factory=CensusCheck)
+    role: RoleCheck = field(default_factory=RoleCheck)
+    pid: int | None = None
+    """The last known process of the service, unless the Supervisor has stopped it for a new configuration."""
 
     def record(self, identity: SupervisorIdentity, now: float) -> None:
         """Store a response. Ignore one that has no service, because a restart unloads the service for a moment."""
         if identity.hooks is None and self.identity is not None:
             self.crashes.checked_at = now
-        else:
-            self.identity, self.member_id, self.failing_since = identity, identity.member_id, None
-            self.crashes.record(identity.crashes, now)
+            return
+        if identity.member_id != self.member_id:
+            self.role, self.pid = RoleCheck(), None
+        if identity.process:
+            self._record_process(identity.process)
+        self.identity, self.member_id, self.failing_since, self.has_ended = identity, identity.member_id, None, False
+        self.crashes.record(identity.crashes, now)
+
+    def _record_process(self, process: Process) -> None:
+        is_loaded_late = process.since - (self.pod.running_since or process.since) > _STARTUP_SECONDS
+        has_served = self.pod.has_been_ready and is_loaded_late and not self.member_id
+        if self.role.record_process(process, self.failing_since or self.crashes.checked_at, has_served=has_served):
+            self.census = CensusCheck()
+        if process.pid and self.pid not in (None, process.pid) and not process.has_ended_before:
+            self.crashes.crashed_at = process.since  # The service has ended while its Supervisor was down.
+        self.pid = process.pid or (None if process.has_ended_before and not self.crashes.in_a_row else self.pid)
 
     def record_failure(self, error: ProbeError, now: float) -> None:
         if self.failing_since is None:
             self.failing_since = now
         self.identity, self.error = None, error
+        self.has_ended &= error is ProbeError.CLOSED  # Its kubelet may start it again without a report.
         delay = (now - self.last_contact) * _RETRY_FRACTION
         self.retry_at = now + min(_MAX_RETRY_SECONDS, max(_MIN_RETRY_SECONDS, delay))
+
+    @property
+    def is_down(self) -> bool:
+        """Whether the Supervisor has answered and now refuses connections, but its service may still run."""
+        return self.identity is None and self.error is ProbeError.CLOSED and bool(self.member_id) and not self.has_ended
 
     def keeps_timing_out(self, now: float) -> bool:
         has_timed_out = self.identity is None and self.error is ProbeError.UNREACHABLE
@@ -165,6 +156,7 @@ class SupervisorRegistry:
                 container.record(response, now)
             else:  # Another pod has the address now.
                 container.record_failure(ProbeError.CLOSED, now)
+                container.has_ended = True
         return any(container.identity is not None for container in due)
 
     def _worth_probing(self, now: float, *, hurried: bool) -> list[_Container]:
@@ -185,6 +177,25 @@ class SupervisorRegistry:
             container.last_contact = since
             container.record_failure(error, since)
 
+    def find_ended(self) -> list[RingPod]:
+        """Return the members of leader groups whose service has ended with their Supervisor since the last call.
+
+        A Supervisor can end alone. If its pod declares no port, only Kubernetes can say that the service has ended.
+        """
+        down = (c for c in self._containers.values() if c.is_down and c.pod.service_ports)
+        pods = [container.pod for container in down]
+        refusals = self.map_pods(lambda pod: self.client.refuses_ports(pod, pod.service_ports), pods)
+        ended = [pod for pod, refuses in zip(pods, refusals, strict=True) if refuses]
+        for pod in ended:
+            self._containers[pod.uid].has_ended = True
+        return ended
+
+    def assume_wrong_role(self, member_ids: Collection[str], leader_id: str) -> None:
+        """Record that the services of these members have missed their leader, as an earlier controller has seen."""
+        for container in self._containers.values():
+            if container.member_id in member_ids and container.role.adoption is None:
+                container.role.adoption = Adoption(skipped=leader_id)
+
     def backdate_failure(self, uid: str, since: float) -> None:
         """Record that a Supervisor has been silent since an earlier time, unless it answers."""
         container = self._containers.get(uid)
@@ -197,11 +208,22 @@ class SupervisorRegistry:
             s.pod.uid: e for s in supervisors if s.pod.has_leader_topology and (e := s.election) and e.finished
         }
         due = [self._containers[uid].pod for uid, e in elections.items() if self._containers[uid].census.is_due(e, now)]
+        # A Supervisor that has restarted skips the hook for the first result in its census.
+        due = [pod for pod, r in zip(due, self.verify(due, now).values(), strict=True) if not isinstance(r, ProbeError)]
         leaders = self.map_pods(lambda pod: self.client.fetch_census_leader(pod, elections[pod.uid].group), due)
         for pod, leader in zip(due, leaders, strict=True):
             if not isinstance(leader, ProbeError):
                 self._containers[pod.uid].census.record(elections[pod.uid], leader, now)
+                if leader:
+                    self._containers[pod.uid].role.record_census(leader, now)
         return {uid: self._containers[uid].census.state(election) for uid, election in elections.items()}
+
+    def fetch_positions(self, supervisors: Iterable[LiveSupervisor]) -> dict[str, Position]:
+        """Return the positions of the probed members of leader groups whose `health-check` hook prints one."""
+        with_hook = (s for s in supervisors if s.pod.has_leader_topology and HEALTH_HOOK in (s.hooks or ()))
+        groups = {s.pod: election.group for s in with_hook if (election := s.election)}
+        responses = self.map_pods(lambda pod: self.client.fetch_position(pod, groups[pod]), list(groups))
+        return {pod.uid: r for pod, r in zip(groups, responses, strict=True) if isinstance(r, Position)}
 
     def fetch_states(self, pods: Collection[RingPod]) -> dict[str, ReportedState | ProbeError]:
         """Return what the Supervisors report. Any program can invent members, so the longest reports are truncated."""
@@ -238,6 +260,7 @@ class SupervisorRegistry:
                 container.record(response, now)
             else:
                 self.mark_unreachable(pod.uid, ProbeError.CLOSED, now)
+                container.has_ended = True
         return responses
 
     def check_services(self, now: float) -> None:
@@ -255,13 +278,13 @@ class SupervisorRegistry:
         self.verify([container.pod for container in due[:_MAX_CHECKS_PER_ROUND]], now)
 
     def last_known(self, uid: str) -> LastKnown:
-        """Return what is known about a pod. A Supervisor that has answered and now refuses connections has ended."""
+        """Return what is known about a pod."""
         container = self._containers.get(uid)
         if container is None:
             return LastKnown()
-        has_ended = container.error is ProbeError.CLOSED and container.member_id
-        unreachable_since = None if has_ended else container.failing_since
-        return LastKnown(container.member_id, unreachable_since, container.crashes.crashed_at)
+        unreachable_since = None if container.has_ended and container.member_id else container.failing_since
+        crashed_at, adoption = container.crashes.crashed_at, container.role.adoption
+        return LastKnown(container.member_id, unreachable_since, crashed_at, container.is_down, adoption)
 
     @property
     def supervisors(self) -> list[LiveSupervisor]:

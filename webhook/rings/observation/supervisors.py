@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
-from webhook.rings.gossip.reported import SUITABILITY_HOOK, Election, ReportedState
+from webhook.rings.gossip.reported import SUITABILITY_HOOK, Election, Position, ReportedState
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.pods import RingPod
@@ -23,6 +23,8 @@ class LiveSupervisor:
     """What it knows of its ring, or None if this round has not probed it."""
     crash_loop: CrashLoop | None = None
     census: Census = Census.UNKNOWN
+    position: Position | None = None
+    """What its `health-check` hook has printed, if this round has read that."""
 
     @property
     def has_suitability_hook(self) -> bool:

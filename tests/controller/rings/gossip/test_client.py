@@ -24,7 +24,7 @@ from webhook.controller.rings.gossip.client import HttpGossipClient, push
 from webhook.rings.gossip import reported
 from webhook.rings.gossip.message import Health, MemberRumor, frame
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
 
 CLIENT = HttpGossipClient(lambda _: None)

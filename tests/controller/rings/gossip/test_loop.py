@@ -22,7 +22,7 @@ from webhook.controller.rings.gossip.client import NamespaceLimiter
 from webhook.controller.rings.gossip.loop import HealingLoop
 from webhook.controller.rings.gossip.workers import WORKERS
 from webhook.rings.gossip.reported import SupervisorIdentity
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
 from webhook.runtime.log import Log
 

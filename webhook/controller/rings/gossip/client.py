@@ -7,26 +7,30 @@ own HTTP client: libraries limit the time of each read, and not that of the whol
 from __future__ import annotations
 
 import contextlib
+import re
 import socket
 import ssl
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any, TypeVar
+from urllib.parse import quote
 from weakref import WeakValueDictionary
 
 import orjson
 
 from webhook.rings.gossip.message import Rumor, endpoint, frame
 from webhook.rings.gossip.reported import (
+    Position,
     ReportedState,
     SupervisorIdentity,
     parse_census_leader,
     parse_identity,
     parse_identity_from_census,
+    parse_position,
     parse_reported_state,
 )
-from webhook.rings.observation.registry import ProbeError
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
 
 CONNECT_SECONDS = 1.0
@@ -44,6 +48,9 @@ _MAX_LARGE_RESPONSES_PER_NAMESPACE = 2
 """Pods that never finish a large response must not block the Supervisors of other namespaces."""
 
 _CHUNK_BYTES = 64 * 1024
+
+_HEALTH_STATUSES = (b"200", b"500", b"503")
+"""The gateway sends the output of a health check with each of these."""
 
 # The gossip port is a ZeroMQ PULL socket (ZMTP 3.0, mechanism NULL).
 _GREETING = b"\xff" + bytes(8) + b"\x7f" + b"\x03\x00" + b"NULL".ljust(20, b"\0") + bytes(32)
@@ -102,8 +109,14 @@ class HttpGossipClient:
         self._on_probe(response)
         return response
 
-    def refuses_ports(self, pod: RingPod) -> bool:
-        return all(_refuses(pod.address.partition(":")[0], port) for port in pod.optional_ports)
+    def fetch_position(self, pod: RingPod, group: str) -> Position | ProbeError | None:
+        path = f"/services/{'/'.join(quote(part, safe='') for part in re.split('[.@]', group))}/health"
+        response = self._query(pod, path, parse_position, _HEALTH_STATUSES)
+        self._on_probe(response)
+        return response
+
+    def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
+        return all(_refuses(pod.address.partition(":")[0], port) for port in ports)
 
     def can_send(self, pod: RingPod) -> bool:
         return not pod.key.present or self._key_of(pod) is not None
@@ -118,13 +131,15 @@ class HttpGossipClient:
             return ProbeError.UNREACHABLE
         return None
 
-    def _query(self, pod: RingPod, path: str, parse: Callable[[Any], T]) -> T | ProbeError:
+    def _query(
+        self, pod: RingPod, path: str, parse: Callable[[Any], T], statuses: Collection[bytes] = (b"200",)
+    ) -> T | ProbeError:
         """Return the parsed response to a GET request, or the reason why there is none."""
         try:
             with contextlib.ExitStack() as held:
                 head, _, body = self._get(pod, path, held).partition(b"\r\n\r\n")
-                status = head.split(b" ", 2)[1:2]
-                if status == [b"200"]:
+                status = bytes(head).split(b" ", 2)[1:2]
+                if status and status[0] in statuses:
                     if sum(map(body.count, (b",", b":", b"[", b"{"))) > MAX_RESPONSE_VALUES:
                         return ProbeError.INVALID_RESPONSE
                     if len(body) > _CHUNK_BYTES:

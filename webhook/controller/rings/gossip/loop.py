@@ -16,9 +16,9 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.turns import Turns
 from webhook.controller.rings.gossip.workers import HealingWorkers
 from webhook.rings.healing.healer import Healer, HealResult
-from webhook.rings.leadership.handover import HANDOVER_DELAY
+from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.tracker import Cluster
-from webhook.rings.observation.registry import SupervisorClient
+from webhook.rings.observation.client import SupervisorClient
 from webhook.rings.pods import RingPod
 from webhook.runtime.log import Log, format_stack
 

@@ -36,8 +36,7 @@ from webhook.rings.leadership.leader_label import (
     unlabeled_leader,
     waits_for_older_pods,
 )
-from webhook.rings.leadership.state import Leadership
-from webhook.rings.leadership.succession import ChangeReason
+from webhook.rings.leadership.state import ChangeReason, Leadership
 from webhook.rings.pods import LEADER_MANAGER, RingPod, leader_groups, ring_pod, short_name
 
 MAX_REPORT_AGE_SECONDS = 3.0

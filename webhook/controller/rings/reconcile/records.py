@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.services import ServiceReconciler
+from webhook.kube.election import NotLeadingError
+from webhook.kube.errors import ApiError
 from webhook.rings import service
-from webhook.rings.leadership.record import Record, updated_text
+from webhook.rings.leadership.edits import Records
+from webhook.rings.leadership.record import Record, from_text, updated_text
 from webhook.rings.leadership.state import Leadership
+from webhook.rings.pods import RingPod
 
 _CONFLICT_RETRY_SECONDS = 0.2
+_MAX_ATTEMPTS = 3
+_REFUSALS = (400, 403, 422)
+"""The statuses with which permissions, admission policies, and webhooks refuse a write."""
 
 
 class RecordReconciler:
@@ -44,18 +51,49 @@ class RecordReconciler:
             self._records.pop(ring, None)
         return changed
 
+    def related(self, pods: Sequence[RingPod]) -> tuple[Sequence[RingPod], Records]:
+        """Return the pods that share a workload with those of a group, and the records that may name its data."""
+        index, own = self.context.index, (pods[0].ring, pods[0].service_group)
+        first_pods = {pod.workload: pod for pod in pods}.values()
+        others = [other for pod in first_pods for other in index.in_other_groups(pod)]
+        rings = {other.ring for other in others if other.ring and other.has_leader_topology}
+        # The old pods may be gone. The name of a StatefulSet's claim contains that of the StatefulSet.
+        claims = [(pod, pod.data_volume.claim) for pod in first_pods if pod.data_volume and pod.data_volume.claim]
+        for pod, claim in claims:
+            text = f'"claim":"{claim.rpartition("-")[0] or claim}'
+            rings |= {ring for ring in self.services.rings_for(pod.namespace) if text in self.stored(ring)}
+        found = (
+            (ring, name, record) for ring in sorted(rings) for name, record in from_text(self.stored(ring)).items()
+        )
+        return others, {(ring, name): record for ring, name, record in found if (ring, name) != own}
+
+    def store(self, ring: Ring, group: str, record: Record) -> bool:
+        """Write the record of one group now, from the thread that heals its ring. Return False to try again later.
+
+        A group still fails over if its ring has no Service of ours, or if the cluster refuses the write.
+        """
+        self._records[ring] = {**self._records.get(ring, {}), group: record}
+        try:
+            return any(self._write(ring) for _ in range(_MAX_ATTEMPTS))
+        except NotLeadingError:
+            return False
+        except ApiError as error:
+            self.context.log("warning", "record not stored", ring=str(ring), group=group, error=str(error))
+            return error.status in _REFUSALS
+
     def reconcile(self, ring: Ring) -> float | None:
         """Write the records unless the Service has them. Return the seconds until the next attempt."""
         records, stored = self._records.get(ring), self.stored(ring)
-        if not records or self.services.cached(ring) is None or updated_text(stored, records) == stored:
-            return None
-        current = self.services.read(ring)
-        if current is None or not service.is_ours(current):
-            return None
-        stored = service.annotation(current, service.LEADER_RECORDS)
-        text = updated_text(stored, records)
-        if text == stored or self.services.replace(
-            ring, service.with_annotation(current, service.LEADER_RECORDS, text)
-        ):
+        if not records or updated_text(stored, records) == stored or self._write(ring):
             return None
         return _CONFLICT_RETRY_SECONDS
+
+    def _write(self, ring: Ring) -> bool:
+        """Return False after a conflict. The records are read after the Service, so that a late write has one."""
+        current = self.services.read(ring) if self.services.cached(ring) else None
+        if current is None or not service.is_ours(current):
+            return True
+        stored = service.annotation(current, service.LEADER_RECORDS)
+        text = updated_text(stored, self._records.get(ring, {}))
+        changed = service.with_annotation(current, service.LEADER_RECORDS, text)
+        return text == stored or self.services.replace(ring, changed)

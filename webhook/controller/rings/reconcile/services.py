@@ -43,6 +43,12 @@ class ServiceReconciler:
         """Return the rings that have a Service of ours, with or without members."""
         return [ring for current in self.store.values() if (ring := service.ring_of(current)) is not None]
 
+    def rings_for(self, namespace: str) -> list[Ring]:
+        """Return the rings with a Service of ours that pods of a namespace may be in."""
+        shared = {name.partition(".")[2] for name in self.context.settings.shared()}
+        found = (current for key, current in list(self.store.items()) if key.partition("/")[0] in {namespace, *shared})
+        return [ring for ring in map(service.ring_of, found) if ring and self.context.index.admits(ring, namespace)]
+
     def cached(self, ring: Ring) -> dict[str, Any] | None:
         """Return the ring's Service as last seen, or None if the controller has none for it."""
         current = self.store.get(f"{ring.namespace}/{ring.service}")

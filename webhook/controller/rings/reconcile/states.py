@@ -31,8 +31,8 @@ from webhook.rings.healing.health import (
 from webhook.rings.healing.health_findings import closed_ports, crash_loops, health_findings
 from webhook.rings.healing.health_nodes import NodeHealth, assess_nodes
 from webhook.rings.healing.node_findings import describe_node
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
-from webhook.rings.observation.registry import ProbeError
 from webhook.rings.pods import RingPod
 from webhook.runtime.findings import Finding, Severity
 

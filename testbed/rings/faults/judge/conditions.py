@@ -1,0 +1,99 @@
+"""Keep track of what has happened to the cluster, and of what its controllers could do and know."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from functools import lru_cache
+
+from testbed.rings.model.cluster import Cluster
+from testbed.rings.model.controllers import Controller
+from testbed.rings.model.kubelet import Pod
+from testbed.supervisor.running.service import Service
+from testbed.supervisor.running.supervisor import Supervisor
+from webhook.rings.leadership.record import NO_RECORD, Record, from_text
+from webhook.rings.service import LEADER_RECORDS
+
+HOLD_SECONDS = 5.0
+"""A controller that has run and reached a member for this long must keep it from winning an election."""
+
+_records = lru_cache(maxsize=16)(from_text)
+
+
+class Conditions:
+    """Has the last time at which each hindrance was in effect. The times of nodes are by name."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.clock, self.nodes = cluster, cluster.clock, cluster.nodes
+        self.running: list[tuple[Pod, Supervisor]] = []
+        self.writable: list[tuple[Pod, Service]] = []
+        self.unmanaged_at = self.lossy_at = self.hung_at = -math.inf
+        self.silent_at: dict[str, float] = defaultdict(lambda: -math.inf)
+        self.blocked_at: dict[str, float] = {}
+        self.cut_since: dict[str, float] = {}
+        self.down_at: dict[Supervisor, float] = defaultdict(lambda: -math.inf)
+        """When each Supervisor was last down, while its service may have run."""
+        self.steps: list[tuple[str, Pod | None]] = []
+        """The actions since the group was last at rest, and their targets."""
+        self.has_failed = False
+        """Whether one of them was a failure, which may cost the last writes."""
+        self.unsupervised: set[Service] = set()
+        """The winners of elections that no controller could hold."""
+        self._started_at: dict[Controller, float] = {}
+
+    def observe(self) -> None:
+        now, active, nodes, losses = self.clock.now, self.cluster.active, self.nodes, self.cluster.losses
+        self.running = [(pod, process) for pod in nodes.pods if (process := pod.running)]
+        self.writable = [(pod, process.service) for pod, process in self.running if process.service.accepts_writes]
+        if active is None or not active.link.reaches_api():
+            self.unmanaged_at = now
+        if losses.rate or losses.blocks_messages:
+            self.lossy_at = now
+        if nodes.hanging:
+            self.hung_at = now
+        self.silent_at |= dict.fromkeys(nodes.off | nodes.isolated | losses.blocked_nodes, now)
+        self.blocked_at |= dict.fromkeys(losses.blocked_nodes, now)
+        self.cut_since = {node: self.cut_since.get(node, now) for node in nodes.isolated}
+        self.down_at |= {process: now for _, process in self.running if process.restarts and not process.listening}
+        for controller in self.cluster.controllers.values():
+            self._started_at.setdefault(controller, now)
+
+    def forget_disturbances(self) -> None:
+        self.steps, self.has_failed = [], False
+
+    def has_taken(self, *actions: str) -> bool:
+        return any(action in actions for action, _ in self.steps)
+
+    @property
+    def managed_seconds(self) -> float:
+        """The time for which a controller has had the Lease, the API server, and a network without heavy losses."""
+        return self.clock.now - max(self.unmanaged_at, self.lossy_at)
+
+    @property
+    def calm_seconds(self) -> float:
+        """The time for which it has also reached all nodes, and all kubelets have run."""
+        return min(self.managed_seconds, self.clock.now - max(self.hung_at, *self.silent_at.values(), -math.inf))
+
+    def reached_seconds(self, pod: Pod) -> float:
+        """Return the time for which the active controller could tell the Supervisor of a pod what to do."""
+        return min(self.managed_seconds, self.clock.now - max(self.silent_at[pod.node], self.down_at[pod.process]))
+
+    def blocked_within(self, seconds: float) -> set[str]:
+        """Return the nodes that the controllers alone have failed to reach in this time."""
+        return {node for node, time in self.blocked_at.items() if self.clock.now - time < seconds}
+
+    def could_hold(self, pod: Pod) -> bool:
+        """Return whether a controller, active or not, has reached a pod for long enough to hold its election."""
+        for controller in self.cluster.controllers.values():
+            since, nodes = self._started_at.get(controller, math.inf), {controller.link.node, pod.node}
+            since = max(since, self.down_at[pod.process], *(self.silent_at[node] for node in nodes if len(nodes) > 1))
+            knows_it = pod.terminating or controller.knows_address(pod.address, pod.ring)
+            if knows_it and controller.link.reaches(pod.address) and self.clock.now - since >= HOLD_SECONDS:
+                return True
+        return False
+
+    def record_of(self, pod: Pod) -> Record:
+        """Return the stored record of a pod's group, which is what `status` shows."""
+        service = self.cluster.server.objects["services"].get(f"{pod.ring.namespace}/{pod.ring.service}")
+        text = service["metadata"].get("annotations", {}).get(LEADER_RECORDS, "") if service else ""
+        return _records(text).get(f"web.{pod.stored.group}", NO_RECORD)

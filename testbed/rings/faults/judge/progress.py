@@ -1,0 +1,157 @@
+"""Judge whether a group serves when it can, says why when it cannot, and comes to rest after the last fault."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from testbed.rings.faults.client import Client
+from testbed.rings.faults.judge.conditions import Conditions
+from testbed.rings.faults.judge.data import ASYNCHRONOUS_SECONDS, READY_SECONDS, DataJudge
+from testbed.rings.faults.judge.verdict import Rule, Verdict
+from testbed.rings.model.kubelet import Pod
+from testbed.supervisor.running.service import Service
+from testbed.supervisor.running.supervisor import Supervisor
+from webhook.annotations.keys import SWITCHOVER
+from webhook.inject.membership import FOLLOWER_LABEL
+
+MAJORITY_SECONDS = 35.0
+"""A leader of five needs 20 s to step down, a Lease 10 s to move, and a service may restart for its new role."""
+PROMPT_SECONDS = 13.0
+"""A group that has met one fault, which has left all its nodes reachable, serves again within this time."""
+STABLE_SECONDS = 3.0
+"""The group serves if one leader has acknowledged every write for this long."""
+EXPLANATION_SECONDS = 50.0
+"""A group that has had no leader for this long says what it waits for."""
+
+_JOIN_SECONDS = 11.0
+"""A controller cannot know whether the leader has heard of a container that is younger than this, and not Ready."""
+
+
+class ProgressJudge:
+    def __init__(self, conditions: Conditions, client: Client, data: DataJudge, verdict: Verdict) -> None:
+        self.conditions, self.client, self.data, self.verdict = conditions, client, data, verdict
+        self.cluster, self.clock, self.nodes = conditions.cluster, conditions.clock, conditions.nodes
+        self._in_sync: dict[Service, int] = {}  # The members that had the last write, and their number of crashes.
+        self._members: dict[Pod, Supervisor | None] = {}  # The pods at the last write, and their processes.
+        self._could_serve_since = self._explained_at = 0.0
+        self._recorded: set[tuple[str, float]] = set()
+
+    def restart(self) -> None:
+        """Start the times again, because another step has been taken."""
+        self._could_serve_since = self._explained_at = self.clock.now
+
+    def observe(self, served_by: Pod | None) -> None:
+        conditions, now = self.conditions, self.clock.now
+        if served_by is not None:
+            self._remember_members()
+            self._check_record(served_by)
+        if served_by is not None or not self._could_serve():
+            self._could_serve_since = now
+        is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
+        limit = PROMPT_SECONDS + self._copy_seconds() if is_simple else MAJORITY_SECONDS
+        if now - self._could_serve_since > limit:
+            self.verdict.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {limit:g} s.")
+        self._check_explanation()
+
+    def _copy_seconds(self) -> float:
+        package = self.cluster.setup.package
+        return package.copy_seconds if package.synchronous else 0.0
+
+    # -- serving again ------------------------------------------------------------------------------------------------
+    def _healthy_pods(self) -> list[Pod]:
+        unreachable = self.nodes.isolated | self.nodes.hanging | self.nodes.shutting_down
+        running = (pod for pod, process in self.conditions.running if process.listening and pod.node not in unreachable)
+        return [pod for pod in running if not pod.terminating and not pod.running.service.crashes_at_start]
+
+    def _remember_members(self) -> None:
+        now, blocked = self.clock.now, self.conditions.blocked_within(ASYNCHRONOUS_SECONDS)
+        self._members = {pod: pod.running if self._has_joined(pod) else None for pod in self.cluster.workload.pods}
+        ready = (p for p in self._healthy_pods() if p.stored.ready and now - p.stored.ready_changed_at >= READY_SECONDS)
+        services = [pod.running.service for pod in ready if pod.node not in blocked and pod.running.service.caught_up]
+        self._in_sync = {service: service.crashes for service in services}
+
+    def _has_joined(self, pod: Pod) -> bool:
+        started_at = pod.stored.running_since
+        return pod.stored.ready or (started_at is not None and self.clock.now - started_at >= _JOIN_SECONDS)
+
+    def _could_serve(self) -> bool:
+        """Return whether a healthy majority has the data, and a controller can appoint one of them."""
+        cluster, nodes, healthy = self.cluster, self.nodes, self._healthy_pods()
+        # A kubelet that hangs keeps Kubernetes from routing to a new leader, until the node controller has noticed it.
+        if not self.conditions.managed_seconds or cluster.losses.blocked_nodes or nodes.hanging - nodes.not_ready:
+            return False
+        with_data = [p for p in healthy if self._in_sync.get(p.running.service) == p.running.service.crashes]
+        if cluster.setup.package.synchronous:  # It needs a follower, and the position of each.
+            has_followers = len(with_data) >= max(2, len(self._members) - 1) and not self.conditions.has_taken(
+                "lag", "slow_copy"
+            )
+            with_data = with_data if has_followers and not any(p.running.restarts for p in with_data) else []
+        groups = {(pod.ring, pod.stored.group, pod.stored.elects_leader) for pod in nodes.pods}
+        is_stuck = all(pod.running.restarts for pod in with_data) or len(groups) > 1
+        return not is_stuck and 2 * len(healthy) > len(nodes.pods) and not self._majority_may_run_elsewhere()
+
+    def _majority_may_run_elsewhere(self) -> bool:
+        """Return whether rule 3 forbids a failover. Unreachable members do not know of containers that start later."""
+        unreachable = {pod for pod in self._members if pod.node in self.nodes.off | self.nodes.isolated}
+        remaining = {pod for pod, process in self._members.items() if process and pod.running is process} - unreachable
+        return len(unreachable) > max(1, len(remaining))
+
+    def _check_explanation(self) -> None:
+        conditions, pods = self.conditions, self._healthy_pods()
+        is_hindered = not conditions.managed_seconds or self.cluster.losses.blocked_nodes
+        has_no_election = not pods or not all(pod.stored.elects_leader for pod in pods)
+        says_why = (record.phase == "Waiting" or record.wrong_roles for record in map(conditions.record_of, pods))
+        if self.cluster.labeled or is_hindered or has_no_election or any(says_why):
+            self._explained_at = self.clock.now
+        elif self.clock.now - self._explained_at > EXPLANATION_SECONDS:
+            self.verdict.fail(Rule.WARNING, "The group has no leader, and its record does not say that it waits.")
+
+    # -- the record ---------------------------------------------------------------------------------------------------
+    def _check_record(self, leader: Pod) -> None:
+        """A member that the record names as in sync has all old entries. That is what `status` promises."""
+        conditions = self.conditions
+        in_sync = {(copy.uid, copy.since) for copy in conditions.record_of(leader).in_sync}
+        is_settled = min(self.client.served_seconds, conditions.reached_seconds(leader)) > ASYNCHRONOUS_SECONDS + 5
+        checked, self._recorded = in_sync if is_settled else in_sync - self._recorded, in_sync
+        for pod, process in conditions.running if checked and not conditions.has_taken("force") else ():
+            is_named = (
+                any(uid == pod.stored.uid for uid, _ in checked) and conditions.reached_seconds(pod) > READY_SECONDS
+            )
+            is_noticeable = process.service.runs and self.clock.now - conditions.hung_at > ASYNCHRONOUS_SECONDS
+            if is_named and is_noticeable and not self.data.aged <= process.service.entries:
+                self.verdict.fail(Rule.RECORD, f"{pod.stored.name} counts as in sync, but lacks old entries.")
+
+    # -- rest ---------------------------------------------------------------------------------------------------------
+    def serves(self) -> bool:
+        return self.client.served_seconds >= STABLE_SECONDS
+
+    def unfinished(self) -> Iterator[str]:
+        """Yield what keeps the group from being at rest."""
+        cluster, leader = self.cluster, self.cluster.labeled
+        if not self.serves() or cluster.active is None or self.data.awaits_warning:
+            yield "it does not serve"
+        elif not cluster.workload.is_complete:
+            yield "an operation has not finished"
+        elif leader is None or not leader.running:
+            yield from ["no pod has the label"] if cluster.workload.template.elects_leader else []
+        else:
+            yield from (f"{pod.stored.name} {fault}" for pod in self.nodes.pods if (fault := self._fault(pod, leader)))
+            record = self.conditions.record_of(leader)
+            if record.phase != "Leading" or record.leader.uid != leader.stored.uid or record.wrong_roles:
+                yield "the record does not say that the labeled pod leads"
+            if cluster.setup.has_data and {c.uid for c in record.in_sync} != {p.stored.uid for p in self.nodes.pods}:
+                yield "the record does not name all members as in sync"
+
+    def _fault(self, pod: Pod, leader: Pod) -> str:
+        process, stored, identity = pod.running, pod.stored, leader.running.identity
+        if process is None or not process.listening or not process.service.runs:
+            return "does not run"
+        if not process.has_leader or (process.census_leader, process.service.leader) != (identity, identity):
+            return "does not follow the leader"
+        if SWITCHOVER in stored.annotations:
+            return "has a request without a response"
+        if not self.cluster.setup.has_data and not self.cluster.setup.stateless:
+            return ""
+        if not stored.ready or self.clock.now - stored.ready_changed_at < STABLE_SECONDS:
+            return "is not Ready"
+        return "has the wrong label" if (FOLLOWER_LABEL in stored.labels) == (pod is leader) else ""

@@ -1,0 +1,145 @@
+# Small mistakes in webhook/rings/leadership, which histories must find. `make test-mutations` runs them.
+
+# Each of the six rules, removed.
+- {chosen: true, function: rules.only_a_member_with_the_data_leads, old: "not keeps_data(group, record)", new: "True"}
+- {chosen: true, function: rules.members_never_finish_an_election, old: "leader is None or not member.sees(leader)", new: "False"}
+- {chosen: true, function: rules.never_two_leaders, old: "together > len(apart)", new: "True"}
+- {chosen: true, function: rules.label_must_return, old: "group.now - handover.started_at > allowed", new: "False"}
+- {chosen: true, function: rules.nothing_is_lost_in_silence, old: "after.data_lost_at == before.data_lost_at", new: "True"}
+- {chosen: true, function: rules.data_belongs_to_the_workload, old: "bool(group.predecessor.pods)", new: "False"}
+
+# Mistakes that an earlier checker has missed.
+- {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
+- {chosen: true, function: in_sync.with_ready_members, old: "_has_stale_status(group, member, earlier, following_since)", new: "False"}
+- {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not leader.reaches(member)", new: "not member.pod.ready"}
+- {chosen: true, function: rules.never_two_leaders, old: "_known_to_leader(group, record, since, apart) < len(apart)", new: "False"}
+- {chosen: true, function: terms.Term.for_leader, old: "not absent <= self.absent", new: "False"}
+
+# Faults that the controller once had.
+- {chosen: true, function: succession.best_successor, old: "-copy.epoch if copy else 0", new: "0"}
+- {chosen: true, function: machine._leading, old: "roles.is_repairing(group, state)", new: "False"}
+- {chosen: true, function: rules.time_to_step_down, old: "leader.is_down", new: "False"}
+- {chosen: true, function: ranking.advancement, old: "member.position.value", new: "0"}
+
+# Generated.
+- function: in_sync.serves
+  old: leader.report is not None and bool(leader.pod.leader_label) and leader.pod.ready
+  new: bool(leader.pod.leader_label) and leader.pod.ready
+- function: edits._has_data
+  old: other.moved_from or not other.in_sync or other.followers is Followers.STANDBYS
+  new: not other.in_sync or other.followers is Followers.STANDBYS
+- function: roles.repair
+  old: other is not member
+  new: 'True'
+- function: edits._standalone_predecessor
+  old: not pod.has_leader_topology and pod.keeps_data and (not pod.finished)
+  new: 'True'
+- function: in_sync.claims_to_read
+  old: record.phase is Phase.LEADING and leader and leader.supervisor and (not group.forced)
+  new: 'False'
+- function: in_sync.without_overwritten
+  old: usurpers
+  new: 'True'
+- function: edits._has_data
+  old: any((pod.keeps_data for pod in pods)) and (is_later or any((pod.leader_label for pod in pods)))
+  new: 'False'
+- function: edits._standalone_predecessor
+  old: pods[0].ring or ''
+  new: pods[0].ring
+- function: updates._without_lost_copies
+  old: leader and has_crashed and (not in_sync.has_crashed(group, record, leader))
+  new: leader and has_crashed
+- function: in_sync.keeps_data
+  old: bool(record.in_sync) and (not group.stateless) and (record.followers is not Followers.STANDBYS)
+  new: not group.stateless and record.followers is not Followers.STANDBYS
+- function: updates._with_doubts
+  old: leader and leader.unreachable_since is not None and group.reporting
+  new: leader and group.reporting
+- function: in_sync.lagging
+  old: member is None or not member.may_run or (not member.runs_container_of(copy)) or member.has_wrong_role
+  new: member is None or not member.may_run or member.has_wrong_role
+- function: in_sync.without_overwritten
+  old: holder and any(map(holder.follows, usurpers))
+  new: 'True'
+- function: handover._may_appoint
+  old: handover.unlabeled_at is None or handover.stepped_down_at is None
+  new: 'False'
+- function: in_sync._has_stale_status
+  old: ready_since < max(since - timings.CLOCK_SKEW, earlier.since)
+  new: ready_since <= max(since - timings.CLOCK_SKEW, earlier.since)
+- function: phases._is_established
+  old: group.followed <= {leader.member_id}
+  new: group.followed < {leader.member_id}
+- function: updates.with_leader
+  old: rules.data_belongs_to_the_workload(group)
+  new: 'False'
+- function: in_sync._has_standbys
+  old: timings.FIRST_COPY
+  new: timings.FIRST_COPY / 2
+- function: in_sync.with_ready_members
+  old: m is not leader and m.pod.ready and _follows(m, leader)
+  new: m is not leader and m.pod.ready
+- function: in_sync._move_behind
+  old: since
+  new: 'False'
+- function: in_sync.with_next_best_copies
+  old: group.may_return(c) and c not in newest and (group.holder(c) not in holders)
+  new: c not in newest and group.holder(c) not in holders
+- function: in_sync._has_standbys
+  old: _follows(member, leader) and (not member.pod.has_been_ready) and (not member.crashed_at)
+  new: _follows(member, leader) and (not member.crashed_at)
+- function: in_sync.with_epochs
+  old: in_sync == record.in_sync
+  new: 'False'
+- function: in_sync.has_crashed
+  old: not leader.pod.ready or group.now - leader.crashed_at < timings.RECENT_CRASH
+  new: not leader.pod.ready
+- function: in_sync._has_standbys
+  old: timings.EMPTY_COPY
+  new: timings.EMPTY_COPY / 2
+- function: in_sync._kind_of_followers
+  old: record.followers is Followers.UNKNOWN and _has_standbys(group, leader)
+  new: record.followers is Followers.UNKNOWN
+- function: in_sync.with_epochs
+  old: record.phase is Phase.LEADING and member.election.term == record.term + 1
+  new: record.phase is Phase.LEADING
+- function: in_sync._kind_of_followers
+  old: len(record.in_sync) > 1 and any((member.pod.ready and member is not leader for member in group.candidates))
+  new: 'False'
+- function: updates.what_became_of_leader
+  old: member is not group.running(record.leader)
+  new: 'False'
+- function: phases._leader_without_quorum
+  old: has_data and handover.has_majority(group, state, leader)
+  new: has_data
+- function: machine._missing_prerequisite
+  old: not group.pods_confirmed or group.ended_leader_answers
+  new: group.ended_leader_answers
+- function: in_sync.is_intact
+  old: group.may_return(copy) and (not _may_be_empty(group, copy))
+  new: group.may_return(copy)
+- function: rules.never_two_leaders
+  old: together == len(apart) and all((m.is_lost(group.now) for m in apart if m.may_run))
+  new: together == len(apart)
+- function: phases._gets_label
+  old: leader.claims_to_lead or group.votes.leader == leader.pod.uid
+  new: leader.claims_to_lead
+- function: machine._missing_prerequisite
+  old: is_final or begins_handover
+  new: is_final
+- function: phases._lasts
+  old: obstacle is Obstacle.DATA_ELSEWHERE and group.predecessor
+  new: group.predecessor
+- function: failover.replace_leader
+  old: former and rules.time_to_step_down(group, state, former)
+  new: former
+- function: phases._gets_label
+  old: bool(leader.pod.leader_label) or not has_rivals
+  new: not has_rivals
+- function: rules.never_two_leaders
+  old: m.supervisor and successor.sees(m)
+  new: successor.sees(m)
+- function: in_sync._data_created
+  old: group.claims_created.get((pod.namespace, pod.data_volume.claim)) or 0.0
+  new: '0.0'
+

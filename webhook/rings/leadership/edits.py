@@ -1,0 +1,97 @@
+"""Find the data of a workload whose pods an edit has moved to another ring, group, service, or topology.
+
+The new group inherits the record of the old one. Rule 6 holds its first election while the old pods run. Afterwards,
+rule 1 lets only a pod lead that has one of the old claims, or rule 5 reports that the data is gone.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+
+from webhook.annotations.rings import Ring
+from webhook.rings.leadership.group import Group, Predecessor
+from webhook.rings.leadership.record import MAX_COPIES, Copy, Followers, Origin, Phase, Record
+from webhook.rings.pods import RingPod
+
+Records = Mapping[tuple[Ring, str], Record]
+"""The stored records of other groups, by ring and service group."""
+
+
+def may_have_predecessor(group: Group, record: Record) -> bool:
+    """Return whether a group may lack its workload's data. One that has a running copy has a history of its own."""
+    has_copy = any(map(group.running, (record.leader, *record.in_sync)))
+    return not (has_copy or group.stateless or any(member.pod.leader_label for member in group.members))
+
+
+def find_predecessor(group: Group, record: Record, others: Sequence[RingPod], records: Records) -> Predecessor | None:
+    """Return the group that has the data of this group's workloads, or had it after this one did.
+
+    `others` are the pods of the same workloads in other groups, or without an election.
+    """
+    by_group: dict[tuple[Ring, str], list[RingPod]] = {}
+    for pod in others:
+        if pod.ring and pod.has_leader_topology and not pod.finished:
+            by_group.setdefault((pod.ring, pod.service_group), []).append(pod)
+    found = [
+        Predecessor(_inherited(other, Origin(str(key[0]), key[1], _names(pods))), pods)
+        for key, other in records.items()
+        if _has_data(group, record, other, pods := by_group.get(key, []))
+    ]
+    newest = max(found, key=lambda predecessor: (bool(predecessor.pods), predecessor.record.led_since), default=None)
+    return newest or _standalone_predecessor(group, record, others)
+
+
+def _has_data(group: Group, own: Record, other: Record, pods: Sequence[RingPod]) -> bool:
+    """Return whether there is evidence that another leader group has the data."""
+    if other.moved_from or not other.in_sync or other.followers is Followers.STANDBYS:
+        return False
+    is_later = own.moved_from is not None or other.led_since > own.led_since
+    if any(pod.keeps_data for pod in pods) and (is_later or any(pod.leader_label for pod in pods)):
+        return True
+    return is_later and any(_is_claim_of(group, copy) for copy in other.in_sync)
+
+
+def _is_claim_of(group: Group, copy: Copy) -> bool:
+    """Return whether a pod of the group mounts the claim of a copy, or its StatefulSet would if it had more pods."""
+    for pod in (member.pod for member in group.members):
+        is_sibling = pod.owner.kind == "StatefulSet" and copy.pod.rpartition("-")[0] == pod.owner.name
+        is_mounted = pod.data_volume is not None and pod.data_volume.claim == copy.claim
+        if copy.claim and copy.namespace == pod.namespace and (is_sibling or is_mounted) and not pod.stateless:
+            return True
+    return False
+
+
+def _inherited(record: Record, origin: Origin) -> Record:
+    return replace(record, moved_from=origin, term=0, phase=Phase.HELD, data_lost_at=0.0, wrong_roles=())
+
+
+def _standalone_predecessor(group: Group, record: Record, others: Sequence[RingPod]) -> Predecessor | None:
+    """Return the pods that had no election before the edit. Each has its own data, and that of the first one counts."""
+    has_led = record.leader is not None and record.moved_from is None
+    first_created = min(member.pod.created for member in group.members)
+    standalone = (pod for pod in others if not pod.has_leader_topology and pod.keeps_data and not pod.finished)
+    pods = [pod for pod in standalone if pod.has_started and not (has_led and pod.created > first_created)]
+    if not pods:
+        return None
+    copies = [Copy.of(pod, "", 0.0, pod.running_since or pod.unready_since or pod.created) for pod in pods]
+    if record.leader and record.moved_from and record.moved_from.standalone:
+        copies.append(record.leader)  # The first pod may be the first to stop.
+    first = min(copies, key=lambda copy: copy.pod)
+    origin = Origin(str(pods[0].ring or ""), pods[0].service_group, _names(pods), standalone=True)
+    return Predecessor(_inherited(Record(leader=first, in_sync=(first,)), origin), pods)
+
+
+def _names(pods: Iterable[RingPod]) -> tuple[str, ...]:
+    return tuple(sorted(pod.name for pod in pods)[:MAX_COPIES])
+
+
+def restored(record: Record, namespace: str, now: float) -> Record:
+    """Return the record of a ring that was restored from a backup into a namespace of another name.
+
+    The claims have their old names, but were created again, so the copies that were in sync count from now.
+    """
+    if record.leader is None or record.leader.namespace == namespace:
+        return record
+    leader, *in_sync = (replace(c, namespace=namespace, since=now // 1) for c in (record.leader, *record.in_sync))
+    return replace(record, leader=leader, in_sync=tuple(in_sync), behind=())

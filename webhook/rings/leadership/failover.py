@@ -1,0 +1,65 @@
+"""Recognize a leader that has failed, and replace it as far as the rules allow."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from webhook.rings.leadership import in_sync, ranking, rules, succession, timings, updates
+from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.record import Obstacle
+from webhook.rings.leadership.state import ChangeReason, GroupState
+
+
+def failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
+    """Return why the recorded leader cannot continue, or None if it can."""
+    record, leader = state.record, group.running(state.record.leader)
+    if leader is None:
+        return updates.what_became_of_leader(group, record)
+    if leader.unreachable_since is not None:
+        # As long as its group reaches it, only the controller is cut off.
+        is_lost = state.doubted_since is not None or (not group.reporting and leader.pod.node_lost)
+        return ChangeReason.UNREACHABLE if is_lost else None
+    if in_sync.has_crashed(group, record, leader):
+        return ChangeReason.CRASH_LOOP if leader.crash_looping else ChangeReason.SERVICE_CRASHED
+    is_doubted = state.doubted_since is not None and group.now - state.doubted_since >= timings.REFUTATION
+    is_cut_off = is_doubted and leader.report is not None and not leader.has_quorum
+    has_data = rules.only_a_member_with_the_data_leads(group, record, leader)
+    return ChangeReason.QUORUM_LOST if is_cut_off or not has_data else None
+
+
+def replace_leader(group: Group, state: GroupState, reason: ChangeReason) -> tuple[GroupState, Obstacle]:
+    """Return the state with the best member that may lead, or else the obstacle."""
+    former, forced = group.running(state.record.leader), group.forced
+    if former and rules.time_to_step_down(group, state, former):
+        return state, Obstacle.LEADER_UNREACHABLE
+    if forced and forced is not former and forced.report:
+        return updates.with_leader(group, state, forced, ChangeReason.FORCED), Obstacle.NONE
+
+    state = replace(
+        state, record=ranking.with_advanced_copies(group, in_sync.with_next_best_copies(group, state.record))
+    )
+    record = state.record
+    with_data = [m for m in group.candidates if rules.only_a_member_with_the_data_leads(group, record, m)]
+    if not with_data or succession.last_leader_is_starting(group, record, with_data):
+        return state, Obstacle.NO_DATA
+    allowed = [m for m in with_data if m is former or rules.never_two_leaders(group, record, m)]
+    if succession.after_failure(group, state, allowed, reason) is None:
+        return state, Obstacle.NO_MAJORITY
+
+    state = ranking.with_comparison(group, state, allowed)
+    if ranking.is_comparing(group, state):
+        return state, Obstacle.COMPARING
+    allowed = [member for member in allowed if rules.has_every_acknowledged_write(group, record, member)]
+    successor = succession.after_failure(group, state, allowed, reason)
+    if successor is None:
+        return state, Obstacle.LAST_WRITE_UNKNOWN
+    if successor is former:
+        return _leading_again(group, state, successor), Obstacle.NONE
+    return updates.with_leader(group, state, successor, reason), Obstacle.NONE
+
+
+def _leading_again(group: Group, state: GroupState, leader: Member) -> GroupState:
+    """Return the state in which a leader's crash no longer counts, unless a member that may be better is not probed."""
+    if group.is_partly_probed:
+        return state
+    return replace(state, record=replace(state.record, leader=leader.copy(group.now, state.record.epoch)))

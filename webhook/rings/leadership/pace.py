@@ -1,0 +1,65 @@
+"""Derive from a decision when the next round runs, and whether it probes the whole group.
+
+No rule depends on this. A slower pace only makes the controller notice things later.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from webhook.rings.leadership import failover, in_sync, rules, succession, timings
+from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.record import Obstacle, Phase
+from webhook.rings.leadership.state import Decision, GroupState
+from webhook.rings.leadership.succession import RunningLeader
+
+_BRIEF_OBSTACLES = (Obstacle.COMPARING, Obstacle.WRONG_ROLE)
+
+
+@dataclass(frozen=True, slots=True)
+class Pace:
+    """The fields of the same names in `Leadership`."""
+
+    settled: bool = False
+    recheck_after: float | None = None
+    is_changing: bool = False
+
+
+_HURRIED = Pace(recheck_after=timings.POLL, is_changing=True)
+
+
+def pace_after(group: Group, decision: Decision) -> Pace:
+    """Return the pace of a group after a decision of the active controller."""
+    state, record = decision.state, decision.state.record
+    leader = group.running(record.leader)
+    if group.members_elect or record.phase is Phase.STARTING:
+        is_recorded = not state.lagging_since and not in_sync.has_unrecorded_followers(group, record)
+        return Pace(settled=group.votes.settled and not decision.messages and is_recorded)
+    if record.phase is Phase.HANDING_OVER or record.obstacle in _BRIEF_OBSTACLES:
+        return _HURRIED
+    if leader and record.obstacle is Obstacle.LEADER_UNREACHABLE:
+        seconds = rules.time_to_step_down(group, state, leader)
+        return Pace(recheck_after=min(seconds, timings.WATCH), is_changing=seconds < timings.FAILOVER_NEAR)
+    if leader and record.phase is Phase.LEADING:
+        return _while_leading(group, decision, leader)
+    return Pace(recheck_after=timings.WATCH if decision.prerequisite else None)
+
+
+def _while_leading(group: Group, decision: Decision, leader: Member) -> Pace:
+    state = decision.state
+    if state.is_changing(group.now) and not (decision.leader and leader.pod.leader_label):
+        return _HURRIED
+    plan = succession.plan_handover(RunningLeader(group, state, leader))
+    has_request = plan is not None and bool(plan.requested_on) and plan.requested_on not in decision.refusals
+    if has_request or state.lagging_since or state.doubted_since is not None:
+        return Pace(recheck_after=timings.WATCH if has_request or leader.report else None)
+    needs_all_reports = group.is_partly_probed and (plan is not None or _is_unconfirmed(group, state, leader))
+    is_recorded = not in_sync.has_unrecorded_followers(group, state.record)
+    return Pace(settled=bool(decision.leader) and not decision.messages and not needs_all_reports and is_recorded)
+
+
+def _is_unconfirmed(group: Group, state: GroupState, leader: Member) -> bool:
+    """Return whether the next decision needs the reports of all members."""
+    lacks_term = leader.election is not None and leader.election.term != state.term.number
+    has_failed = failover.failure_of_leader(group, state) is not None
+    return lacks_term or has_failed or state.is_changing(group.now) or any(m.adoption for m in group.members)

@@ -1,0 +1,78 @@
+"""Find the most advanced copy, where the package can compare its copies.
+
+A `health-check` hook may print a position, which the controller only has to read. The result of a `suitability` hook
+is visible only in an election. So all members are held, and those that may lead then stand for election in the next
+term, in which the others do not vote. A higher term can make a Supervisor panic while that hook runs
+(docs/notes/supervisor.md#restarts), so the position is the safer way.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from webhook.rings.leadership import in_sync, messages, timings
+from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.record import Record
+from webhook.rings.leadership.state import Comparison, GroupState
+from webhook.rings.repairs import Repair
+
+
+def advancement(state: GroupState, member: Member) -> int:
+    """Return a number that is higher for a more advanced copy, or -1 if the package has not said anything."""
+    if member.position:
+        return member.position.value
+    return state.comparison.results.get(member.member_id, -1) if state.comparison else -1
+
+
+def has_current_positions(group: Group, writes_ended_at: float) -> bool:
+    """Return whether all positions were printed after the last write. A group without positions need not wait."""
+    if not any(member.position for member in group.reporting):
+        return True
+    return group.now - writes_ended_at >= timings.POSITION and not group.is_partly_probed
+
+
+def with_advanced_copies(group: Group, record: Record) -> Record:
+    """Return the record with the members that are ahead of all copies in sync, although they have not been Ready."""
+    known = [m.position.value for m in group.reporting if m.position and in_sync.copy_of(group, record.in_sync, m)]
+    for member in group.candidates if known else ():
+        if member.position and member.position.value > max(known):
+            record = in_sync.with_member(group, record, member)
+    return record
+
+
+def with_comparison(group: Group, state: GroupState, candidates: Sequence[Member]) -> GroupState:
+    """Return the state with the results that `suitability` hooks have given so far. Only a running service has one."""
+    comparison = state.comparison
+    if comparison is None:
+        running = frozenset(m.member_id for m in candidates if m.has_suitability_hook and m.pod.has_been_ready)
+        return replace(state, comparison=Comparison(group.now, running)) if len(running) > 1 else state
+    reports = {m.member_id: e for m in group.reporting if (e := m.election) and e.term == comparison.term}
+    results = {e.candidate: e.suitability for e in reports.values() if e.candidate in comparison.members}
+    reported = comparison.reported | reports.keys()
+    return replace(state, comparison=replace(comparison, results={**results, **comparison.results}, reported=reported))
+
+
+def is_comparing(group: Group, state: GroupState) -> bool:
+    """Return whether a better copy may show in a moment. The best candidate always reports itself."""
+    if comparison := state.comparison:
+        is_complete = comparison.members <= comparison.reported
+        return not is_complete and group.now - comparison.started_at < timings.CONFIRMATION
+    return not has_current_positions(group, state.held_since or group.now)
+
+
+def compare(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
+    """Hold all members. Once they report that, let those of the comparison stand for election."""
+    comparison, term = state.comparison, state.term
+    if comparison is None or not comparison.term:
+        term = term.for_hold(group, state.record, group.reporting)
+        holds = [message for member in group.reporting for message in messages.hold(member, term.number)]
+        if holds or comparison is None:
+            return replace(state, term=term), holds
+        term = term.following()
+        comparison = replace(comparison, term=term.number)
+    sent: list[Repair] = []
+    for member in group.reporting:
+        takes_part = member.member_id in comparison.members
+        sent += messages.candidacy(member, comparison.term) if takes_part else messages.hold(member)
+    return replace(state, term=term, comparison=comparison), sent

@@ -1,0 +1,63 @@
+"""Repair a service that has missed its role, because its Supervisor restarted while the leader changed.
+
+A Supervisor runs a hook only when the rendered templates change. So the member is told of another leader for a moment,
+and then of the real one again. All other elections are held meanwhile, so that no other member hears of it. The leader
+keeps its label, no container ends, and no permission is needed.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from webhook.rings.leadership import messages, timings
+from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.state import GroupState
+from webhook.rings.repairs import Repair, RepairKind
+
+
+def with_repair(group: Group, state: GroupState, leader: Member) -> GroupState:
+    """Return the state with the time at which the current attempt to repair roles began."""
+    since = state.role_repair_since
+    if not _detours(group, leader):
+        since = None
+    elif since is None or group.now - since >= timings.RETRY:
+        since = group.now
+    return state if since == state.role_repair_since else replace(state, role_repair_since=since)
+
+
+def is_repairing(group: Group, state: GroupState) -> bool:
+    return state.role_repair_since is not None and group.now - state.role_repair_since < timings.CONFIRMATION
+
+
+def repair(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
+    """Hold the other members. Once they report that, tell one member with a wrong role of its interim leader."""
+    member, interim = _detours(group, group.running_leader(state.record))[0]
+    others = [other for other in group.reporting if other is not member]
+    term = state.term.for_hold(group, state.record, others)
+    sent = [message for other in others for message in messages.hold(other, term.number)]
+    if not sent and member.election and messages.all_get_messages(group, member):
+        # Its own term is free of risk, but it must differ from that of the hold. A candidate would accept the hold.
+        is_lower = member.election.term < term.number and interim is not member
+        number = member.election.term if is_lower else max(member.election.term, term.number + 1)
+        sent += messages.result(member, interim, RepairKind.RESULT, number)
+        sent += messages.refresh_census(member, interim, number)
+    return replace(state, term=term), sent
+
+
+def _detours(group: Group, leader: Member) -> list[tuple[Member, Member]]:
+    """Return the members whose role can be repaired now, each with its interim leader."""
+    missing = [member for member in group.reporting if member.misses(leader) and member.sees(leader)]
+    pairs = ((member, _interim_leader(group, member, leader)) for member in missing if leader.report)
+    return [(member, interim) for member, interim in pairs if interim]
+
+
+def _interim_leader(group: Group, member: Member, leader: Member) -> Member | None:
+    """Return another follower, or else the member itself, which has no label and no follower meanwhile.
+
+    The leader may have the only copy, so its service is never told to follow. It takes the detour only while its
+    Supervisor will skip the hook. Later, it hands over instead (`succession.RULES`).
+    """
+    others = (other for other in group.candidates if other not in (member, leader) and member.sees(other))
+    if member is leader:
+        return None if member.has_wrong_role else next(others, None)
+    return next(others, member if member.has_quorum else None)

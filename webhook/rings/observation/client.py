@@ -1,0 +1,49 @@
+"""Declare how the controller talks to Supervisors, and how that can fail."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+from enum import StrEnum
+from typing import Any, Protocol
+
+from webhook.rings.gossip.message import Rumor
+from webhook.rings.gossip.reported import Position, ReportedState, SupervisorIdentity
+from webhook.rings.pods import RingPod
+
+MapPods = Callable[..., Iterable[Any]]
+"""A function like the built-in `map`. Pass one that uses threads to probe several pods in parallel."""
+
+
+class ProbeError(StrEnum):
+    """Why a Supervisor cannot be probed or sent a message. The values are metric labels, and are stored on Services."""
+
+    CLOSED = "closed"
+    UNREACHABLE = "unreachable"
+    TOKEN = "token"  # noqa: S105 -- the word, not a token
+    INVALID_RESPONSE = "hidden"
+    KEY = "key"
+
+
+class SupervisorClient(Protocol):
+    """Talks to Supervisors. Its methods block, and several threads call them."""
+
+    def identify(self, pod: RingPod) -> SupervisorIdentity | ProbeError:
+        """Return which Supervisor answers at the pod's address now."""
+
+    def fetch_state(self, pod: RingPod) -> ReportedState | ProbeError:
+        """Return the members and elections that the pod's Supervisor knows."""
+
+    def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
+        """Return the leader that the pod's service follows, or "" if it has none."""
+
+    def fetch_position(self, pod: RingPod, group: str) -> Position | ProbeError | None:
+        """Return the position that the last health check of the pod's service has printed, if any."""
+
+    def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
+        """Return whether the pod refuses connections on all of these ports. A timeout is no refusal."""
+
+    def can_send(self, pod: RingPod) -> bool:
+        """Return whether the pod's ring has no key, or one that the controller knows."""
+
+    def send(self, pod: RingPod, *rumors: Rumor) -> ProbeError | None:
+        """Send rumors in this order, and return the error if they were not delivered."""
