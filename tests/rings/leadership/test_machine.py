@@ -303,13 +303,13 @@ def test_leader_without_a_quorum_keeps_its_label_and_gets_a_term_that_the_others
 def test_leader_that_is_cut_off_from_its_group_is_replaced_unless_it_refutes_that() -> None:
     members = leading(1, view(1, suspect=[2, 3], leader=None)), member(2, WITHOUT_1), member(3, WITHOUT_1)
     first = decide(group(*members), state())
-    assert (leader_of(first), leader_of(decide(group(*members, after=4.2), first.state))) == (1, 2)
+    assert (leader_of(first), leader_of(decide(group(*members, after=6.3), first.state))) == (1, 2)
 
 
 def test_leader_that_notices_a_partition_before_its_followers_is_replaced() -> None:
     members = leading(1, view(1, suspect=[2, 3], leader=None)), member(2), member(3)
     first = decide(group(*members), state())
-    assert (leader_of(first), leader_of(decide(group(*members, after=6), first.state))) == (1, 2)
+    assert (leader_of(first), leader_of(decide(group(*members, after=6.3), first.state))) == (1, 2)
 
 
 def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:

@@ -6,8 +6,8 @@ from webhook.rings.gossip.timings import MAIN_LOOP_SECONDS, PROBE_SECONDS, SUSPE
 SUSPICION = 2 * PROBE_SECONDS
 """Members usually suspect a silent leader within this time."""
 
-REFUTATION = PROBE_SECONDS + MAIN_LOOP_SECONDS
-"""A member refutes a false suspicion within this time."""
+REFUTATION = 2 * PROBE_SECONDS
+"""A member hears of a false suspicion in one probe, and refutes it in the next."""
 
 ISOLATION = (1 + SUSPECT_PROBES) * PROBE_SECONDS
 """A leader and the members that are cut off from it have noticed that within this time."""
