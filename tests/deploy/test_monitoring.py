@@ -66,6 +66,7 @@ ALERTS: Mapping[str, tuple[str, str | None, str | None]] = {
     "BuilderSilent": ("builder_unanswered", "0", "3"),
     "EventsDropped": ("events_dropped_total", "20", "0+2"),
     "GroupNoLeader": (f"group_leader{{{GROUP}}}", "1", "0"),
+    "GroupDataInAnotherGroup": (f'group_state{{{GROUP},state="Waiting",reason="DataInAnotherGroup"}}', None, "1"),
     "GroupWaitsForData": (f'group_state{{{GROUP},state="Waiting",reason="NoMemberHasData"}}', None, "1"),
     "GroupOneCopyLeft": (f"group_members_with_data{{{GROUP}}}", "2", "1"),
     "GroupMajorityOnOneNode": (f"group_majority_on_one_node{{{GROUP}}}", "0", "1"),

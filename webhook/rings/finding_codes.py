@@ -145,6 +145,12 @@ class RingCode(FindingKind, Enum):
             "stop the process of its service, which the Supervisor starts again in the right role."
         ),
     )
+    TOO_MANY_GROUPS = (
+        "TooManyGroups",
+        Severity.NOTE,
+        "A ring has room for the records of about 100 groups of three. The next controller forgets the other groups.",
+        "It then takes their Ready pods to have the data. Put new leader groups into other rings.",
+    )
     DATA_LOST = (
         "DataLost",
         Severity.NOTE,

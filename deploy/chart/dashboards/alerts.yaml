@@ -422,7 +422,7 @@ groups:
       - alert: HabitatWebhookGroupWaitsForData
         expr: |-
           max by (namespace, ring, group) (
-            label_replace(habitat_webhook_group_state{state="Waiting", reason="NoMemberHasData"}, "namespace", "$1", "exported_namespace", "(.+)")
+            label_replace(habitat_webhook_group_state{state="Waiting", reason=~"NoMemberHasData|LastWriteUnknown"}, "namespace", "$1", "exported_namespace", "(.+)")
           ) == 1
         for: 1m
         labels: {severity: critical}
@@ -432,6 +432,21 @@ groups:
             No member of {{ $labels.group }} in namespace {{ $labels.namespace }} that answers has the data, so the
             controller appoints no leader.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupwaitsfordata
+
+      - alert: HabitatWebhookGroupDataInAnotherGroup
+        expr: |-
+          max by (namespace, ring, group) (
+            label_replace(habitat_webhook_group_state{state="Waiting", reason="DataInAnotherGroup"}, "namespace", "$1", "exported_namespace", "(.+)")
+          ) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: An edit has stalled a rollout, because the new pods would start without the data.
+          description: >-
+            An edit has moved pods in namespace {{ $labels.namespace }} to the group {{ $labels.group }} of the ring
+            {{ $labels.ring }}, while the old pods have the data. To see the edit, and the commands that undo it, move the
+            data, or start empty, run: habitat-webhook status -n {{ $labels.namespace }}
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupdatainanothergroup
 
       - alert: HabitatWebhookGroupOneCopyLeft
         expr: |-

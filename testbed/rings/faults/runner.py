@@ -134,7 +134,7 @@ class Run:
             excuse, step = Excuse.UNUSED_CLAIM, Step(0, "scale", "", replicas)
         elif record and record.obstacle is Obstacle.LAST_WRITE_UNKNOWN:
             excuse, step = Excuse.LAST_WRITE, Step(0, "force", NEWEST if len(pods) == 1 else FOLLOWER)
-        elif record and record.leader and record.leader.member_id in record.wrong_roles and self._has_one_copy(pods):
+        elif record and record.leader and record.leader.uid in record.wrong_roles and self._has_one_copy(pods):
             excuse, step = Excuse.ONLY_COPY_STUCK, Step(0, "kill_process", record.leader.pod)
         else:
             return False

@@ -50,7 +50,8 @@ STATE = Metric(
 LEADER = Metric(
     f"{PREFIX}group_leader",
     "gauge",
-    "1 if a pod has the label habitat.sh/leader and the election is not held, otherwise 0.",
+    "1 if a pod has the label habitat.sh/leader and the election is not held, otherwise 0. Absent while an "
+    "edit stalls a rollout.",
     _GROUP | {"leader": "the name of that pod"},
 )
 MEMBERS = Metric(f"{PREFIX}group_members", "gauge", "Pods of a leader group, including terminating ones.", _GROUP)
@@ -157,7 +158,8 @@ class GroupMetrics:
         yield STATE, (*key, record.phase.value, record.obstacle.value or _NO_OBSTACLE), 1
         # The last leader keeps its label while the election is held.
         leader = None if record.phase in (Phase.HELD, Phase.WAITING) else self._labeled(pods)
-        yield LEADER, (*key, short_name(leader, key[0]) if leader else ""), int(leader is not None)
+        if record.obstacle is not Obstacle.DATA_ELSEWHERE:  # The workload's old pods serve meanwhile.
+            yield LEADER, (*key, short_name(leader, key[0]) if leader else ""), int(leader is not None)
         yield MEMBERS, key, sum(not pod.finished for pod in pods)
         stateless = all(pod.stateless for pod in pods if not pod.terminating_or_finished)
         if not stateless and record.followers is not Followers.STANDBYS:

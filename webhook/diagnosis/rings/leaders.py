@@ -13,11 +13,12 @@ from webhook.plans.protection import Replication
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.leader_label import LEADS
-from webhook.rings.leadership.record import NO_RECORD, Copy, Obstacle, Phase
+from webhook.rings.leadership.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
 from webhook.rings.leadership.waiting import describe_wait
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.placement import majority_node
 from webhook.rings.pods import RingPod, full_name
+from webhook.rings.service import LEADER_RECORDS_LENGTH
 from webhook.runtime.findings import Finding, join_names
 
 DATA_LOST_SECONDS = 24 * 3600.0
@@ -85,6 +86,7 @@ class _Group:
             is_planned = self.changes_leader or (
                 self.leader and not self.has_failed_node and self.facts.is_changing(self.pods)
             )
+            is_planned = is_planned or record.obstacle is Obstacle.DATA_ELSEWHERE  # The old pods are stopping.
             is_planned = is_planned or (record.obstacle is Obstacle.LEADER_TERMINATING and not self._is_leader_stuck)
         elif self.leader is None and self.running and self._expects_label():
             finding = self._finding(RingCode.NO_LEADER, f"no working pod of {self.name} has the leader label")
@@ -92,6 +94,9 @@ class _Group:
         else:
             return None
         return self._finding(RingCode.CHANGING, f"{self.name} is getting a leader") if is_planned else finding
+
+    def pods_in_wrong_role(self) -> list[RingPod]:
+        return [pod for pod in self.active if pod.uid in self.record.wrong_roles]
 
     def _finding(self, code: RingCode, message: str) -> Finding:
         return Finding(code, message, tuple(map(full_name, self.active)))
@@ -125,14 +130,26 @@ def pods_held_by_controller(facts: RingFacts) -> set[str]:
 
 
 def check_leaders(facts: RingFacts) -> Iterator[Finding]:
-    """Report the groups that have no leader, and those that have lost data."""
+    """Report the groups that have no leader, a service in the wrong role, or no record, or have lost data."""
+    yield from _check_room_for_records(facts)
     for group in _groups(facts):
         if problem := group.problem():
             yield problem
+        if wrong := group.pods_in_wrong_role():
+            message = f"the service of {join_names([pod.name for pod in wrong])} has the wrong role in {group.name}"
+            yield Finding(RingCode.WRONG_ROLE, message, tuple(map(full_name, wrong)))
         if facts.cluster.is_recent(lost_at := group.record.data_lost_at, DATA_LOST_SECONDS):
             yield Finding(
                 RingCode.DATA_LOST, f"{group.name} continued without its latest data at {format_epoch(lost_at)}"
             )
+
+
+def _check_room_for_records(facts: RingFacts) -> Iterator[Finding]:
+    unrecorded = [group.name for group in _groups(facts) if group.leader and group.record is NO_RECORD]
+    if unrecorded and len(to_text(facts.records)) > LEADER_RECORDS_LENGTH - MAX_RECORD_LENGTH:
+        yield Finding(
+            RingCode.TOO_MANY_GROUPS, f"the ring's Service has no room for the records of {join_names(unrecorded)}"
+        )
 
 
 def open_elections(facts: RingFacts) -> dict[str, str]:

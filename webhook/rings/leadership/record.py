@@ -23,6 +23,9 @@ FORMAT = 1
 MAX_COPIES = 16
 """A record names at most this many members that are in sync, and as many that are behind."""
 
+MAX_RECORD_LENGTH = 12_000
+"""The JSON of a record with that many copies has about this many characters."""
+
 _MAX_GROUPS_WITHOUT_DATA = 16
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
@@ -169,7 +172,7 @@ class Record:
     synchronous: bool = False
     """Whether the leader acknowledges a write only when a follower has it."""
     wrong_roles: tuple[str, ...] = ()
-    """The ids of the members whose service has missed the result of an election."""
+    """The uids of the pods whose service has missed the result of an election."""
     moved_from: Origin | None = None
     """This is set while the group has only inherited its record, and has not had a leader of its own."""
 
@@ -215,7 +218,7 @@ def to_text(records: Mapping[str, Record]) -> str:
             dataLostAt=int(record.data_lost_at),
             epoch=record.epoch,
             synchronous=record.synchronous,
-            wrongRoles=[member_id for member_id in record.wrong_roles[:MAX_COPIES] if _MEMBER_ID.fullmatch(member_id)],
+            wrongRoles=list(record.wrong_roles[:MAX_COPIES]),
             movedFrom=_without_defaults(**asdict(record.moved_from)) if record.moved_from else None,
         )
         length += len(orjson.dumps({name: fields}))
@@ -270,7 +273,7 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         data_lost_at=_read_number(fields.get("dataLostAt")),
         epoch=_read_number(fields.get("epoch")),
         synchronous=fields.get("synchronous") is True,
-        wrong_roles=_read_texts(fields.get("wrongRoles"), _MEMBER_ID),
+        wrong_roles=_read_texts(fields.get("wrongRoles"), _NAME),
         moved_from=_read_origin(mapping(fields, "movedFrom")),
     )
 

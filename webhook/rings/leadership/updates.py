@@ -87,7 +87,7 @@ def _with_reports(group: Group, state: GroupState, leader: Member | None) -> Rec
     term = leader.election.term if leader and leader.election and not state.handover else 0
     positions = [member.position for member in group.reporting if member.position]
     synchronous = any(position.synchronous for position in positions) if positions else record.synchronous
-    wrong_roles = tuple(member.member_id for member in group.members if member.has_wrong_role)
+    wrong_roles = tuple(member.pod.uid for member in group.members if member.has_wrong_role)
     if term <= record.term and (synchronous, wrong_roles) == (record.synchronous, record.wrong_roles):
         return record
     return replace(record, term=max(term, record.term), synchronous=synchronous, wrong_roles=wrong_roles)

@@ -83,7 +83,7 @@ class _Container:
         if identity.hooks is None and self.identity is not None:
             self.crashes.checked_at = now
             return
-        if identity.member_id != self.member_id:
+        if self.member_id not in ("", identity.member_id):
             self.role, self.pid = RoleCheck(), None
         if identity.process:
             self._record_process(identity.process)
@@ -190,11 +190,10 @@ class SupervisorRegistry:
             self._containers[pod.uid].has_ended = True
         return ended
 
-    def assume_wrong_role(self, member_ids: Collection[str], leader_id: str) -> None:
-        """Record that the services of these members have missed their leader, as an earlier controller has seen."""
-        for container in self._containers.values():
-            if container.member_id in member_ids and container.role.adoption is None:
-                container.role.adoption = Adoption(skipped=leader_id)
+    def assume_wrong_role(self, uids: Iterable[str], leader_id: str) -> None:
+        """Record that the services in these pods have missed their leader, as an earlier controller has seen."""
+        for container in filter(None, map(self._containers.get, uids)):
+            container.role.adoption = container.role.adoption or Adoption(skipped=leader_id)
 
     def backdate_failure(self, uid: str, since: float) -> None:
         """Record that a Supervisor has been silent since an earlier time, unless it answers."""

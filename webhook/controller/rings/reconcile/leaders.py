@@ -36,6 +36,7 @@ from webhook.rings.leadership.leader_label import (
     unlabeled_leader,
     waits_for_older_pods,
 )
+from webhook.rings.leadership.record import Obstacle
 from webhook.rings.leadership.state import ChangeReason, Leadership
 from webhook.rings.pods import LEADER_MANAGER, RingPod, leader_groups, ring_pod, short_name
 
@@ -135,7 +136,8 @@ class LeaderReconciler:
         labeled = self._remove_labels(ring, pods, leadership, vacancies)
         leader = unlabeled_leader(pods, leadership)
         separate = self.index.electing_separately(leader) if leader else []
-        if labeled or (leader and waits_for_older_pods(leader, pods, separate)):
+        is_stalled = leadership.record is not None and leadership.record.obstacle is Obstacle.DATA_ELSEWHERE
+        if labeled or is_stalled or (leader and waits_for_older_pods(leader, pods, separate)):
             vacancies.pop(group, None)
         elif leader is None:
             if leadership is not _UNKNOWN:
