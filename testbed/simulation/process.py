@@ -48,9 +48,9 @@ class Process(Supervisor):
         if blocked:  # A NetworkPolicy applies before the process listens.
             gateway.open()
             gateway.drop_packets()
-        self.on_ended.append(self._close_ports)
+        self.on_ended.append(self._close_sockets)
         network.listening[address] = self
-        network.clock.after(START_SECONDS, self._open_ports, [gossip] if blocked else self._ports)
+        network.clock.after(START_SECONDS, self._open_sockets, [gossip] if blocked else self._ports)
 
     @property
     def state(self) -> State:
@@ -66,11 +66,11 @@ class Process(Supervisor):
             port.drop_packets()
         return ports
 
-    def _open_ports(self, ports: list[Port]) -> None:
+    def _open_sockets(self, ports: list[Port]) -> None:
         for port in ports if self.running else ():
             port.open()
 
-    def _close_ports(self) -> None:
+    def _close_sockets(self) -> None:
         for port in self._ports:
             port.close()
 
