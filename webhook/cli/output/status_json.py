@@ -71,6 +71,7 @@ def _group_json(status: RingStatus, name: str, record: Record) -> dict[str, Any]
         "phase": record.phase.value,
         "obstacle": record.obstacle.value or None,
         "replication": status.replication[name].value,
+        "failoverSeconds": status.failover[name].seconds if name in status.failover else None,
         "inSync": list(map(_copy_json, record.in_sync)),
         "behind": list(map(_copy_json, record.behind)),
         "dataLostAt": findings.format_epoch(record.data_lost_at) if record.data_lost_at else None,

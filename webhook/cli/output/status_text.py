@@ -9,6 +9,7 @@ import click
 
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.formatting import align_columns, count_summary, finding_lines, has_errors, wrap_text
+from webhook.diagnosis.rings.failover import describe_failovers
 from webhook.diagnosis.rings.leaders import describe_copies
 from webhook.diagnosis.rings.report import (
     KeyStatus,
@@ -144,6 +145,8 @@ def _ring_lines(status: RingStatus, style: Style) -> Iterator[str]:
         parts.append(wrap_text(f"gossip: {escape_controls(_gossip_summary(status, status.health))}", style.text_width))
     for group, copies in describe_copies(status):
         parts.append(wrap_text(f"data of {group}: {copies}", style.text_width))
+    for group, failover in describe_failovers(status):
+        parts.append(wrap_text(f"failover of {group}: {failover}", style.text_width))
     if status.budgets_unchecked:
         parts.append(["PodDisruptionBudgets: not checked (they could not be listed)"])
     parts += [finding_lines(finding, style.text_width) for finding in status.findings if finding not in errors]

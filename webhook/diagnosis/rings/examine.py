@@ -8,6 +8,7 @@ from typing import Any
 
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, Secrets, has_managed_key, has_managed_peers
+from webhook.diagnosis.rings.failover import failover_times
 from webhook.diagnosis.rings.graph import build_graph
 from webhook.diagnosis.rings.leaders import health_without_false_leaders
 from webhook.diagnosis.rings.replication import group_replication, has_health_hook
@@ -94,6 +95,7 @@ def _ring_status(facts: RingFacts) -> RingStatus:
         budgets_unchecked=evidence.budgets is None and any(map(evidence.may_keep_data, facts.active_pods)),
         groups=facts.records,
         replication=_replication(facts),
+        failover=failover_times(facts),
     )
 
 

@@ -151,6 +151,15 @@ class KeyStatus:
 
 
 @dataclass(frozen=True, slots=True)
+class FailoverTime:
+    """The seconds for which the controller waits before it replaces a leader whose node has died."""
+
+    members: int
+    seconds: int
+    seconds_in_own_ring: int
+
+
+@dataclass(frozen=True, slots=True)
 class RingStatus:
     """The state of one ring."""
 
@@ -174,6 +183,8 @@ class RingStatus:
 
     replication: Mapping[str, Replication] = field(default_factory=dict)
     """How far the record of each of these groups can be trusted to name the pods that have the data."""
+
+    failover: Mapping[str, FailoverTime] = field(default_factory=dict)
 
     @property
     def is_whole(self) -> bool:
