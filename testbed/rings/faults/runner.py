@@ -15,7 +15,6 @@ from testbed.rings.faults.history import FAILURES, FOLLOWER, NEWEST, History, Mo
 from testbed.rings.faults.judge import Judge
 from testbed.rings.faults.judge.verdict import Excuse, Rule, Violation
 from testbed.rings.faults.story import Timeline
-from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.supervisor import Supervisor
@@ -107,10 +106,14 @@ class Run:
         workload = self.cluster.workload
         if not workload.replicas:
             self._take(Step(0, "scale", "", len(self.history.setup.placement)))
-        if any(pod.template != workload.template for pod in workload.pods) and self.history.setup.has_data:
-            self.cluster.wait(lambda: self._phase == Phase.WAITING or workload.is_complete, AIM_SECONDS)
-            if not workload.is_complete and not self.judge.conditions.has_taken("undo"):
-                self._take(Step(0, "move_data" if self.history.setup.volume is Volume.CLAIM else "undo"))
+        if self._is_moving() and not self.cluster.wait(lambda: not self._is_moving(), AIM_SECONDS, 1):
+            self._take(Step(0, "move_data") if workload.is_stateful_set else Step(0, "force", NEWEST))
+
+    def _is_moving(self) -> bool:
+        """Return whether pods wait for the data of others, or will once the workload has replaced its first pod."""
+        pods, template = self.cluster.workload.pods, self.cluster.workload.template
+        is_forced = any(pod.template == template and pod.stored.ready for pod in pods)
+        return any(pod.template != template for pod in pods) and not is_forced
 
     def _comes_to_rest(self, when: str) -> bool:
         """Run until the group is at rest, and return whether it is. A person helps where the manual says."""

@@ -135,7 +135,7 @@ class Workload:
                 self.create(revision=revision)
 
     def _reconcile_stateful_set(self) -> None:
-        """Create and delete pods in parallel, and update the highest ordinal while all others are available."""
+        """Create and delete pods in parallel, and update the highest ordinal once the others are available."""
         server = self.nodes.server
         for stored in [stored for stored in server.pods.values() if stored.final_phase and self.owns(stored)]:
             server.remove(stored)
@@ -152,8 +152,10 @@ class Workload:
             if not self._is_available(pod):
                 self.delete(pod)
         highest = max(outdated, key=lambda pod: pod.stored.name, default=None)
-        if highest and len(pods) == self.replicas and all(self._is_available(p) for p in pods if p is not highest):
-            self.delete(highest)
+        if highest and len(pods) == self.replicas:
+            awaited = pods if self._is_available(highest) else [p for p in pods if p.stored.name > highest.stored.name]
+            if all(map(self._is_available, awaited)):
+                self.delete(highest)
 
     def create(self, name: str = "", revision: int = 0) -> None:
         """Create a pod from a revision, or else from the current template, unless there is no node for it."""

@@ -49,17 +49,16 @@ def _has_data(group: Group, own: Record, other: Record, pods: Sequence[RingPod])
     is_later = own.moved_from is not None or other.led_since > own.led_since
     if any(pod.keeps_data for pod in pods) and (is_later or any(pod.leader_label for pod in pods)):
         return True
-    return is_later and any(_is_claim_of(group, copy) for copy in other.in_sync)
+    return is_later and any(_was_copy_of(member.pod, copy) for member in group.members for copy in other.in_sync)
 
 
-def _is_claim_of(group: Group, copy: Copy) -> bool:
-    """Return whether a pod of the group mounts the claim of a copy, or its StatefulSet would if it had more pods."""
-    for pod in (member.pod for member in group.members):
-        is_sibling = pod.owner.kind == "StatefulSet" and copy.pod.rpartition("-")[0] == pod.owner.name
-        is_mounted = pod.data_volume is not None and pod.data_volume.claim == copy.claim
-        if copy.claim and copy.namespace == pod.namespace and (is_sibling or is_mounted) and not pod.stateless:
-            return True
-    return False
+def _was_copy_of(pod: RingPod, copy: Copy) -> bool:
+    """Return whether a copy is on the claim of a pod that keeps data, or was in an earlier pod of its workload."""
+    _, kind, name = pod.workload
+    is_mounted = bool(copy.claim) and pod.data_volume is not None and pod.data_volume.claim == copy.claim
+    # The pods of a StatefulSet end in an ordinal, and those of a Deployment in a hash and a random suffix.
+    is_sibling = copy.pod.rsplit("-", 2 if kind == "ReplicaSet" else 1)[0] == name
+    return pod.keeps_data and copy.namespace == pod.namespace and (is_mounted or is_sibling)
 
 
 def _inherited(record: Record, origin: Origin) -> Record:

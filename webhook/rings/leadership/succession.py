@@ -92,6 +92,15 @@ def best_ready_member(running: RunningLeader) -> Member | None:
     return best_successor(running.group, running.state, (m for m in running.followers if m.pod.ready))
 
 
+def best_follower(running: RunningLeader) -> Member | None:
+    """Return the best follower of a leader that may never have served, and that no follower could then copy."""
+    return (
+        best_ready_member(running)
+        if running.pod.ready
+        else best_successor(running.group, running.state, running.followers)
+    )
+
+
 def best_untried_member(running: RunningLeader) -> Member | None:
     """Return the best follower that has been Ready. Followers can stop being Ready because their leader is unhealthy.
 
@@ -162,7 +171,7 @@ RULES = (
     HandoverRule(switchover_is_forced, lambda running: running.group.forced, ChangeReason.FORCED),
     HandoverRule(pod_is_deleted, best_ready_member, ChangeReason.POD_DELETED),
     HandoverRule(switchover_is_requested, requested_member, ChangeReason.SWITCHOVER),
-    HandoverRule(service_has_wrong_role, best_untried_member, ChangeReason.WRONG_ROLE),
+    HandoverRule(service_has_wrong_role, best_follower, ChangeReason.WRONG_ROLE),
     HandoverRule(kubelet_is_lost, best_ready_member, ChangeReason.KUBELET_LOST),
     HandoverRule(leader_stays_unready, best_untried_member, ChangeReason.NOT_READY),
 )

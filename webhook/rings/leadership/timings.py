@@ -27,7 +27,7 @@ CONFIRMATION = 8 * MAIN_LOOP_SECONDS
 APPOINTMENT = 15 * MAIN_LOOP_SECONDS
 """The reports of members may be older than an appointment for this long."""
 
-POSITION = 2 * MAIN_LOOP_SECONDS
+POSITION = 1.5 * MAIN_LOOP_SECONDS
 """A `health-check` hook that runs every second has printed the current position after this time."""
 
 MAX_STEP_DOWN = 60.0

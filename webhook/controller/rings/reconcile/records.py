@@ -57,11 +57,10 @@ class RecordReconciler:
         first_pods = {pod.workload: pod for pod in pods}.values()
         others = [other for pod in first_pods for other in index.in_other_groups(pod)]
         rings = {other.ring for other in others if other.ring and other.has_leader_topology}
-        # The old pods may be gone. The name of a StatefulSet's claim contains that of the StatefulSet.
-        claims = [(pod, pod.data_volume.claim) for pod in first_pods if pod.data_volume and pod.data_volume.claim]
-        for pod, claim in claims:
-            text = f'"claim":"{claim.rpartition("-")[0] or claim}'
-            rings |= {ring for ring in self.services.rings_for(pod.namespace) if text in self.stored(ring)}
+        for pod in (pod for pod in first_pods if pod.keeps_data):  # The old pods may be gone.
+            claims = [f'"claim":"{pod.data_volume.claim}"'] if pod.data_volume and pod.data_volume.claim else []
+            for text in (f'"pod":"{pod.workload[2]}-', *claims):
+                rings |= {ring for ring in self.services.rings_with_record(text) if index.admits(ring, pod.namespace)}
         found = (
             (ring, name, record) for ring in sorted(rings) for name, record in from_text(self.stored(ring)).items()
         )

@@ -43,11 +43,10 @@ class ServiceReconciler:
         """Return the rings that have a Service of ours, with or without members."""
         return [ring for current in self.store.values() if (ring := service.ring_of(current)) is not None]
 
-    def rings_for(self, namespace: str) -> list[Ring]:
-        """Return the rings with a Service of ours that pods of a namespace may be in."""
-        shared = {name.partition(".")[2] for name in self.context.settings.shared()}
-        found = (current for key, current in list(self.store.items()) if key.partition("/")[0] in {namespace, *shared})
-        return [ring for ring in map(service.ring_of, found) if ring and self.context.index.admits(ring, namespace)]
+    def rings_with_record(self, text: str) -> list[Ring]:
+        """Return the rings whose records of leader groups contain a text. Call this from any thread."""
+        found = (each for each in list(self.store.values()) if text in service.annotation(each, service.LEADER_RECORDS))
+        return list(filter(None, map(service.ring_of, found)))
 
     def cached(self, ring: Ring) -> dict[str, Any] | None:
         """Return the ring's Service as last seen, or None if the controller has none for it."""
