@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from testbed.rings.model.client import GROUP, pod
 from testbed.rings.model.pods import RING
 from testbed.supervisor.running.clock import Clock
@@ -57,4 +59,23 @@ def test_claim_counts_as_deleted_only_if_the_api_server_says_so(harness: Harness
     api = harness.api
     api.objects["persistentvolumeclaims"]["shop/data-0"] = {"metadata": {"creationTimestamp": "1970-01-01T00:01:00Z"}}
     api.refusals["data-2"] = ApiError(403, "Forbidden", "no")
-    assert [claim_created(api, harness.log, "shop", f"data-{n}") for n in range(3)] == [60, None, 0]
+    times = dict.fromkeys(("creationTimestamp", "deletionTimestamp"), "1970-01-01T00:01:00Z")
+    api.objects["persistentvolumeclaims"]["shop/data-3"] = {"metadata": times}
+    assert [claim_created(api, harness.log, "shop", f"data-{n}") for n in range(4)] == [60, None, 0, None]
+
+
+def test_record_of_an_appointment_is_stored_at_once(harness: Harness) -> None:
+    store = harness.reconciler.records.store
+    assert store(RING, GROUP, state(1).record), "a ring without a Service still fails over"
+    harness.api.add_service(RING)
+    harness.watch(pod(1))
+    assert store(RING, GROUP, state(2).record)
+    assert record.from_text(harness.api.annotation(RING, service.LEADER_RECORDS)) == {GROUP: state(2).record}
+
+
+@pytest.mark.parametrize(("status", "may_appoint"), [(503, False), (403, True)])
+def test_appointment_waits_for_the_api_server_but_not_for_a_permission(harness: Harness, status, may_appoint) -> None:
+    harness.api.add_service(RING)
+    harness.watch(pod(1))
+    harness.api.refusals[RING.service] = ApiError(status, "", "no")
+    assert harness.reconciler.records.store(RING, GROUP, state().record) is may_appoint

@@ -17,7 +17,7 @@ from webhook.diagnosis.rings.services import Evidence
 from webhook.rings import service
 from webhook.rings.healing.health import NameSample, RingHealth, to_text
 from webhook.rings.leadership import record
-from webhook.rings.leadership.record import Copy, Obstacle, Phase, Record
+from webhook.rings.leadership.record import Copy, Obstacle, Origin, Phase, Record
 from webhook.rings.observation.client import ProbeError
 
 LATER = NOW.timestamp() + 600
@@ -67,6 +67,23 @@ def test_terminating_leader_explains_a_missing_one_only_during_its_grace_period(
 def test_new_pods_explain_a_missing_leader_only_for_the_time_of_an_appointment(age, expected):
     pods = (with_fields(member, created=LATER - age, running_since=LATER - age) for member in (A, B, C))
     assert codes(report(*pods)) == [expected]
+
+
+def test_service_in_the_wrong_role_is_an_error():
+    assert codes(report(LEADER, B, C, stored=replace(LEADING, wrong_roles=(B.uid,)))) == ["WrongRole"]
+
+
+def test_rollout_that_an_edit_has_stalled_is_an_error_that_names_the_edit():
+    waiting = replace(LEADING, phase=Phase.WAITING, obstacle=Obstacle.DATA_ELSEWHERE)
+    [finding] = report(A, B, C, stored=replace(waiting, moved_from=Origin(str(RING), "web.old", ("x",)))).all_findings
+    assert (finding.kind.code, "from web.old to web.default" in finding.message) == ("DataInAnotherGroup", True)
+
+
+def test_group_without_room_for_its_record_gets_a_note():
+    text = record.to_text({f"other{number}.default": LEADING for number in range(1000)})
+    ring_service = service.with_ring_state(service.desired_service(RING), to_text(HEALTH))
+    services = [service.with_annotation(ring_service, service.LEADER_RECORDS, text)]
+    assert codes(build_report((LEADER, B, C), services, {}, Scope("shop"), Evidence(now=LATER))) == ["TooManyGroups"]
 
 
 def test_group_needs_no_label_if_the_controller_cannot_know_its_leader():

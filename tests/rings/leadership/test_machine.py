@@ -25,10 +25,11 @@ from tests.rings.leadership.groups import (
     view,
 )
 from webhook.rings.data_volume import DataVolume
+from webhook.rings.leadership.in_sync import claims_to_read
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.pace import Pace, pace_after
 from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Phase
-from webhook.rings.leadership.state import ChangeReason, GroupState
+from webhook.rings.leadership.state import ChangeReason, GroupState, Prerequisite
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.observation.census import Census
 
@@ -111,6 +112,13 @@ def test_group_waits_for_a_claim_without_a_pod_unless_it_was_deleted(created: fl
         *members, before=state(1, behind=[3], claims=True), claims_created={("shop", "data-1"): created}
     )
     assert (phase(decision)[0], leader_of(decision)) == ((Phase.WAITING, 1) if waits else (Phase.LEADING, 3))
+
+
+def test_deleted_claim_is_given_up_although_its_pod_on_a_dead_node_keeps_it() -> None:
+    members = silent(1, 20, **on_claim(1)), new(2, WITHOUT_1, **on_claim(2)), new(3, WITHOUT_1, **on_claim(3))
+    before = state(1, behind=[3], claims=True)
+    assert ("shop", "data-1") in claims_to_read(group(*members), before.record)
+    assert leader_of(decide(group(*members, claims_created={("shop", "data-1"): None}), before)) == 3
 
 
 def test_new_pod_on_a_claim_of_the_same_name_has_the_data_only_if_it_is_the_same_claim() -> None:
@@ -324,6 +332,25 @@ def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:
 def test_no_leader_is_appointed_from_pods_that_are_not_confirmed() -> None:
     decision = decide(group(member(2), member(3), pods_confirmed=False), state())
     assert (leader_of(decision), sent(decision)) == (1, [])
+
+
+def test_no_leader_is_appointed_before_its_record_is_stored() -> None:
+    decision = decide(group(ended(1), member(2), member(3), ended={"id1"}, record_stored=False), state())
+    assert (leader_of(decision), sent(decision), decision.prerequisite) == (1, [], Prerequisite.STORE_RECORD)
+    assert (decision.proposal.leader.pod, decision.proposal.term) == ("web-2", 20)
+
+
+def test_leader_whose_supervisor_alone_is_down_is_not_replaced_while_its_service_may_run() -> None:
+    for seconds, leader in ((59, 1), (60, 2)):
+        down = replace(silent(1, seconds), is_down=True)
+        assert leader_of(decide(group(down, member(2, WITHOUT_1), member(3, WITHOUT_1)), state())) == leader
+
+
+def test_successor_is_appointed_only_when_the_census_of_a_crashed_leader_has_followed() -> None:
+    first = decide(group(leading(crashed_at=NOW - 2, ready=False), member(2), member(3)), state())
+    for census, expected in ((Census.UNKNOWN, []), (Census.CURRENT, ["2 follows 2", "3 follows 2"])):
+        told = member(1, view(1, 2, 3, leader=2, term=20), crashed_at=NOW - 2, census=census)
+        assert sent(decide(group(told, member(2), member(3), after=1), first.state)) == expected
 
 
 # -- rule 5 -----------------------------------------------------------------------------------------------------------

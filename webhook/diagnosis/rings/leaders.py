@@ -9,6 +9,7 @@ from dataclasses import replace
 from webhook.diagnosis.formatting import format_epoch
 from webhook.diagnosis.rings.facts import RingFacts
 from webhook.diagnosis.rings.report import PodState, RingStatus
+from webhook.diagnosis.rings.reported import read_records
 from webhook.plans.protection import Replication
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import RingHealth
@@ -146,7 +147,7 @@ def check_leaders(facts: RingFacts) -> Iterator[Finding]:
 
 def _check_room_for_records(facts: RingFacts) -> Iterator[Finding]:
     unrecorded = [group.name for group in _groups(facts) if group.leader and group.record is NO_RECORD]
-    if unrecorded and len(to_text(facts.records)) > LEADER_RECORDS_LENGTH - MAX_RECORD_LENGTH:
+    if unrecorded and len(to_text(read_records(facts.service))) > LEADER_RECORDS_LENGTH - MAX_RECORD_LENGTH:
         yield Finding(
             RingCode.TOO_MANY_GROUPS, f"the ring's Service has no room for the records of {join_names(unrecorded)}"
         )

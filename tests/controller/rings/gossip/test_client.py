@@ -23,7 +23,7 @@ from webhook.controller.rings.gossip import client
 from webhook.controller.rings.gossip.client import HttpGossipClient, push
 from webhook.rings.gossip import reported
 from webhook.rings.gossip.message import Health, MemberRumor, frame
-from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
+from webhook.rings.gossip.reported import Position, ReportedState, SupervisorIdentity
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
 
@@ -148,6 +148,14 @@ def test_any_json_response_is_parsed_without_an_exception(response: object) -> N
     assert isinstance(reported.parse_reported_state(response), ReportedState)
     for read in (reported.parse_identity, reported.parse_identity_from_census):
         assert isinstance(read(response), SupervisorIdentity | None)
+
+
+def test_position_is_read_from_a_failing_health_check() -> None:
+    def failing(connection: socket.socket) -> None:
+        connection.sendall(b'HTTP/1.0 503 Service Unavailable\r\n\r\n{"status":"CRITICAL","stdout":"position: 7"}')
+
+    with serving(failing) as target:
+        assert HttpGossipClient(lambda _: None).fetch_position(target, "web.default@acme") == Position(7)
 
 
 def test_slow_responses_do_not_delay_others(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,74 @@
+"""Test that the most advanced copy leads."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.client import GROUP
+from tests.rings.leadership.groups import ended, group, leader_of, member, new, on_claim, sent, silent, state, view
+from webhook.rings.gossip.reported import Election, Position, parse_position
+from webhook.rings.leadership.machine import decide
+from webhook.rings.leadership.record import Obstacle
+from webhook.rings.leadership.terms import Term
+
+HELD = view(2, 3, 4, 5, leader=None, term=20)
+HOOK = {"hooks": frozenset({"suitability"})}
+
+
+def at(number: int, position: int, **fields):
+    return member(number, HELD, position=Position(position, synchronous=True), **fields)
+
+
+def later(*members, before, seconds: float = 2):
+    return decide(group(*members, after=seconds), decide(group(*members), before).state)
+
+
+@pytest.mark.parametrize(
+    ("status", "output", "expected"),
+    [
+        ("CRITICAL", "synchronous: true\nposition: 20000000000083886080\n", Position(20000000000083886080, True)),
+        ("OK", "position: 7", Position(7)),
+        ("UNKNOWN", "position: 7", None),
+        ("OK", "synchronous: true\n", None),
+        ("OK", "my position: 7\nposition: -1\nposition: " + "9" * 5000, None),
+        ("OK", 7, None),
+    ],
+)
+def test_position_is_a_line_of_the_current_health_check(status, output, expected) -> None:
+    assert parse_position({"status": status, "stdout": output}) == expected
+
+
+def test_highest_position_leads_once_all_positions_are_current() -> None:
+    members = ended(1), at(2, 5), at(3, 6)
+    assert later(*members, before=state(), seconds=1).state.record.obstacle is Obstacle.COMPARING
+    assert leader_of(later(*members, before=state())) == 3
+
+
+def test_follower_that_has_not_been_ready_leads_if_it_is_ahead_of_those_in_sync() -> None:
+    decision = later(ended(1), at(2, 5), new(3, HELD, position=Position(6, True)), before=state(1, 2))
+    assert (leader_of(decision), decision.notices) == (3, ())
+
+
+def test_synchronous_group_waits_for_a_follower_that_may_have_the_last_write() -> None:
+    members = ended(1), silent(2, 30, **on_claim(2)), at(3, 6), at(4, 6), at(5, 6)
+    decision = later(*members, before=state(1, 2, 3, 4, 5, synchronous=True), seconds=15)
+    [notice] = decision.notices
+    assert (decision.state.record.obstacle, notice.reason) == (Obstacle.LAST_WRITE_UNKNOWN, "WaitingForData")
+    assert "pod web-2 on node n1" in notice.note
+    assert "--force" in notice.note
+
+
+def test_suitability_hooks_run_only_in_members_that_have_the_data() -> None:
+    members = ended(1), member(2, HELD, **HOOK), member(3, HELD, **HOOK), new(4, HELD, **HOOK)
+    opened = decide(group(*members), replace(state(), term=Term(20)))
+    assert [(m.recipient.member_id, m.rumor.term) for m in opened.messages] == [("id2", 30), ("id3", 30)]
+    reports = {n: replace(HELD, elections={GROUP: Election(GROUP, 30, f"id{n}", False, 10 * n)}) for n in (2, 3)}
+    decision = decide(group(ended(1), *(member(n, reports[n], **HOOK) for n in (2, 3)), members[3]), opened.state)
+    assert (sent(decision), {m.rumor.term for m in decision.messages}) == ([f"{n} follows 3" for n in (2, 3, 4)], {30})
+
+
+def test_copy_that_has_followed_the_last_leader_precedes_one_that_has_not() -> None:
+    members = member(2, view(2, 3, leader=None, term=1)), member(3, view(2, 3, leader=1))
+    assert leader_of(decide(group(ended(1), *members), state(epoch=1))) == 3

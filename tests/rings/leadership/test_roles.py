@@ -1,0 +1,71 @@
+"""Test that a service which a restarted Supervisor has left in the wrong role is noticed and repaired."""
+
+from __future__ import annotations
+
+import pytest
+
+from testbed.rings.model.client import pod
+from tests.rings.leadership.groups import group, leading, member, names, new, sent, state, view
+from webhook.rings.gossip.reported import Process
+from webhook.rings.leadership.machine import decide
+from webhook.rings.leadership.record import Obstacle
+from webhook.rings.leadership.state import ChangeReason
+from webhook.rings.observation.roles import Adoption, RoleCheck
+
+UP, LOADED, ADOPTED = Process(30, 5, False), Process(None, 100, False), Process(30, 101, False)
+WRONG, HELD = Adoption(follows="id9", skipped="id1"), view(1, 2, 3, leader=None, term=20)
+
+
+def restarted(*, changed_at: float = 10, seen: Process = LOADED) -> RoleCheck:
+    """Return the check of a service that has followed a and then b, and whose Supervisor has ended at the time 99."""
+    check = RoleCheck()
+    check.record_process(UP, 0, has_served=False)
+    check.record_census("a", 6)
+    check.record_census("b", changed_at)
+    assert check.record_process(seen, 99, has_served=False)
+    return check
+
+
+@pytest.mark.parametrize("seen", [LOADED, ADOPTED])
+@pytest.mark.parametrize(
+    ("changed_at", "results", "is_wrong"),
+    [(10, "b", False), (10, "c", True), (10, "cc", True), (10, "cb", False), (10, "cdc", False), (98, "b", True)],
+)
+def test_role_is_wrong_until_a_hook_has_run_for_the_current_leader(seen, changed_at, results, is_wrong) -> None:
+    check = restarted(changed_at=changed_at, seen=seen)
+    for leader in results:
+        check.record_census(leader, 110)
+    assert (check.adoption is not None) is is_wrong
+
+
+def test_service_that_its_supervisor_has_restarted_has_the_right_role() -> None:
+    check = restarted()
+    check.record_census("c", 110)
+    assert (check.record_process(Process(31, 120, True), 119, has_served=False), check.adoption) == (False, None)
+
+
+def test_follower_loses_its_copy_and_hears_of_another_leader_only_while_all_others_are_held() -> None:
+    first = decide(group(leading(), member(2), member(3, adoption=WRONG)), state())
+    record = first.state.record
+    assert (sent(first), first.may_keep_label) == (["1 is held", "2 is held"], pod(1).uid)
+    assert (record.obstacle, names(record.in_sync), record.wrong_roles) == (Obstacle.WRONG_ROLE, [1, 2], (pod(3).uid,))
+    second = decide(group(leading(1, HELD), member(2, HELD), member(3, adoption=WRONG), after=1), first.state)
+    assert (sent(second), second.messages[0].rumor.term) == (["3 follows 2"], 10)
+    third = decide(group(leading(1, HELD), member(2, HELD), member(3, view(1, 2, 3, leader=2)), after=2), second.state)
+    assert (sent(third), {m.rumor.term for m in third.messages}) == ([f"{n} follows 1" for n in (1, 2, 3)], {20})
+
+
+def test_repair_that_does_not_succeed_ends_the_hold_and_is_tried_again() -> None:
+    members, before, obstacles = (leading(), member(2), member(3, adoption=WRONG)), state(), []
+    for seconds in (0, 7, 9, 29, 31):
+        before = decide(group(*members, after=seconds), before).state
+        obstacles.append(bool(before.record.obstacle))
+    assert obstacles == [True, True, False, False, True]
+
+
+def test_leader_hands_over_but_never_follows_if_it_has_the_only_copy() -> None:
+    leader = member(1, adoption=WRONG, ready=False)
+    handover = decide(group(leader, member(2, ready=False), new(3)), state(1, 2)).state.handover
+    assert (handover.successor_uid, handover.reason) == (pod(2).uid, ChangeReason.WRONG_ROLE)
+    alone = decide(group(leader, new(2), new(3)), state(1))
+    assert (sent(alone), alone.leader, alone.state.record.wrong_roles) == ([], "", (pod(1).uid,))
