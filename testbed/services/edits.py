@@ -23,10 +23,11 @@ from testbed.services.workload import REPLICAS, Pod, Workload, host_volumes, unt
 PER_SECOND = 5
 COPY_SECONDS, STALL_SECONDS, STATUS_POLL_SECONDS = 30, 25, 10
 LEADER_GROUP, VOLUMES = ("--topology=leader", *replication.OPTIONS), "--storage=1Gi"
-WAYS_OUT = {"undo": " undo | annotate ", "move": " scale | wait ", "start-empty": " switchover "}
-"""A pattern for the commands that belong to each way out."""
+DEFAULT_RING = "default.habitat.sh/ring"
+COMMANDS = {"undo": "kubectl rollout undo", "move": "kubectl delete pod", "start-empty": "habitat-webhook switchover"}
+"""The beginning of the command that `status` prints for each way out."""
 
-_COMMAND = re.compile(r"\b(?:kubectl|habitat-webhook) .+?(?=[.,;]\s|\.?$|`| &&)", re.MULTILINE)
+Attempt = Callable[[Run, Result], None]
 
 
 def _start(run: Run, *options: str, replicas: int = REPLICAS, stateless: bool = False) -> Group:
@@ -99,11 +100,17 @@ def _leave_stall(run: Run, group: Group, result: Result, old: set[str], way: str
         return
     advice = until("status to report the stall", lambda: _advice(run), 60, STATUS_POLL_SECONDS)
     result.require(replication.is_master(address), "the old pods did not serve during the stall")
-    commands = [command for command in _COMMAND.findall(advice) if re.search(WAYS_OUT[way], command)]
-    assert commands, f"status prints no command for {way}\n{advice}"
-    for command in commands:
-        report(f"{result.operation}: {command}")
-        program, *arguments = shlex.split(command)
+    if way == "revert":
+        group.workload.kubectl("annotate", "namespace", run.namespace, f"{DEFAULT_RING}-")
+        group.workload.kubectl("delete", "pod", *(pod.name for pod in new_pods()))
+    elif way == "scale":
+        group.scale(0)
+        group.scale(REPLICAS)
+    else:
+        command = re.search(rf"{COMMANDS[way]} .+?(?=\. |$)", advice)
+        assert command, f"status prints no command for {way}\n{advice}"
+        report(f"{result.operation}: {command[0]}")
+        program, *arguments = shlex.split(command[0])
         (run.product.cluster.kubectl if program == "kubectl" else run.product.run)(*arguments)
 
 
@@ -111,7 +118,7 @@ def _move(run: Run, result: Result, options: tuple[str, ...], setting: str, way:
     """Give the next pods another ring or group, in the template or through a default of the namespace."""
     group = _start(run, *options)
     with _judged(group, result, keeps_data=way != "start-empty") as old:
-        if setting.startswith("default."):
+        if setting == DEFAULT_RING:
             group.workload.kubectl("annotate", "namespace", run.namespace, f"{setting}=other")
             group.workload.kubectl("rollout", "restart", group.workload.reference)
         else:
@@ -153,7 +160,7 @@ def _stateless_ring(run: Run, result: Result) -> None:
         group.workload.apply()
 
 
-def _repeat(run: Run, attempt: Callable[[Run, Result], None]) -> None:
+def _repeat(run: Run, attempt: Attempt) -> None:
     """Run each try in a new namespace, because an edit can be made only once."""
     for number in range(run.options.tries):
         result = Result(run.scenario.name)
@@ -169,23 +176,23 @@ def _repeat(run: Run, attempt: Callable[[Run, Result], None]) -> None:
 
 _MOVES = [
     ("deployment/group", LEADER_GROUP, "habitat.sh/group", ("undo", "start-empty")),
-    ("deployment/default-ring", LEADER_GROUP, "default.habitat.sh/ring", ("undo",)),
-    ("statefulset/ring", (*LEADER_GROUP, VOLUMES), "habitat.sh/ring", tuple(WAYS_OUT)),
+    ("deployment/default-ring", LEADER_GROUP, DEFAULT_RING, ("revert",)),
+    ("statefulset/ring", (*LEADER_GROUP, VOLUMES), "habitat.sh/ring", (*COMMANDS, "scale")),
     ("statefulset/group", (*LEADER_GROUP, VOLUMES), "habitat.sh/group", ("move",)),
 ]
-_ATTEMPTS: dict[str, Callable[[Run, Result], None]] = {
-    "standalone-to-leader": _standalone_to_leader,
-    "one-to-three": _one_to_three,
-    "deployment-to-statefulset": _deployment_to_statefulset,
-    "stateless-ring": _stateless_ring,
-}
-_ATTEMPTS |= {
+_STALLING: dict[str, Attempt] = {"standalone-to-leader": _standalone_to_leader}
+_STALLING |= {
     f"{name}/{way}": functools.partial(_move, options=options, setting=setting, way=way)
     for name, options, setting, ways in _MOVES
     for way in ways
 }
-_BATCH = Batch("edits", lambda _: contextlib.nullcontext())
+_ROLLING: dict[str, Attempt] = {
+    "one-to-three": _one_to_three,
+    "deployment-to-statefulset": _deployment_to_statefulset,
+    "stateless-ring": _stateless_ring,
+}
 SCENARIOS = [
-    Scenario(f"edit/{name}", [f"edit/{name}"], functools.partial(_repeat, attempt=attempt), batch=_BATCH, grouped=True)
-    for name, attempt in _ATTEMPTS.items()
+    Scenario(f"edit/{name}", [f"edit/{name}"], functools.partial(_repeat, attempt=attempt), batch=batch, grouped=True)
+    for batch, attempts in ((Batch("edits that stall"), _STALLING), (Batch("edits that roll out"), _ROLLING))
+    for name, attempt in attempts.items()
 ]

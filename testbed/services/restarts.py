@@ -106,7 +106,7 @@ def _attempt(run: Run, group: Group, result: Result, role: str, failover: Failov
 
 
 def _scenarios(kind: str, package: str) -> Iterator[Scenario]:
-    batch = Batch("restarts of Supervisors", lambda _: contextlib.nullcontext())
+    batch = Batch("restarts of Supervisors")
     rows: list[tuple[str, str, Failover | None]] = [
         ("leader", "leader", None),
         ("follower", "follower", None),

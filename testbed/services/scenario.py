@@ -50,7 +50,7 @@ class Batch:
     """Scenarios with equal batches run at once, as one cohort, inside the context that `stage` returns."""
 
     name: str
-    stage: Callable[[Product], contextlib.AbstractContextManager[object]]
+    stage: Callable[[Product], contextlib.AbstractContextManager[object]] = contextlib.nullcontext
 
 
 @dataclass(frozen=True, slots=True)
