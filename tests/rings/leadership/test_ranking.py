@@ -65,7 +65,9 @@ def test_suitability_hooks_run_only_in_members_that_have_the_data() -> None:
     opened = decide(group(*members), replace(state(), term=Term(20)))
     assert [(m.recipient.member_id, m.rumor.term) for m in opened.messages] == [("id2", 30), ("id3", 30)]
     reports = {n: replace(HELD, elections={GROUP: Election(GROUP, 30, f"id{n}", False, 10 * n)}) for n in (2, 3)}
-    decision = decide(group(ended(1), *(member(n, reports[n], **HOOK) for n in (2, 3)), members[3]), opened.state)
+    decision = decide(
+        group(ended(1), *(member(n, reports[n], **HOOK) for n in (2, 3)), members[3], ended={"id5"}), opened.state
+    )
     assert (sent(decision), {m.rumor.term for m in decision.messages}) == ([f"{n} follows 3" for n in (2, 3, 4)], {30})
 
 
