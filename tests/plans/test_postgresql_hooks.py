@@ -131,6 +131,18 @@ def test_brief_wrong_results_change_no_data(postgresql: list[Member]) -> None:
     assert [base_backups(member) for member in postgresql] == [0, 1, 1]
 
 
+def test_successor_waits_for_a_member_that_still_confirms_commits(postgresql: list[Member]) -> None:
+    a, b, c = postgresql
+    b.tell(b, [b, c])  # It takes the former leader for dead, but c has not heard of the election.
+    b.wait("the new result", lambda: "This member leads" in b.log)
+    for name in ("second", "third"):
+        insert(a, name)
+        b.wait("the row", lambda name=name: name in b.sql(ROWS))
+    assert "Promoting" not in b.log
+    elect(b, c)
+    assert_rows([b, c], "first second third")
+
+
 def test_timelines_with_the_same_number_are_told_apart(postgresql: list[Member]) -> None:
     a, b, c = postgresql
     a.stop()
