@@ -18,6 +18,8 @@ from testbed.services.workload import Pod, until
 
 PER_SECOND = 5
 FAILOVER_SECONDS, CRASH_LOOP_SECONDS, READ_SECONDS = 16, 20, 20
+SYNCHRONOUS_FAILOVER_SECONDS = 21
+"""The target for PostgreSQL is 0.7 of Patroni's time. Its leader lock expires after 30 s by default."""
 KUBELET_SECONDS, PAIR_SECONDS = 10, 20
 """These two limits count from the time at which Kubernetes marks the pod as not Ready."""
 MARGIN_SECONDS = 5
@@ -35,7 +37,7 @@ def _node_fails(run: Run, group: Group, result: Result, failure: Failure) -> Non
         with failure.during(run) as began:
             nodes.sit_out(run, result.operation, began)
         group.judge_recovery(result)
-    _require_gap(result, FAILOVER_SECONDS)
+    _require_gap(result, SYNCHRONOUS_FAILOVER_SECONDS if group.database.SYNCHRONOUS else FAILOVER_SECONDS)
 
 
 def _direct_writes(group: Group, pod: Pod, clients: contextlib.ExitStack) -> Traffic:
