@@ -21,7 +21,7 @@ CONTROLLER_MB = 150.0
 PEERS_P50_S = 0.4
 """A tenth of the 4 s that a Supervisor takes to contact its first peer, so that the delay is not noticeable.
 
-See docs/notes/supervisor.md#peers.
+See testbed/supervisor.md#peers.
 """
 
 STEADY_CPU_PERCENT = 5.0

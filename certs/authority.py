@@ -1,7 +1,7 @@
 """A certificate authority for one TLS server, as pure functions of keys, names and the time.
 
 All keys are EC P-256. The API server compares `<service>.<namespace>.svc` with the subject alternative names and
-ignores the common name (docs/notes/admission.md#connections).
+ignores the common name (testbed/admission.md#connections).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Parse, write and check bundles of CA certificates in PEM.
 
 When a single byte of a webhook's caBundle changes, the API server creates a new client with new connections
-(docs/notes/admission.md#connections). A bundle therefore always has the same order and format. The oldest CA comes
+(testbed/admission.md#connections). A bundle therefore always has the same order and format. The oldest CA comes
 first, so that a CA can change its role without changing the bundle.
 """
 

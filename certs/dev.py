@@ -1,6 +1,6 @@
 """Certificates for development and tests: a CA and one leaf, as PEM or as files in a directory.
 
-Do not use them in production, where the controller rotates certificates (docs/certificates.md).
+Do not use them in production, where the controller rotates certificates (docs/runbook.md#certificates).
 """
 
 from __future__ import annotations

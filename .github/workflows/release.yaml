@@ -1,5 +1,5 @@
 # Turns a tag such as v0.2.0 into a signed image for amd64 and arm64, a signed chart, and a GitHub release with
-# install.yaml and the wheel of the command line. docs/releasing.md explains how to use it.
+# install.yaml and the wheel of the command line. CONTRIBUTING.md explains how to use it.
 name: release
 
 on:

@@ -14,7 +14,7 @@ _MB_PER_MIB = 1.048576
 
 _FILE_SECONDS = {True: 79.0, False: 0.17}
 """The maximum delay from a write to the file that a Supervisor reads, by whether the design uses ConfigMaps. On an
-idle kubelet, a ConfigMap takes 64 to 79 s and an annotation 5 to 170 ms (docs/notes/supervisor.md#kubelet)."""
+idle kubelet, a ConfigMap takes 64 to 79 s and an annotation 5 to 170 ms (testbed/supervisor.md#kubelet)."""
 
 _COLUMNS = (
     "pods",
@@ -41,7 +41,7 @@ p50, p99: seconds from a pod's address to its peers, as a third process sees bot
 out, because it has no peers.
 
 +file: p99 until the Supervisor can read it from a file: 0.17 s more for an annotation, 79 s for a ConfigMap
-(docs/notes/supervisor.md#kubelet). This part is calculated, because simulated nodes have no files.
+(testbed/supervisor.md#kubelet). This part is calculated, because simulated nodes have no files.
 
 writes: the controller's requests in the API server's audit log, without those for its Lease.
 

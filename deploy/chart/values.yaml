@@ -27,7 +27,7 @@ namespace:
   # --create-namespace.
   create: false
 
-# How the API server calls the webhook. See docs/failure-policy.md.
+# How the API server calls the webhook. See docs/runbook.md.
 admission:
   # What happens to annotated pods while the webhook is down. Fail: they are created later. Ignore: they are
   # not injected, and usually crash.

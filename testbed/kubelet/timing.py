@@ -38,7 +38,7 @@ VARIED = Delays(
 """These let the events of different pods happen in any order."""
 
 FILE_SECONDS = (0.005, 0.17)
-"""The range of the time from a changed annotation to its mounted file (docs/notes/supervisor.md#kubelet)."""
+"""The range of the time from a changed annotation to its mounted file (testbed/supervisor.md#kubelet)."""
 
 VOLUME_SYNC_SECONDS = (64.0, 79.0)
 """The range of the time until a kubelet refreshes a mounted ConfigMap or Secret, unless the pod changes earlier."""
@@ -46,7 +46,7 @@ VOLUME_SYNC_SECONDS = (64.0, 79.0)
 BUSY_SECONDS = 5.0
 """The time from the first containers of a restarted node to its first report.
 
-By then, the Supervisors have contacted the addresses in their old files (docs/notes/supervisor.md#gossip)."""
+By then, the Supervisors have contacted the addresses in their old files (testbed/supervisor.md#gossip)."""
 
 MISSING_OBJECT_RETRY_SECONDS = 10.0
 """The time until a kubelet looks for a missing Secret or ConfigMap again, unless the pod changes earlier."""

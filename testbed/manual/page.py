@@ -13,6 +13,7 @@ _HEADING = re.compile(r"^#+ (.*)$", re.MULTILINE)
 _SECTION = re.compile(r"^#+ (?P<title>.+)\n(?P<text>(?:(?!#+ ).*\n)*)", re.MULTILINE)
 _CONSOLE_BLOCK = re.compile(r"^ *```console\n(?P<lines>.*?)^ *```", re.MULTILINE | re.DOTALL)
 _SAVED_FILE = re.compile(r"as `(?P<name>[\w./-]+\.yaml)`.*?\n```yaml\n(?P<text>.*?)^```", re.MULTILINE | re.DOTALL)
+_REDIRECT = re.compile(r"# .+\n\nThis is now part of .*\]\((?P<link>\S+)\)\.\n")
 _INLINE_COMMAND = re.compile(r"`(?P<command>(?:kubectl|habitat-webhook) [^`]+)`")
 
 
@@ -20,7 +21,29 @@ def anchors(page: str | Path) -> set[str]:
     """Return the anchors of a page: its explicit ids, and those that GitHub generates from its headings."""
     text = (DOCS / page).read_text()
     headings = _HEADING.findall(text) + re.findall(r'<a id="([\w-]+)">', text)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+    return set(map(_anchor, headings))
+
+
+def _anchor(heading: str) -> str:
+    return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
+
+
+def passage(page: str, anchor: str) -> str:
+    """Return what a reader sees after following a link: a page, a section, or the paragraph or row with that id."""
+    text = (DOCS / page).read_text()
+    if not anchor:
+        return text
+    if explicit := re.search(rf'<a id="{re.escape(anchor)}"></a>(\s*.+(?:\n[^|\n].*)*)', text):
+        return explicit[1]
+    heading = next(match for match in _HEADING.finditer(text) if _anchor(match[1]) == anchor)
+    level = heading[0].index(" ")
+    return heading[0] + re.split(rf"\n#{{1,{level}}} ", text[heading.end() :])[0]
+
+
+def redirect(page: str | Path) -> str | None:
+    """Return the link to the new place of a page that was merged into another one, or None for any other page."""
+    match = _REDIRECT.fullmatch((DOCS / page).read_text())
+    return match["link"] if match else None
 
 
 def commands(page: str) -> dict[str, list[str]]:

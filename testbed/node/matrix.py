@@ -1,6 +1,6 @@
 """Define the test pods: one for each combination of user, root file system, and mounts, plus controls.
 
-A control lacks something that the webhook injects, to show that it is needed. See docs/notes/supervisor.md#users.
+A control lacks something that the webhook injects, to show that it is needed. See testbed/supervisor.md#users.
 """
 
 from __future__ import annotations

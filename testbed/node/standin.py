@@ -11,7 +11,7 @@ from webhook.images.oci import archive
 
 SCRIPTS = sorted((Path(__file__).parent / "image").glob("*.sh"))
 
-# As in an image from `hab pkg export` (docs/notes/supervisor.md#images), group 0 may write below /hab, and the
+# As in an image from `hab pkg export` (testbed/supervisor.md#images), group 0 may write below /hab, and the
 # service's user is 42.
 FOLDERS = {f"hab/{name}": 0o775 for name in ("sup", "svc", "launcher", "cache")}
 FOLDERS |= {"hab": 0o775, ".hab": 0o755, ".hab/cache": 0o755, ".hab/cache/keys": 0o770, "etc": 0o755, "tmp": 0o1777}

@@ -100,7 +100,7 @@ def _procedure(run: Run, name: str) -> None:
 
 
 def _not_injected(run: Run) -> None:
-    """Check what docs/who-is-injected.md says about pods that are switched off without an injection."""
+    """Check what docs/what-is-injected.md says about pods that are switched off without an injection."""
     web = run.new(WEB["healthy"], "--topology=leader")
     web.spec["replicas"] = 1
     web.annotations["habitat.sh/inject"] = "false"

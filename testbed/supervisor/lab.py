@@ -1,6 +1,6 @@
 """Run a few modeled Supervisors with hand-written peers files, as in the experiments with real ones.
 
-See docs/notes/supervisor.md#peers.
+See testbed/supervisor.md#peers.
 """
 
 from __future__ import annotations

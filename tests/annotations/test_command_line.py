@@ -1,4 +1,4 @@
-"""The parser reads the user's args as the Supervisor does (docs/notes/supervisor.md#command-line)."""
+"""The parser reads the user's args as the Supervisor does (testbed/supervisor.md#command-line)."""
 
 from __future__ import annotations
 

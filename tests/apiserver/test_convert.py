@@ -81,7 +81,7 @@ spec:
         storageClassName: fast
         resources: {requests: {storage: 1Gi}}
 """
-"""The StatefulSet that the operator creates for HABITAT (docs/notes/supervisor.md#operator)."""
+"""The StatefulSet that the operator creates for HABITAT (testbed/supervisor.md#operator)."""
 
 HABITAT = """\
 apiVersion: habitat.sh/v1beta1

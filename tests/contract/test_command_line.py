@@ -1,4 +1,4 @@
-"""The injected command line and environment, as the Supervisor reads them (docs/notes/supervisor.md)."""
+"""The injected command line and environment, as the Supervisor reads them (testbed/supervisor.md)."""
 
 from __future__ import annotations
 

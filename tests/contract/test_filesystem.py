@@ -1,4 +1,4 @@
-"""The injected volumes suffice for every user and group (docs/notes/supervisor.md#users).
+"""The injected volumes suffice for every user and group (testbed/supervisor.md#users).
 
 The exact results are in tests/golden: user-*, read-only-* and below-service-*.
 """

@@ -1,4 +1,4 @@
-"""The models refuse what real Supervisors and Pod Security refuse (docs/notes/supervisor.md).
+"""The models refuse what real Supervisors and Pod Security refuse (testbed/supervisor.md).
 
 The other tests of this folder fail if a model is too strict, but would pass with one that accepts everything.
 """

@@ -1,4 +1,4 @@
-"""Probes, peers, configuration and files as the Supervisor and the kubelet treat them (docs/notes/supervisor.md)."""
+"""Probes, peers, configuration and files as the Supervisor and the kubelet treat them (testbed/supervisor.md)."""
 
 from __future__ import annotations
 

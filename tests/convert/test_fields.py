@@ -33,7 +33,7 @@ def test_every_field_has_a_golden_in_which_it_has_the_declared_outcome() -> None
 
 
 def test_secrets_are_read_by_the_keys_that_the_operator_read() -> None:
-    """With other keys, users would have to recreate their Secrets (docs/notes/supervisor.md#operator)."""
+    """With other keys, users would have to recreate their Secrets (testbed/supervisor.md#operator)."""
     conversion = converted(
         configSecretName="my-config-secret", filesSecretName="my-files-secret", ringSecretName="my-key"
     )

@@ -14,7 +14,7 @@ import yaml
 from testbed.controlplane.programs import ensure_program
 from testbed.installation.chart import template
 from testbed.installation.manifests import DEPLOY, parse
-from testbed.manual.page import anchors
+from testbed.manual.page import anchors, passage
 from tests.support.promql import Selector, selectors
 from tools.docs.dashboard import dashboard
 from tools.docs.metrics_page import RULES, roles, rules
@@ -156,7 +156,7 @@ def test_alert_says_what_it_means_and_leads_to_the_runbook(rule: dict[str, dict[
     assert annotations["description"].endswith(".")
     assert rule["labels"]["severity"] in ("critical", "warning", "info")
     assert annotations["runbook_url"] == f"{DOCS_URL}/runbook.md#{name.lower()}"
-    assert name.lower() in anchors("runbook.md")
+    assert passage("runbook.md", name.lower()).startswith(f"{name} | {rule['labels']['severity']} | ")
 
 
 def test_every_anchor_of_an_alert_in_the_runbook_is_that_of_an_alert() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from testbed.compatibility.facts import RELEASES
 from testbed.compatibility.links import LINKS_FILE, printed_links, string_literals
-from testbed.manual.page import DOCS, anchors
+from testbed.manual.page import DOCS, anchors, passage, redirect
 from webhook import REPOSITORY
 from webhook.annotations.context import DOCS_URL
 
@@ -21,6 +21,22 @@ FILES_WITH_LINKS = [
     *(ROOT / "deploy").rglob("*.yaml"),
     *(ROOT / "deploy").rglob("*.json"),
 ]
+
+SUBJECTS = {
+    "README.md": "documentation",
+    "at-apply.md": "warnings of kubectl apply",
+    "diagnose.md": "find out what is wrong",
+    "follow-a-channel.md": "follow a Builder channel",
+    "migrate-from-the-operator.md": "move from the Habitat operator",
+    "namespace-defaults.md": "set defaults for a namespace",
+    "rings.md#let-the-controller-reach-the-supervisors": "let the controller reach them",
+    "troubleshooting.md": "pods that are not ready",
+    "upgrade-uninstall.md": "upgrade, roll back, or uninstall",
+    "upgrade-uninstall.md#from-010-rings-get-keys": "rings get keys",
+    "who-is-injected.md": "which pods are injected",
+}
+"""What the reader of a link must find, if that is not the name of its anchor or page."""
+MIN_PASSAGE_WORDS = 12
 
 
 def test_messages_do_not_refer_to_pages_by_their_path() -> None:
@@ -50,7 +66,22 @@ def test_every_linked_page_and_section_exists() -> None:
 
 
 @pytest.mark.parametrize("release", sorted(folder.name for folder in RELEASES.iterdir()))
-def test_links_that_a_release_prints_still_work(release: str) -> None:
+def test_links_that_a_release_prints_reach_their_subject(release: str) -> None:
     links = (RELEASES / release / LINKS_FILE).read_text().splitlines()
     assert {"annotations.md#group", "troubleshooting.md#invalid", "runbook.md#habitatwebhookabsent"} <= set(links)
     assert broken(links) == []
+    assert [link for link in links if not reaches_subject(link)] == []
+
+
+def reaches_subject(link: str) -> bool:
+    """Return whether a link, or the redirect behind it, leads to a passage that names and explains its subject."""
+    page, _, anchor = link.partition("#")
+    subject = SUBJECTS.get(link, anchor or page.removesuffix(".md"))
+    if target := redirect(page):
+        page, _, anchor = target.partition("#")
+    text = passage(page, anchor)
+    return letters(subject) in letters(text) and len(text.split()) >= MIN_PASSAGE_WORDS
+
+
+def letters(text: str) -> str:
+    return re.sub(r"[\W_]", "", text.lower())

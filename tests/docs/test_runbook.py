@@ -19,10 +19,7 @@ from tests.support.promql import selectors
 from tools.docs.metrics_page import rules
 
 COMMANDS = commands("runbook.md")
-PAGES = (
-    *("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md", "certificates.md", "failure-policy.md"),
-    "recovery.md",
-)
+PAGES = ("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md", "rings.md", "leaders.md")
 DOCUMENTED_COMMANDS = {
     line: None
     for page in PAGES

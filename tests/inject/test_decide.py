@@ -1,4 +1,4 @@
-"""Which pods are injected: the rules of docs/who-is-injected.md, and each reason code."""
+"""Which pods are injected: the rules of docs/what-is-injected.md, and each reason code."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """The table of users, groups and writable paths, row by row; and that what is injected is needed.
 
-See docs/notes/supervisor.md#users.
+See testbed/supervisor.md#users.
 """
 
 from __future__ import annotations

@@ -7,7 +7,6 @@ import signal
 import urllib.request
 from pathlib import Path
 
-from testbed.manual.page import DOCS
 from testbed.processes.command_line import run
 from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import fake_api_server
@@ -39,11 +38,6 @@ def test_playground_names_a_port_that_is_in_use(address: str) -> None:
     done = run("playground", f"--port={port}")
     assert done.exit_code == 2
     assert f"port {port} cannot be used" in done.stderr
-
-
-def test_permissions_of_the_dashboard_are_documented() -> None:
-    page = (DOCS / "diagnose.md").read_text()
-    assert [row for row in PERMISSIONS.values() if f"| {' | '.join(row)} |" not in page] == []
 
 
 def test_dashboard_names_missing_rights(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Invariants of every pod that is injected (docs/notes/admission.md#responses)."""
+"""Invariants of every pod that is injected (testbed/admission.md#responses)."""
 
 from __future__ import annotations
 

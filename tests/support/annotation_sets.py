@@ -142,7 +142,7 @@ def annotations_for(
         chosen |= draw(st.sampled_from(GROUPS[group]))
     alone = chosen.get("discovery") == "none" or (suit_args and _finds_peers_itself(pod, target))
     if alone:
-        chosen.pop("topology", None)  # a Supervisor alone never elects a leader (docs/notes/supervisor.md#elections)
+        chosen.pop("topology", None)  # a Supervisor alone never elects a leader (testbed/supervisor.md#elections)
     if (alone or "peer" in chosen) and chosen.get("ring-key") == "managed":
         del chosen["ring-key"]  # only a managed ring gets a key
     if draw(st.integers(0, 3)) == 0:

@@ -1,6 +1,6 @@
 """The Pod Security Standard `restricted`, for comparing a pod before and after its injection.
 
-It is stricter than the standard (docs/notes/admission.md#pod-security): each setting of a securityContext counts as a
+It is stricter than the standard (testbed/admission.md#pod-security): each setting of a securityContext counts as a
 violation unless it is known to be allowed.
 """
 

@@ -1,4 +1,4 @@
-"""Prepare a release. docs/releasing.md describes the procedure.
+"""Prepare a release. CONTRIBUTING.md describes the procedure.
 
 `version` copies the version and the repository from webhook/__init__.py into other files, and checks that they agree.
 `artifacts` writes the files that a release publishes, including the text from `notes`. The release workflow runs this

@@ -70,7 +70,7 @@ def check_version(version: str, source: str, root: Path = ROOT) -> None:
     except ReleaseError as error:
         problems.append(str(error))
     if problems:
-        raise ReleaseError("\n".join([*problems, "docs/releasing.md lists what to change before a tag."]))
+        raise ReleaseError("\n".join([*problems, "CONTRIBUTING.md lists what to change before a tag."]))
 
 
 def changelog_section(version: str, root: Path = ROOT) -> str:

@@ -157,8 +157,9 @@ EDIT_CHECKS: tuple[WorkloadCheck, ...] = (
         "EditSplitsGroup",
         "{setting} changes, so new pods cannot join the group that has the data: {advice}",
         "The new pods of a leader group get another ring, ring key, discovery, service, group or organization. "
-        "`kubectl rollout undo` takes the edit back. If the data is on claims, scale to 0 and back, which loses "
-        f'nothing. To start empty, set `{PREFIX}stateless: "true"`.',
+        "`kubectl rollout undo` takes the edit back. If the data is on claims, you can [move the group]"
+        "(rings.md#move-a-group-to-another-ring). "
+        f'To start empty, set `{PREFIX}stateless: "true"`.',
         _check_group,
     ),
     WorkloadCheck(
@@ -179,7 +180,7 @@ EDIT_CHECKS: tuple[WorkloadCheck, ...] = (
         "EditEndsInjection",
         f"new pods are not injected ({{reason}}), so they do not get the data: {_BACK_UP}",
         "Without the injection, pods do not join their group, and their data volume is not mounted. "
-        "[Which pods are injected?](who-is-injected.md)",
+        "[Which pods are injected?](what-is-injected.md#which-pods-are-injected)",
         _check_injection,
     ),
 )

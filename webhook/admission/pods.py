@@ -30,7 +30,7 @@ def mutate_pod(request: ReviewRequest, context: InjectionContext) -> ReviewRespo
     """Run the engine on a pod, and return the response that injects, skips or denies it.
 
     Any exception is a bug. The server then responds with HTTP 500, so the failure policy decides
-    (docs/notes/admission.md#failures).
+    (testbed/admission.md#failures).
     """
     outcome = inject(request.pod, context)
     warnings = (_NOT_A_POD_WARNING,) if outcome.reason is Reason.NOT_A_POD else cap_warnings(outcome.warnings)

@@ -1,6 +1,6 @@
 """Build the response of an AdmissionReview (`admission.k8s.io/v1`).
 
-The API server checks responses strictly (docs/notes/admission.md#responses): the uid, apiVersion and kind must match
+The API server checks responses strictly (testbed/admission.md#responses): the uid, apiVersion and kind must match
 the request, and patch and patchType must appear together.
 """
 

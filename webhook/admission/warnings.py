@@ -1,7 +1,7 @@
 """Declare the warnings for authors of workloads, each with the function that detects it.
 
 The pods of a Deployment are created by a controller, so no person sees the webhook's warnings about them
-(docs/notes/admission.md#warnings). The warnings in this module appear when the workload itself is applied, followed by
+(testbed/admission.md#warnings). The warnings in this module appear when the workload itself is applied, followed by
 the engine's own.
 
 To add one, write a `_check_` function, list it in CHECKS, and run `pytest tests/admission --update`.
@@ -154,7 +154,7 @@ def _max_unavailable(reviewed: ReviewedWorkload, count: int) -> int:
     if reviewed.workload.kind == "Deployment":
         strategy = mapping(reviewed.spec, "strategy")
         if strategy.get("type") == "Recreate":
-            return 0  # All members restart and elect a new leader (docs/notes/supervisor.md#elections)
+            return 0  # All members restart and elect a new leader (testbed/supervisor.md#elections)
         return _resolve_int_or_percent(mapping(strategy, "rollingUpdate").get("maxUnavailable", "25%"), count)
     if reviewed.workload.kind == "StatefulSet":
         strategy = mapping(reviewed.spec, "updateStrategy")
@@ -280,7 +280,7 @@ CHECKS: tuple[WorkloadCheck, ...] = (
         "NamespaceNotEnabled",
         "namespace {namespace} is not labeled {label}: these pods are not injected",
         'Label the namespace, or set `habitat.sh/inject: "true"` on the pod template. '
-        "[Which pods are injected?](who-is-injected.md)",
+        "[Which pods are injected?](what-is-injected.md#which-pods-are-injected)",
         _check_namespace_label,
     ),
     WorkloadCheck(

@@ -1,6 +1,6 @@
 """Parse the args that a user wrote for the Supervisor.
 
-The parser follows the rules of the Supervisor's own (docs/notes/supervisor.md#command-line). A flag that takes several
+The parser follows the rules of the Supervisor's own (testbed/supervisor.md#command-line). A flag that takes several
 values takes every word up to the next flag, `--flag=value` takes one value, and a single-valued flag that is set twice
 is an error.
 """
@@ -327,7 +327,7 @@ class _ArgsParser:
                 self._add_problem(f"{rule.name} has no value")
         if rule.name in self.flags and not rule.repeat:
             self._add_problem(f"{rule.name} is set twice")
-        # --peer, --bind and --event-meta also take a list delimited by spaces (docs/notes/supervisor.md#names)
+        # --peer, --bind and --event-meta also take a list delimited by spaces (testbed/supervisor.md#names)
         if rule.repeat:
             values = [word for value in values for word in self._split_list(value)]
         self.flags.setdefault(rule.name, []).extend(values)

@@ -26,7 +26,7 @@ _VARIABLES: Mapping[str, tuple[str, ...]] = {
     "ring-key": OWN_KEY_VARIABLES,
     **{option.name: (env.name,) for option, env in SECRET_OPTIONS},
 }
-"""The variables that the Supervisor reads for each option, strongest first (docs/notes/supervisor.md#environment)."""
+"""The variables that the Supervisor reads for each option, strongest first (testbed/supervisor.md#environment)."""
 
 _SECRET_FLAGS = {"ring-key": OWN_KEY_FLAGS, "event-stream-token-secret": ("--event-stream-token",)}
 """Flags with which a container can replace the Secret that an option names."""
@@ -36,7 +36,7 @@ _CONFIG_FILE_OPTIONS = frozenset(
 )
 """Options that the Supervisor's configuration file can set, even if args or env set them.
 
-See docs/notes/supervisor.md#command-line.
+See testbed/supervisor.md#command-line.
 """
 
 _FILE_MAY_SET = "the Supervisor's configuration file may set"

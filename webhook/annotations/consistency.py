@@ -1,6 +1,6 @@
 """Find settings that contradict each other, cannot work together, or have less effect than they seem to.
 
-See docs/notes/supervisor.md#command-line.
+See testbed/supervisor.md#command-line.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ STRICT_ENV = frozenset(
         "HAB_AUTOMATE_AUTH_TOKEN",
     }
 )
-"""Variables that must not be empty: the Supervisor would exit (docs/notes/supervisor.md#environment)."""
+"""Variables that must not be empty: the Supervisor would exit (testbed/supervisor.md#environment)."""
 
 _SUPERVISOR_VARIABLES = STRICT_ENV | {
     "HAB_LICENSE",
@@ -52,7 +52,7 @@ _LICENSE_ACCEPTED = ("accept", "accept-no-persist")
 STOP_SECONDS = 8
 """The time that a service gets to stop when its pod stops.
 
-It is hard-coded in the launcher (docs/notes/supervisor.md#shutdown).
+It is hard-coded in the launcher (testbed/supervisor.md#shutdown).
 """
 
 
@@ -77,7 +77,7 @@ def check_consistency(
 
 
 def config_variable(service: str) -> str:
-    """Return the variable that configures a package, such as HAB_MY_APP (docs/notes/supervisor.md#configuration)."""
+    """Return the variable that configures a package, such as HAB_MY_APP (testbed/supervisor.md#configuration)."""
     return "HAB_" + service.upper().replace("-", "_")
 
 
@@ -149,7 +149,7 @@ def _check_container(
 
 
 def _check_event_stream(options: Options, container: ContainerSettings, collector: ProblemCollector) -> None:
-    """Require everything that `--event-stream-url` needs (docs/notes/supervisor.md#command-line)."""
+    """Require everything that `--event-stream-url` needs (testbed/supervisor.md#command-line)."""
     flags, env = container.command.flags, container.env
     token = options.event_stream_token_secret or "--event-stream-token" in flags
     token = token or "HAB_AUTOMATE_AUTH_TOKEN" in env or container.env_from_may_set("HAB_AUTOMATE_AUTH_TOKEN")

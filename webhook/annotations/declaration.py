@@ -21,7 +21,7 @@ POD_OR_POLICY: tuple[Scope, ...] = ("pod", "policy")
 
 @dataclass(frozen=True, slots=True)
 class Flag:
-    """The Supervisor flag that an option sets (docs/notes/supervisor.md#command-line)."""
+    """The Supervisor flag that an option sets (testbed/supervisor.md#command-line)."""
 
     name: str
     repeat: bool = False

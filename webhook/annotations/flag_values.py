@@ -1,7 +1,7 @@
 """Check the values of the user's own flags, as those of annotations are checked.
 
 Annotations are stricter than the Supervisor. A flag is refused only if every Supervisor exits because of it, and other
-unusual values cause a warning (docs/notes/supervisor.md#command-line).
+unusual values cause a warning (testbed/supervisor.md#command-line).
 """
 
 from __future__ import annotations

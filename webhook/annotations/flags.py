@@ -1,4 +1,4 @@
-"""The flags of `hab sup run`, as of Supervisor 2.1.78 (docs/notes/supervisor.md#command-line)."""
+"""The flags of `hab sup run`, as of Supervisor 2.1.78 (testbed/supervisor.md#command-line)."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ NEWER_THAN_START = frozenset(
         *(name for name in FLAGS if name.startswith("--event-stream-")),
     }
 )
-"""Flags that images up to 0.55 do not support; their args begin with `start` (docs/notes/supervisor.md#images)."""
+"""Flags that images up to 0.55 do not support; their args begin with `start` (testbed/supervisor.md#images)."""
 
 REMOVED_SHORT_FLAGS = frozenset({"-i"})
 """Short flags that Supervisors 0.90 to 1.6 support, and 2.0 does not."""

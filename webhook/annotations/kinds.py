@@ -1,7 +1,7 @@
 """The kinds of values that annotations can have. Each parses text, describes what is allowed, and has a JSON schema.
 
 A kind is stricter than the Supervisor if the Supervisor would fail later with a less helpful error
-(docs/notes/supervisor.md#names).
+(testbed/supervisor.md#names).
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ def pattern_kind(
 
 
 _LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9_-]*[A-Za-z0-9])?"
-"""A name that is valid for the Supervisor (docs/notes/supervisor.md#names) and as the value of a Kubernetes label."""
+"""A name that is valid for the Supervisor (testbed/supervisor.md#names) and as the value of a Kubernetes label."""
 
 SERVICE = pattern_kind(
     _LABEL,
@@ -87,7 +87,7 @@ GROUP = pattern_kind(
     "a service group name",
     "allowed: at most 63 letters, digits, - and _, beginning and ending with a letter or digit; not config or health",
     max_length=63,
-    reserved=frozenset({"config", "health"}),  # ambiguous in the gateway's routes (docs/notes/supervisor.md#gateway)
+    reserved=frozenset({"config", "health"}),  # ambiguous in the gateway's routes (testbed/supervisor.md#gateway)
 )
 IDENT = pattern_kind(
     r"[a-z0-9][a-z0-9_-]*/" + _LABEL + r"(?:/[A-Za-z0-9][A-Za-z0-9._+~-]*(?:/[0-9]{14})?)?",
@@ -262,7 +262,7 @@ PROBES = ValueKind(
 
 
 def _parse_config(text: str) -> str:
-    """Accept TOML or a JSON object, as the Supervisor does (docs/notes/supervisor.md#configuration).
+    """Accept TOML or a JSON object, as the Supervisor does (testbed/supervisor.md#configuration).
 
     rtoml uses the same parser as the Supervisor, and its time and memory are linear in the text. Python's tomllib needs
     quadratic memory for long dotted keys: 300 MB for 16 KB of text.

@@ -91,7 +91,7 @@ class ContainerOverrides:
                 self._override_value(option, command.value(flag.name) or "", field, flag.name)
 
     def _override_with_maximum(self, option: Option, flag: Flag, maximum: str) -> None:
-        """Apply the smaller of a flag and its maximum, as the Supervisor does (docs/notes/supervisor.md#services)."""
+        """Apply the smaller of a flag and its maximum, as the Supervisor does (testbed/supervisor.md#services)."""
         command, field = self.container.command, option.field
         if flag.name in command.flags:
             self._override_value(option, command.value(flag.name) or "", self.container.args_field, flag.name)

@@ -50,7 +50,7 @@ class SupervisorSpec(NamedTuple):
 
     @property
     def group_path(self) -> str:
-        """`<service>/<group>[/<org>]`, as in the gateway's paths (docs/notes/supervisor.md#gateway)."""
+        """`<service>/<group>[/<org>]`, as in the gateway's paths (testbed/supervisor.md#gateway)."""
         org = f"/{self.options.org}" if self.options.org else ""
         return f"{self.service}/{self.options.group}{org}"
 

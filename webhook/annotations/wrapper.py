@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterable, Sequence
 
 ENTRYPOINT = "/init.sh"
-"""The entrypoint of exported images, which passes its args to the Supervisor (docs/notes/supervisor.md#images)."""
+"""The entrypoint of exported images, which passes its args to the Supervisor (testbed/supervisor.md#images)."""
 
 RUN_SUBCOMMANDS = ("run", "start")
 

@@ -3,4 +3,22 @@
 `run` builds the controllers that `settings` enables, and `manager` runs them under one leader election. Each controller
 is a `Runnable`: `rings` reconciles rings, `certificates` renews the webhook's certificates, `follow` rolls out promoted
 releases, and `uninjected` reports pods that bypassed the webhook.
+
+Design decisions:
+
+- The `kubernetes` package runs credential plugins and renews the tokens of identity providers, and nothing else. Its
+  typed models need many times the memory of the few fields that we keep. Its leader election never releases the
+  Lease. Of several kubeconfigs, it takes the last current context, where `kubectl` takes the first, and it ignores
+  impersonation.
+- Writes to pods test the pod's uid and the old value, not the resourceVersion. The kubelet updates a starting pod
+  several times a second, and each update would be a conflict.
+- Ring keys are derived from one master key. The same key can be created again, in every namespace, without permission
+  to read Secrets.
+- A ring without a key gets one only after all of its pods without a key are gone. A key on half of the pods splits
+  the ring, and nothing shows it. A pod that waits is visible.
+- The next leader gets its label only after the former one has stepped down. Otherwise, both would accept writes for
+  up to a second.
+- A restart of the controller forgets which unhealthy leaders it has replaced. That costs one more handover at most.
+- `status` works without the controller. It is needed most when the controller fails.
+- Alerts on certificates use the remaining share of their life, not days. The lifetime is a setting.
 """

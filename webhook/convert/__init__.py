@@ -2,6 +2,11 @@
 
 `fields.py` declares every field of a Habitat object. `parser.py` reads an object according to these declarations, and
 `conversion.py` builds the workload and the report. `operator.py` finds other objects that depend on the operator.
+
+Design decisions:
+
+- `convert` writes new documents, without comments. The new kind has other fields, so the comments would mislead.
+- A Habitat without `count` becomes 0 replicas. The operator read it that way.
 """
 
 from webhook.convert.conversion import Conversion, convert

@@ -1,6 +1,6 @@
 """Convert a Habitat object to a Deployment, or to a StatefulSet with a headless Service, and report on every field.
 
-The result keeps the names and labels that the operator used (docs/notes/supervisor.md#operator), so that Services still
+The result keeps the names and labels that the operator used (testbed/supervisor.md#operator), so that Services still
 select the pods and a StatefulSet finds its claims. It omits the labels by which the operator and its updater would take
 the new pods for their own.
 """

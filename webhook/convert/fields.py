@@ -2,7 +2,7 @@
 
 The parser (`parser.py`), the report of `habitat-webhook convert` and the table in docs/migrate-from-the-operator.md
 are derived from FIELDS. It has the fields of the operator's types v1beta1 and v1beta2, which shared one custom resource
-and were distinguished by `customVersion` (docs/notes/supervisor.md#operator).
+and were distinguished by `customVersion` (testbed/supervisor.md#operator).
 """
 
 from __future__ import annotations

@@ -10,4 +10,9 @@ Each part imports only the parts that are listed after it:
 - `http`, `retry`, `cache`, `parallel`, `progress`, and `text_file` are shared utilities.
 
 The `__init__` modules import nothing, so that the controller and `inject` load only the modules that they use.
+
+These limits bound what a package can cost. Downloads and unpacked packages may each have 50 GiB, or `--max-size`; in
+the cluster, a quarter and a half of `images.cacheSize`. A package has at most about 400,000 files, tar headers of
+64 KiB, and an xz dictionary of 64 MiB, which is what `xz -9` uses. A download enters the cache only after its signature
+has been verified, and an archive or a tag is replaced only when the new image is complete.
 """

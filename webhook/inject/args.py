@@ -1,6 +1,6 @@
 """Add flags to the container's args, always as `--flag=value`.
 
-`--flag value` could take a package that follows it as a second value (docs/notes/supervisor.md#command-line). The
+`--flag value` could take a package that follows it as a second value (testbed/supervisor.md#command-line). The
 container's `command` is never changed. If the container has no args, only flags are added, because the image's
 entrypoint then inserts its own package before them. An explicit package always follows `run`.
 """

@@ -1,6 +1,6 @@
 """Add environment variables to the container, except for those that the user has set.
 
-See docs/notes/supervisor.md#environment.
+See testbed/supervisor.md#environment.
 """
 
 from __future__ import annotations
@@ -35,11 +35,11 @@ def desired_variables(spec: SupervisorSpec, ring_service: str, key_secret: str, 
     desired = [_from_field(*_POD_IP), _from_field("POD_NAME", "metadata.name")]
 
     # --local-gossip-mode cannot be used together with a listen address, even from the environment
-    # (docs/notes/supervisor.md#command-line).
+    # (testbed/supervisor.md#command-line).
     if options.discovery != "none" and "--listen-gossip" not in flags:
         desired.append(_literal("HAB_LISTEN_GOSSIP", f"0.0.0.0:{options.gossip_port}"))
     if "--listen-http" not in flags:
-        # [::] also accepts IPv4, but fails where the kernel has no IPv6 (docs/notes/supervisor.md#gateway).
+        # [::] also accepts IPv4, but fails where the kernel has no IPv6 (testbed/supervisor.md#gateway).
         port = options.http_port
         desired.append(_literal("HAB_LISTEN_HTTP", f"[::]:{port}" if spec.ipv6 else f"0.0.0.0:{port}"))
     if "--listen-ctl" not in flags:
@@ -67,7 +67,7 @@ def has_pod_ip(container: Mapping[str, Any], collector: ProblemCollector) -> boo
     """Return whether POD_IP will be the pod's address.
 
     A user may have set POD_IP to something else. `--sys-ip-address` only accepts an IP address
-    (docs/notes/supervisor.md#command-line), so it is omitted then.
+    (testbed/supervisor.md#command-line), so it is omitted then.
     """
     for variable in container.get("env") or ():
         if variable.get("name") != "POD_IP" or covers(variable, _from_field(*_POD_IP)):

@@ -1,8 +1,8 @@
 """Mount the service's configuration, files and data: volumes, mounts and an init container.
 
-Configuration is mounted as a directory, because changes never reach a subPath (docs/notes/supervisor.md#configuration).
+Configuration is mounted as a directory, because changes never reach a subPath (testbed/supervisor.md#configuration).
 Files are copied, because the Supervisor changes their owner, which is not possible in a mounted Secret
-(docs/notes/supervisor.md#users).
+(testbed/supervisor.md#users).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _SOURCE_DIRECTORY = "/habitat-files-source"
 _USER_TOML = [{"key": "user.toml", "path": "user.toml"}]
 
 # A mounted Secret also has the folders ..data and ..<date>; only plain files are copied
-# (docs/notes/supervisor.md#users).
+# (testbed/supervisor.md#users).
 _COPY_SCRIPT = 'set -e; for file in "$1"/* "$1"/.[!.]*; do if [ -f "$file" ]; then cp -f "$file" "$2/"; fi; done'
 
 

@@ -1,6 +1,6 @@
 """Make the folders that the Supervisor writes to writable for the container's user and group.
 
-These rules follow from observations (docs/notes/supervisor.md#users):
+These rules follow from observations (testbed/supervisor.md#users):
 
 | user | needs |
 |---|---|
@@ -34,10 +34,10 @@ WRITABLE_PATHS = {
     "habitat-cache": "/hab/cache",
     "habitat-tmp": "/tmp",  # noqa: S108 -- a path in the container
 }
-"""The five paths that the Supervisor writes to, by name of the volume (docs/notes/supervisor.md#users)."""
+"""The five paths that the Supervisor writes to, by name of the volume (testbed/supervisor.md#users)."""
 
 SERVICE_USER = 42
-"""The user and group of the service in an exported image (docs/notes/supervisor.md#images)."""
+"""The user and group of the service in an exported image (testbed/supervisor.md#images)."""
 
 _KEY_CACHE_AND_PARENTS = ("/hab", "/hab/cache", KEY_CACHE)
 _LICENSES = "/hab/accepted-licenses"
@@ -88,7 +88,7 @@ def prepare(identity: Identity, service: str, storage: Storage) -> str | None:
                 storage.add_empty_dir(name, folder)
         if "/hab/sup/default" in storage.mounts:
             storage.add_empty_dir("habitat-sup", "/hab/sup")
-    # For users other than root, the key cache is in HOME (docs/notes/supervisor.md#command-line).
+    # For users other than root, the key cache is in HOME (testbed/supervisor.md#command-line).
     return _HOME if needs_all and not identity.root else None
 
 

@@ -1,7 +1,7 @@
 """Connect a pod to its ring: labels that the ring's Service selects, and the file with its peers.
 
 The controller writes the peers into the annotation habitat.sh/peers, and the kubelet updates the file from it within a
-second. A ConfigMap would take about a minute (docs/notes/supervisor.md#kubelet). The file is mounted in a directory,
+second. A ConfigMap would take about a minute (testbed/supervisor.md#kubelet). The file is mounted in a directory,
 because a subPath is never updated.
 """
 
@@ -25,7 +25,7 @@ JOINS_LABEL = PREFIX + "joins"
 """The label that names the ring of a pod with discovery dns.
 
 The ring's Service selects habitat.sh/ring, so its name never resolves to such a pod itself. This matters because a
-Supervisor that contacts its own address first contacts no other (docs/notes/supervisor.md#peers).
+Supervisor that contacts its own address first contacts no other (testbed/supervisor.md#peers).
 """
 
 LEADER_LABEL = PREFIX + "leader"

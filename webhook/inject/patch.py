@@ -114,7 +114,7 @@ def dry_run_patch(pod: Pod, operations: Iterable[Operation]) -> Pod:
     """Apply the operations to a copy of the pod, as the API server will. Raises PatchError.
 
     If the API server cannot apply a patch, it refuses the pod whatever the failure policy says
-    (docs/notes/admission.md#failures), so errors must be found here.
+    (testbed/admission.md#failures), so errors must be found here.
 
     This runs for every pod. It is much faster than `apply` (`make bench`), because it copies only what changes, and
     supports only `add` and `replace`. Tests compare it with `jsonpatch` and a third implementation.

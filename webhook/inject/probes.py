@@ -1,4 +1,4 @@
-"""Add probes that use the Supervisor's HTTP gateway (docs/notes/supervisor.md#gateway).
+"""Add probes that use the Supervisor's HTTP gateway (testbed/supervisor.md#gateway).
 
 The readiness probe checks the health of the service. The liveness probe only checks that the Supervisor responds: while
 a service waits for a quorum or for binds, its health is 500, and a liveness probe would kill the pod. The startup probe
@@ -144,7 +144,7 @@ def _gateway_action(spec: SupervisorSpec, route: str, *, has_token: bool) -> dic
 def _wget_command(spec: SupervisorSpec, route: str, *, has_token: bool) -> str:
     """Return the shell command that queries the gateway from inside the container."""
     scheme, (host, _) = _scheme(spec), _gateway_address(spec)
-    # No -T: some busybox builds crash on it; timeoutSeconds bounds the call (docs/notes/supervisor.md#gateway).
+    # No -T: some busybox builds crash on it; timeoutSeconds bounds the call (testbed/supervisor.md#gateway).
     header = f'--header "Authorization: Bearer ${GATEWAY_TOKEN_VARIABLE}" ' if has_token else ""
     insecure = "--no-check-certificate " if scheme == "https" else ""
     return f'exec wget -q -O /dev/null {insecure}{header}"{scheme}://{host}:{spec.options.http_port}{route}"'

@@ -1,10 +1,13 @@
 """Build the startup probe that keeps a pod from becoming Ready before its service accepts requests.
 
 The Supervisor's own health is not enough. Without a `health-check` hook it only says that a process was started, even
-one that exits at once or does not listen yet (docs/notes/supervisor.md#services).
+one that exits at once or does not listen yet (testbed/supervisor.md#services).
 
 The check is a startup probe, so it costs nothing once it has passed. It never restarts the container, because a service
 may wait for a bind or an election for any length of time.
+
+The check that a service listens is a startup probe in the image's shell. It costs nothing once it has passed. A
+`tcpSocket` probe cannot give up on an optional port, and a readiness gate would make Ready depend on the controller.
 """
 
 from __future__ import annotations

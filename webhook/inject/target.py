@@ -1,4 +1,4 @@
-"""Find the container that runs the Supervisor (docs/who-is-injected.md)."""
+"""Find the container that runs the Supervisor (docs/what-is-injected.md)."""
 
 from __future__ import annotations
 
@@ -112,6 +112,6 @@ def runs_supervisor(container: Mapping[str, Any]) -> bool:
 
 
 def keeps_entrypoint(container: Mapping[str, Any]) -> bool:
-    """Return whether the container uses the image's entrypoint (docs/notes/supervisor.md#images)."""
+    """Return whether the container uses the image's entrypoint (testbed/supervisor.md#images)."""
     command = sequence(container, "command")
     return not command or command == [ENTRYPOINT]

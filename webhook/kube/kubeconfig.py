@@ -1,7 +1,7 @@
 """Read and merge kubeconfigs by the rules of kubectl.
 
 The rules come from client-go: `tools/clientcmd/loader.go` merges files, and `tools/clientcmd/client_config.go` selects
-the context. docs/command-line.md describes them for users.
+the context.
 """
 
 from __future__ import annotations

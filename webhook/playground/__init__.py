@@ -6,4 +6,7 @@ The playground sends a manifest to `preview`, which has `review` submit each wor
 runs. `added`, `causes` and `places` then map the result to lines of the text. `scenes` shows the same in a terminal.
 
 The dashboard turns a report on rings into JSON with `picture`, `members` and `events`, and streams it through `feed`.
+
+The playground's editor is a text area with a colored copy of its text. The page then needs no JavaScript dependencies
+and no build step.
 """

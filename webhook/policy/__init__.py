@@ -6,4 +6,9 @@
 - Applying: `policy.py` matches the rules against a pod (`subject.py`), and combines them into the `Rules` that the
   engine takes. `follow.py` checks the channel of a workload.
 - Tools: `cases.py` reads policy tests, and `schema.py` derives the JSON Schema.
+
+Design decisions:
+
+- Policies are read by our own schema library, `shapes.py`. JSON Schema cannot express all rules, and its validators
+  name neither the line nor what to write instead.
 """

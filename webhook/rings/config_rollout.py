@@ -1,7 +1,7 @@
 """Decide which pods of a ring are notified now that their configuration has changed (docs/rings.md).
 
 A changed ConfigMap or Secret reaches its mounted file after 64 to 79 s, but after 0.2 to 0.6 s if an annotation of the
-pod is patched, too (docs/notes/supervisor.md#kubelet). So the controller patches habitat.sh/config-generation with a
+pod is patched, too (testbed/supervisor.md#kubelet). So the controller patches habitat.sh/config-generation with a
 hash of the content. A service without a `reconfigure` hook then restarts, so a ring gets the change in waves:
 
 - Pods without a generation are new, and have the current content already. They get their generation at once, usually

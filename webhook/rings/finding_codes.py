@@ -16,6 +16,7 @@ WITHOUT_KEY = (
 )
 _NETWORK_POLICY = f"{DOCS_URL}/rings.md#let-the-controller-reach-the-supervisors"
 _KEEP_DATA = f"{DOCS_URL}/leaders.md#run-a-group-that-keeps-data"
+_LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/rings.md#rings-without-a-key"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true".'
 
 
@@ -96,8 +97,8 @@ class RingCode(FindingKind, Enum):
         Severity.ERROR,
         "Pods of another ring are members of this one. The two rings elect leaders together.",
         (
-            "Find the pods with these addresses: kubectl get pods -A -o wide. Set habitat.sh/ring-key: managed on the "
-            "workloads of both rings. Their new pods form two rings again, which cannot merge."
+            "Find the pods with these addresses: kubectl get pods -A -o wide. To separate the rings, give both a "
+            f"key, for which all of their pods must stop at once. {_LOSES_DATA}"
         ),
     )
     ELECTION_OPEN = (
@@ -361,7 +362,7 @@ class RingCode(FindingKind, Enum):
         (
             "Delete pods that wait for a key: the new ones start without it, unless an annotation, a default or a "
             "policy requires it. To give all pods a key, scale the ring's workloads to 0, and up again when all pods "
-            "are gone."
+            f"are gone. {_LOSES_DATA}"
         ),
     )
     NO_KEY = (
@@ -370,7 +371,7 @@ class RingCode(FindingKind, Enum):
         "The ring runs without a key, so new pods get none either. Anyone who can reach port 9638 of a pod can join.",
         (
             "To give the ring a key, remove habitat.sh/ring-key: none if it is set. Then scale the ring's workloads to "
-            "0, and up again when all pods are gone."
+            f"0, and up again when all pods are gone. {_LOSES_DATA}"
         ),
     )
     ROLLOUT = (

@@ -1,6 +1,6 @@
 """The managed key of a ring (`habitat.sh/ring-key: managed`): its text, and its Secret.
 
-The text is a file of Habitat's key cache (docs/notes/supervisor.md#ring-keys): `SYM-SEC-1`, the key's name with its
+The text is a file of Habitat's key cache (testbed/supervisor.md#ring-keys): `SYM-SEC-1`, the key's name with its
 revision, an empty line, and 32 bytes in base64. A pod gets it as HAB_RING_KEY. All pods of a ring need the same key:
 members with different keys never join, and nothing shows it from outside.
 
@@ -47,7 +47,7 @@ class RingKey:
     def text(self) -> str:
         """The value of HAB_RING_KEY.
 
-        It has no final line break, because the Supervisor strips the fourth line (docs/notes/supervisor.md#ring-keys).
+        It has no final line break, because the Supervisor strips the fourth line (testbed/supervisor.md#ring-keys).
         """
         return "\n".join((VERSION, self.revision, "", base64.b64encode(self.material).decode()))
 
@@ -125,7 +125,7 @@ def dry_run_secret(ring: Ring, namespace: str) -> Object:
     policy can refuse the request first.
 
     The Secret is like the real one in everything that a policy may check, but its value is empty. Never create it
-    without dryRun: an empty key ends a Supervisor with exit code 86 (docs/notes/supervisor.md#ring-keys).
+    without dryRun: an empty key ends a Supervisor with exit code 86 (testbed/supervisor.md#ring-keys).
     """
     return {
         "apiVersion": "v1",
@@ -180,7 +180,8 @@ def missing_key_note(ring: Ring, namespace: str, revision: str) -> str:
         f"{revision} cannot be derived again, because it comes from an earlier version or from another master key. "
         f"Create the Secret again: its key {DATA_KEY} is the variable HAB_RING_KEY of a running pod. Or start with a "
         f"new ring key: scale the ring's workloads to 0, delete the Service {ring.namespace}/{ring.service}, delete "
-        "the ring's Secret in each namespace, and scale up again."
+        "the ring's Secret in each namespace, and scale up again. That loses all data that is not on claims, and the "
+        "record of which claim is the latest."
     )
 
 
@@ -199,5 +200,5 @@ def mixed_keys_note(ring: Ring) -> str:
         f"Some pods of the ring {ring} run without a ring key, and others wait for one, because they could not join "
         "them. Delete the pods that wait: the new ones start without a key, unless an annotation, a default or a "
         "policy requires it. To give all pods a key, scale the ring's workloads to 0, and up again when all pods are "
-        "gone."
+        "gone. That loses all data that is not on claims."
     )

@@ -1,7 +1,7 @@
 """Choose the peer list of each pod in a ring.
 
 Peer lists form a ring if the controller cannot introduce its members by gossip. They have to be right at the first
-attempt, because a Supervisor stops reading its list when it knows another member (docs/notes/supervisor.md#peers).
+attempt, because a Supervisor stops reading its list when it knows another member (testbed/supervisor.md#peers).
 Hence these rules:
 
 1. A list has addresses of other live members. The first pod of a ring gets none until there is a second.
@@ -38,10 +38,10 @@ MAX_PEERS = 8
 SETTLED_SECONDS = 120.0
 """A pod joins its ring at most this long after its annotation was written. The kubelet takes up to 90 s to deliver
 the file, because it does nothing else while it pulls an image. The Supervisor takes 5.2 s to read it and contact a
-peer (docs/notes/supervisor.md#kubelet). The rest allows for clock skew."""
+peer (testbed/supervisor.md#kubelet). The rest allows for clock skew."""
 
 RUNNING_SECONDS = 10.0
-"""A Supervisor whose file has peers contacts them 4.2 s after its start (docs/notes/supervisor.md#kubelet)."""
+"""A Supervisor whose file has peers contacts them 4.2 s after its start (testbed/supervisor.md#kubelet)."""
 
 
 def plan_peers(pods: Iterable[RingPod], now: float) -> dict[str, tuple[str, ...]]:

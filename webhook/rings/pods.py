@@ -367,7 +367,7 @@ def _find_by_name(containers: Any, name: str) -> Mapping[str, Any]:
 
 
 def _address(status: Mapping[str, Any], port: int) -> str:
-    """Return the IPv4 address, because the Supervisor panics on an IPv6 peer (docs/notes/supervisor.md#peers)."""
+    """Return the IPv4 address, because the Supervisor panics on an IPv6 peer (testbed/supervisor.md#peers)."""
     addresses = [entry.get("ip") or "" for entry in sequence(status, "podIPs")] or [status.get("podIP") or ""]
     address = next((a for a in addresses if a and ":" not in a), "")
     return f"{address}:{port}" if address and port != GOSSIP_PORT else address
@@ -376,7 +376,7 @@ def _address(status: Mapping[str, Any], port: int) -> str:
 def _port(field: str, injection: record.Record | None, container: Mapping[str, Any]) -> int:
     """Return a port of the Supervisor.
 
-    The result is always valid, because other Supervisors exit if a peer's port is not (docs/notes/supervisor.md#peers).
+    The result is always valid, because other Supervisors exit if a peer's port is not (testbed/supervisor.md#peers).
     Pods from the first release have no ports in their record.
     """
     if injection and field in injection.ports:

@@ -1,7 +1,7 @@
 """Build and repair the headless Service of a ring. These functions take Services as the API server sends them.
 
 It is headless, because a Supervisor records the address that a message came from, and a cluster IP would be the wrong
-one (docs/notes/supervisor.md#membership).
+one (testbed/supervisor.md#membership).
 
 Only ready pods with discovery managed are behind it. A pod with discovery dns contacts the first address that the name
 resolves to, and only once. It stays alone if that address is dead, or its own.

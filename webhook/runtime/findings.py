@@ -19,8 +19,7 @@ class Severity(Enum):
 class FindingKind:
     """A kind of finding.
 
-    Kinds are declared as enums: `class Code(FindingKind, Enum)`. The documentation has a table for each enum, and a
-    test compares them.
+    Kinds are declared as enums: `class Code(FindingKind, Enum)`. `make docs` generates a table for each enum.
     """
 
     code: str

@@ -23,7 +23,7 @@ from webhook.runtime.settings import (
 )
 
 API_SERVER_IDLE_SECONDS = 90
-"""How long the API server keeps idle connections (docs/notes/admission.md#connections)."""
+"""How long the API server keeps idle connections (testbed/admission.md#connections)."""
 
 NAMESPACE_MODES = ("watch", "none")
 

@@ -223,8 +223,8 @@ groups:
         annotations:
           summary: No controller is active.
           description: >-
-            No controller holds the Lease, or Prometheus scrapes none. Existing rings keep running, but new
-            pods get no peers and certificates are not renewed.
+            No controller holds the Lease, or Prometheus scrapes none. A failover can lose data, leader labels do
+            not move, new pods get no peers, and certificates are not renewed.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhooknocontroller
 
       - alert: HabitatWebhookTwoControllers

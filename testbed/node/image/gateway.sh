@@ -1,5 +1,5 @@
 #!/bin/sh
-# Serve one request as the Supervisor's gateway does (docs/notes/supervisor.md#gateway). A token protects every path.
+# Serve one request as the Supervisor's gateway does (testbed/supervisor.md#gateway). A token protects every path.
 read -r _ path _
 status=200
 [ -z "$HAB_SUP_GATEWAY_AUTH_TOKEN" ] || status=401

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Imitate an exported image and its Supervisor (docs/notes/supervisor.md#images): dispatch on $1, check the files and
+# Imitate an exported image and its Supervisor (testbed/supervisor.md#images): dispatch on $1, check the files and
 # variables that the Supervisor requires, and then serve the gateway. Print the arguments and whatever is missing.
 case "$1" in -*) set -- run acme/web "$@" ;; esac
 echo "args: $*"

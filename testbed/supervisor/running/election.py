@@ -1,4 +1,4 @@
-"""Model the elections of a service group, by the rules of real Supervisors (docs/notes/supervisor.md)."""
+"""Model the elections of a service group, by the rules of real Supervisors (testbed/supervisor.md)."""
 
 from __future__ import annotations
 

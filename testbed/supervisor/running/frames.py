@@ -1,4 +1,4 @@
-"""Read what arrives at a Supervisor's gossip port (docs/notes/supervisor.md#gossip), independently of the product."""
+"""Read what arrives at a Supervisor's gossip port (testbed/supervisor.md#gossip), independently of the product."""
 
 from __future__ import annotations
 

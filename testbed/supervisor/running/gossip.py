@@ -1,4 +1,4 @@
-"""Model the gossip of a ring: who is alive, who runs which service, and who leads (docs/notes/supervisor.md).
+"""Model the gossip of a ring: who is alive, who runs which service, and who leads (testbed/supervisor.md).
 
 The model includes each behavior that can break a ring:
 

@@ -1,4 +1,4 @@
-"""Parse a peers file as a Supervisor does (docs/notes/supervisor.md#peers)."""
+"""Parse a peers file as a Supervisor does (testbed/supervisor.md#peers)."""
 
 from __future__ import annotations
 

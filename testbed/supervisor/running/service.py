@@ -1,4 +1,4 @@
-"""Model the service that a Supervisor runs, as real ones were seen to behave (docs/notes/supervisor.md#services).
+"""Model the service that a Supervisor runs, as real ones were seen to behave (testbed/supervisor.md#services).
 
 The Supervisor acts once a second. It runs the init hook in one step and starts the process in the next. It notices an
 exit or a new leader in the step after that happened, and the process is back two steps later.

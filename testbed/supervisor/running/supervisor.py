@@ -1,4 +1,4 @@
-"""Model the process of a Supervisor, as docs/notes/supervisor.md describes it.
+"""Model the process of a Supervisor, as testbed/supervisor.md describes it.
 
 The model includes each behavior that can break a ring:
 

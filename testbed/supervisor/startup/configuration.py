@@ -1,4 +1,4 @@
-"""Model how a service gets its configuration, its files, and its ring key (docs/notes/supervisor.md)."""
+"""Model how a service gets its configuration, its files, and its ring key (testbed/supervisor.md)."""
 
 from __future__ import annotations
 

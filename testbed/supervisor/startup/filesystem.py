@@ -1,4 +1,4 @@
-"""Decide which paths a Supervisor can write, given its user, groups, and mounts (docs/notes/supervisor.md#users).
+"""Decide which paths a Supervisor can write, given its user, groups, and mounts (testbed/supervisor.md#users).
 
 The rules follow from the ownership in an exported image. Everything belongs to root. Group 0 can write every directory
 below /hab, /.hab/cache/keys is 0770 root:root, /tmp is 1777, and only root can write elsewhere. The kubelet creates an
@@ -118,7 +118,7 @@ def home_directory(env: Mapping[str, str]) -> str:
 
 
 def key_cache(supervisor: Running, runtime: ContainerRuntime) -> str:
-    """Return the directory for ring keys. Its default depends on the user (docs/notes/supervisor.md#command-line)."""
+    """Return the directory for ring keys. Its default depends on the user (testbed/supervisor.md#command-line)."""
     if supervisor.flags["cache-key-path"]:
         return str(supervisor.flags["cache-key-path"])
     return "/hab/cache/keys" if runtime.root else posixpath.join(home_directory(supervisor.env), ".hab/cache/keys")
@@ -174,7 +174,7 @@ def _can_create(path: str, runtime: ContainerRuntime) -> bool:
 def _check_license(supervisor: Running, runtime: ContainerRuntime) -> Exit | None:
     """Check the file that HAB_LICENSE=accept writes; accept-no-persist writes none.
 
-    See docs/notes/supervisor.md#environment.
+    See testbed/supervisor.md#environment.
     """
     if supervisor.env.get("HAB_LICENSE") != "accept":
         return None

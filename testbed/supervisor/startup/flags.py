@@ -1,6 +1,6 @@
 """The flags of `hab sup run`, declared independently of the product's own table so that tests can compare the two.
 
-The sources are docs/notes/supervisor.md#command-line, and the argument definitions in Habitat's cli_v4/sup/sup_run.rs
+The sources are testbed/supervisor.md#command-line, and the argument definitions in Habitat's cli_v4/sup/sup_run.rs
 and cli_v4/utils.rs.
 """
 

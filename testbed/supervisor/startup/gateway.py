@@ -1,4 +1,4 @@
-"""Model the responses of the Supervisor's HTTP gateway, and the kubelet's probes (docs/notes/supervisor.md#gateway)."""
+"""Model the responses of the Supervisor's HTTP gateway, and the kubelet's probes (testbed/supervisor.md#gateway)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Follow the startup of an exported image: the kubelet, /init.sh, `hab sup`, and the service.
 
-docs/notes/supervisor.md describes the behavior that is modeled here.
+testbed/supervisor.md describes the behavior that is modeled here.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Parsers for the values of the Supervisor's flags and variables (docs/notes/supervisor.md#command-line).
+"""Parsers for the values of the Supervisor's flags and variables (testbed/supervisor.md#command-line).
 
 Each parser returns the value or raises `BadValueError`, which clap reports as a usage error with exit status 2.
 """

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 RING_KEY = "SYM-SEC-1\nring-20260101000000\n\nGCrBOW6CCN75LMl0j2V5QqQ6nNzWm6and9hkKBSUFPI="
-"""A ring key in the format that docs/notes/supervisor.md#ring-keys describes."""
+"""A ring key in the format that testbed/supervisor.md#ring-keys describes."""
 
 OBSERVED_VERSION = (2, 1, 78)
 """The Habitat version on which the modeled behavior was observed."""
@@ -38,7 +38,7 @@ class Image:
 
     @property
     def subcommands(self) -> tuple[str, ...]:
-        """The subcommand that starts a Supervisor: `start` up to 0.55, then `run` (docs/notes/supervisor.md#images)."""
+        """The subcommand that starts a Supervisor: `start` up to 0.55, then `run` (testbed/supervisor.md#images)."""
         return ("start",) if self.version < (0, 56) else ("run",)
 
     @property

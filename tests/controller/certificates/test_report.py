@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from dataclasses import replace
 from datetime import timedelta
 
@@ -11,11 +10,9 @@ import pytest
 
 from certs.authority import Authority
 from certs.stores import SecretContent
-from testbed import ROOT
 from tests.certs.factories import DAY, NAMES, authority, issue_leaf
 from tests.controller.certificates.fake_cluster import CA, TLS, FakeCluster, ReconcilerHarness, reconcile_for
 from webhook.diagnosis.certificates import (
-    CertificateCode,
     CertificateReport,
     ObservedCertificates,
     as_json,
@@ -142,12 +139,6 @@ def test_report_has_a_finding_for_each_fault_and_advice_for_errors(fake_cluster:
 )
 def test_report_changes_as_certificates_age(fake_cluster: FakeCluster, later: timedelta, expected: list[str]) -> None:
     assert [f.kind.code for f in status_report(fake_cluster, later).findings] == expected
-
-
-def test_every_finding_is_explained_on_the_page_about_certificates() -> None:
-    page = (ROOT / "docs/certificates.md").read_text()
-    explained = re.findall(r"`([A-Za-z]+)`", "".join(re.findall(r"^\| (`[A-Z].*?) \|", page, re.MULTILINE)))
-    assert set(explained) == {kind.code for kind in CertificateCode}
 
 
 def test_certificate_of_cert_manager_is_shown_and_can_expire(fake_cluster: FakeCluster) -> None:

@@ -744,7 +744,7 @@ spec:
 # Two entries, because a selector cannot express "or":
 #   inject.habitat.sh         namespaces labeled habitat.sh/injection=enabled, pods that are annotated
 #   optin.inject.habitat.sh   namespaces without that label, pods that say habitat.sh/inject: "true"
-# Neither matches namespaces labeled habitat.sh/injection=disabled. docs/who-is-injected.md has the truth table.
+# Neither matches namespaces labeled habitat.sh/injection=disabled. docs/what-is-injected.md has the rules.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -769,7 +769,7 @@ webhooks:
         path: /mutate
         port: 443
     # With Fail, annotated pods are not created while the webhook is down; their controllers retry. Other pods are not
-    # affected. With Ignore, annotated pods would not be injected, and usually crash. See docs/failure-policy.md.
+    # affected. With Ignore, annotated pods would not be injected, and usually crash. See docs/runbook.md.
     failurePolicy: Fail
     # Also covers other API versions of the resource, converted to v1.
     matchPolicy: Equivalent

@@ -93,7 +93,7 @@ def test_report_has_no_finding_for_a_pod_that_has_what_it_needs(
 
 
 def test_report_finds_pods_without_a_live_peer() -> None:
-    """This includes the oldest pod, which would be stranded by a restart (docs/notes/supervisor.md#peers)."""
+    """This includes the oldest pod, which would be stranded by a restart (testbed/supervisor.md#peers)."""
     no_peer = "NoPeer [shop/c] c: no live peer in the list, though the ring has 3 live pods"
     for age in (10, 900):
         seeded = {

@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: 1000:0 with files and data needs an emptyDir on /hab/svc/web itself
+# testbed/supervisor.md#users, the table of users and groups: 1000:0 with files and data needs an emptyDir on /hab/svc/web itself
 apiVersion: apps/v1
 kind: Deployment
 metadata:

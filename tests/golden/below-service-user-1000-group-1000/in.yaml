@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: 1000:1000 with files and data needs everything
+# testbed/supervisor.md#users, the table of users and groups: 1000:1000 with files and data needs everything
 apiVersion: apps/v1
 kind: Deployment
 metadata:

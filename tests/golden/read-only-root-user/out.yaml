@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: root with a read-only root gets an emptyDir on /hab/svc, none on /hab/svc/web
+# testbed/supervisor.md#users, the table of users and groups: root with a read-only root gets an emptyDir on /hab/svc, none on /hab/svc/web
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: 1000:0 with a read-only root needs the five emptyDirs
+# testbed/supervisor.md#users, the table of users and groups: 1000:0 with a read-only root needs the five emptyDirs
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: 42:42 with a read-only root needs the five emptyDirs and HOME
+# testbed/supervisor.md#users, the table of users and groups: 42:42 with a read-only root needs the five emptyDirs and HOME
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: 1000:1000 needs the five emptyDirs, HOME and fsGroup
+# testbed/supervisor.md#users, the table of users and groups: 1000:1000 needs the five emptyDirs, HOME and fsGroup
 apiVersion: apps/v1
 kind: Deployment
 metadata:

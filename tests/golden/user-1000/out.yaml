@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: 1000 alone needs nothing more
+# testbed/supervisor.md#users, the table of users and groups: 1000 alone needs nothing more
 apiVersion: apps/v1
 kind: Deployment
 metadata:

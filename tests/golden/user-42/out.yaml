@@ -1,4 +1,4 @@
-# docs/notes/supervisor.md#users, the table of users and groups: 42 alone may get group 42 from the image's passwd, so it gets what 42:42 needs
+# testbed/supervisor.md#users, the table of users and groups: 42 alone may get group 42 from the image's passwd, so it gets what 42:42 needs
 apiVersion: apps/v1
 kind: Deployment
 metadata:

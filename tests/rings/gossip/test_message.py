@@ -1,4 +1,4 @@
-"""Test that a simulated Supervisor decodes the messages for its gossip port (docs/notes/supervisor.md#gossip)."""
+"""Test that a simulated Supervisor decodes the messages for its gossip port (testbed/supervisor.md#gossip)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Compare the simulated Supervisor with real ones: leader elections, including those that hang.
 
-The cases come from docs/notes/supervisor.md#elections. If a case has measured times, `agree` checks the model's times
+The cases come from testbed/supervisor.md#elections. If a case has measured times, `agree` checks the model's times
 against them.
 """
 

@@ -1,6 +1,6 @@
 """Compare the simulated Supervisor with real ones: how members join, leave, and fail to find each other.
 
-The cases come from docs/notes/supervisor.md.
+The cases come from testbed/supervisor.md.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Compare the simulated Supervisor with real ones: gossip messages that are sent from outside the ring.
 
-The cases come from docs/notes/supervisor.md#gossip. If a case has measured times, `agree` checks the model's times
+The cases come from testbed/supervisor.md#gossip. If a case has measured times, `agree` checks the model's times
 against them.
 """
 

@@ -58,7 +58,7 @@ PERMISSIONS = {
     "secrets": ("get Secrets", "You do not see whether ring keys exist. Only metadata is read."),
     "budgets": ("list PodDisruptionBudgets", "You do not see whether a budget protects each leader group."),
 }
-"""Permissions that the page can do without, and the consequence. docs/diagnose.md has the same table."""
+"""Permissions that the page can do without, and the consequence."""
 
 
 @click.command(cls=Command, epilog=_EPILOG)

@@ -1,4 +1,12 @@
-"""`habitat-webhook install`: print the manifests that install or upgrade this version."""
+"""`habitat-webhook install`: print the manifests that install or upgrade this version.
+
+Design decisions:
+
+- `install` fills in a rendered copy of the chart, and has only three settings. The chart stays the only source, and
+  the package needs no Helm.
+- `install` refuses to remove a policy, instead of copying it from the cluster. Its output may be applied to another
+  cluster than the one that it has read.
+"""
 
 from __future__ import annotations
 

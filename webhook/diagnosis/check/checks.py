@@ -116,7 +116,8 @@ def replicas(snapshot: ClusterSnapshot) -> CheckResult:
 @check(
     "failure-policy",
     "What happens to pods while the webhook is down?",
-    f"Set the Helm values admission.failurePolicy and serve.replicas. See {DOCS_URL}/failure-policy.md",
+    "Set the Helm values admission.failurePolicy and serve.replicas. "
+    f"See {DOCS_URL}/runbook.md#while-the-webhook-is-down",
 )
 def failure_policy(snapshot: ClusterSnapshot) -> CheckResult:
     entries = [entry for entry in snapshot.entries if entry.mutating]

@@ -36,7 +36,7 @@ def failed(message: str, advice: str = "") -> CheckResult:
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One check. docs/diagnose.md has a table of all checks, and a test compares it with the code."""
+    """One check. `make docs` lists all of them in docs/check.md."""
 
     name: str
     question: str

@@ -10,7 +10,7 @@ _RESTART = "Restart the workload: `habitat-webhook doctor --fix`, or kubectl rol
 
 
 class DoctorCode(FindingKind, Enum):
-    """The kinds of findings. docs/diagnose.md has the same table, and a test compares the two."""
+    """The kinds of findings. `make docs` lists them in docs/doctor.md."""
 
     SLIPPED_THROUGH = (
         "SlippedThrough",

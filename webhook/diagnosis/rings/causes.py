@@ -20,7 +20,7 @@ _DESCRIBE = "kubectl describe pod shows the details."
 
 
 class Cause(FindingKind, Enum):
-    """The kinds of findings about pods that are not ready. docs/troubleshooting.md has the same table."""
+    """The kinds of findings about pods that are not ready. docs/troubleshooting.md lists them."""
 
     NO_HABITAT = (
         "NoHabitatInImage",

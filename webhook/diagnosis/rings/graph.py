@@ -23,7 +23,7 @@ class PeerGraph:
     """The connected components, largest first.
 
     The direction of edges is ignored, because one list is enough to connect two Supervisors
-    (docs/notes/supervisor.md#peers).
+    (testbed/supervisor.md#peers).
     """
 
 

@@ -6,7 +6,7 @@ To add a finding:
 2. Write a rule here, and add it to `_RULES`. A note about one service group belongs in services.py instead,
    and a finding about a leader group in leaders.py.
 3. Add a test to tests/diagnosis/rings/test_rules.py.
-4. Add its row to docs/troubleshooting.md. tests/diagnosis/test_findings_documented.py prints the row that it expects.
+4. Run `make docs`, which adds its row to docs/troubleshooting.md.
 
 The text and JSON output and the dashboard show every finding. So does `doctor`, unless the finding is declared as
 STATUS_ONLY.

@@ -38,7 +38,7 @@ START_GRACE_SECONDS = 60.0
 READY_GRACE_SECONDS = 20.0
 """How long a running container may take to become ready.
 
-A member of a new ring needs about 8 seconds (docs/notes/supervisor.md#kubelet).
+A member of a new ring needs about 8 seconds (testbed/supervisor.md#kubelet).
 """
 
 PROBE_GRACE_SECONDS = 2.0 * OPTIONAL_PORT_SECONDS

@@ -1,7 +1,7 @@
 """Find the parts of a package that Supervisors 1.6 and 2 interpret differently.
 
 Supervisor 1.6 renders templates with version 0.28 of the handlebars crate, and Supervisor 2 with version 6. Each rule
-was observed by running `hab plan render` of both (docs/supervisor-versions.md). The rules for hook names follow
+was observed by running `hab plan render` of both (testbed/supervisor.md#templates). The rules for hook names follow
 `Hook::load` in habitat-sh/habitat, components/common/src/templating/hooks.rs.
 """
 

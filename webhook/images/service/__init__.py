@@ -3,4 +3,7 @@
 The controller posts an `ImageRequest` (`request`) to the HTTP `server`, and repeats it to poll for the result. `jobs`
 queues each image once and remembers the result. `worker` authorizes the request, builds the image, and pushes it. `run`
 connects these parts.
+
+The image builder has no critical priority. The kubelet does not evict critical pods, so its full cache would evict
+other pods.
 """

@@ -13,7 +13,7 @@ GOSSIP_PORT = 9638
 
 NO_CANDIDATE = "z" * 32
 """This id belongs to no member, and sorts after all real ones. An election with this candidate is *held*: it wins every
-tie, and only a candidate can finish its election (docs/notes/supervisor.md#elections)."""
+tie, and only a candidate can finish its election (testbed/supervisor.md#elections)."""
 
 MAX_SUITABILITY = 2**64 - 1
 

@@ -1,4 +1,4 @@
-"""Decode what a Supervisor reports about itself and its ring (docs/notes/supervisor.md).
+"""Decode what a Supervisor reports about itself and its ring (testbed/supervisor.md).
 
 Any program in a pod can respond. So values that no Supervisor would send are omitted, and strings are limited.
 """

@@ -1,4 +1,4 @@
-"""State the Supervisor's own timings, from which the controller's are derived (docs/notes/supervisor.md#membership)."""
+"""State the Supervisor's own timings, from which the controller's are derived (testbed/supervisor.md#membership)."""
 
 PROBE_SECONDS = 3.1
 """A Supervisor probes one member of its ring in this time."""

@@ -29,7 +29,7 @@ from webhook.rings.pods import RingPod, short_name
 from webhook.rings.service import STATE_LENGTH
 
 JOINED_SECONDS = 10.0
-"""A Supervisor needs this long to join its ring and elect a leader (docs/notes/supervisor.md#kubelet)."""
+"""A Supervisor needs this long to join its ring and elect a leader (testbed/supervisor.md#kubelet)."""
 
 _STARTUP_SECONDS = 30.0
 """A Supervisor that does not answer is reported once its pod is Ready or its container has run this long."""

@@ -1,7 +1,7 @@
 """Decide which messages repair a ring, from its live pods and from what their Supervisors report.
 
 Kubernetes knows which pods are alive. Supervisors that have lost each other do not find out by themselves
-(docs/notes/supervisor.md#gossip). There are two kinds of messages, apart from those about elections (`leadership`):
+(testbed/supervisor.md#gossip). There are two kinds of messages, apart from those about elections (`leadership`):
 
 1. **Joins** say that a member is alive. They add new pods to the ring, and repair a split.
 2. **Departures** say that a member's container has ended, because its pod is gone or has another Supervisor now.
@@ -83,7 +83,7 @@ def _plan_repeats(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
 
     A rumor is sent to each member only twice. So it is lost for a Supervisor that the launcher has restarted, which
     then cannot follow that member. A Supervisor sends everything again to a member that has departed and is back. These
-    two rumors arrive together (docs/notes/supervisor.md#gossip).
+    two rumors arrive together (testbed/supervisor.md#gossip).
     """
     for name, members in by_group(supervisors).items():
         reports = [(member, member.reported) for member in members if member.reported and member.election]

@@ -3,7 +3,7 @@
 1. The leader loses the label habitat.sh/leader, which takes it out of its Service.
 2. After half of the delay, the leader alone learns who leads next. Its service then stops accepting writes, also on
    connections that are still open. The message has a higher term, which the other members ignore when the leader passes
-   it on (docs/notes/supervisor.md#elections).
+   it on (testbed/supervisor.md#elections).
 3. When the delay is over and the leader has stepped down, the successor is appointed.
 
 If a step does not succeed in time, the handover fails. The leader then leads again, and gets its label back.

@@ -1,4 +1,4 @@
-"""Build the messages that hold an election open, or finish it (docs/notes/supervisor.md#elections).
+"""Build the messages that hold an election open, or finish it (testbed/supervisor.md#elections).
 
 A Supervisor accepts a result in its own term. It accepts a higher term only for the candidate that it already has, so
 raising the term takes two rumors.

@@ -3,7 +3,7 @@
 A `health-check` hook may print a position, which the controller only has to read. The result of a `suitability` hook
 is visible only in an election. So all members are held, and those that may lead then stand for election in the next
 term, in which the others do not vote. A higher term can make a Supervisor panic while that hook runs
-(docs/notes/supervisor.md#restarts), so the position is the safer way.
+(testbed/supervisor.md#restarts), so the position is the safer way.
 """
 
 from __future__ import annotations

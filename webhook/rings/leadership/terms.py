@@ -3,7 +3,7 @@
 Members raise the term by one, and the controller by ten. So neither a late rumor nor an election in a part of the group
 that was cut off can undo an appointment: a Supervisor ignores a result in a lower term.
 
-A message in a higher term can make a Supervisor panic (docs/notes/supervisor.md#restarts). So the term rises only when
+A message in a higher term can make a Supervisor panic (testbed/supervisor.md#restarts). So the term rises only when
 it has to: an appointment uses the term of the hold before it.
 """
 

@@ -1,7 +1,7 @@
 """Notice a Supervisor whose service has missed the result of an election.
 
 Services follow the census, and a census can miss a rumor until the next one arrives
-(docs/notes/supervisor.md#elections). So it is compared with each new result.
+(testbed/supervisor.md#elections). So it is compared with each new result.
 """
 
 from __future__ import annotations

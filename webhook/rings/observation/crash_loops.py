@@ -1,7 +1,7 @@
 """Recognize a service that keeps restarting, from the restart count that its Supervisor reports.
 
 Kubernetes cannot see this, because the Supervisor restarts the service inside the container. The count alone does not
-show it either, because it keeps growing over months (docs/notes/supervisor.md#services).
+show it either, because it keeps growing over months (testbed/supervisor.md#services).
 """
 
 from __future__ import annotations

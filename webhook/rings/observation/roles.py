@@ -1,7 +1,7 @@
 """Notice a service that keeps an old role, because its Supervisor has restarted inside the container.
 
 The launcher restarts a Supervisor that has panicked. The new one adopts the running service when it first sees a
-finished election, and runs no hook for that result (docs/notes/supervisor.md#restarts). It runs one when the result
+finished election, and runs no hook for that result (testbed/supervisor.md#restarts). It runs one when the result
 changes again.
 """
 

@@ -20,7 +20,7 @@ RESTART_DELAY_SECONDS = 10
 """The controller needs up to 5 seconds to notice a crash, and must appoint another leader in the remaining time."""
 
 RESTART_DELAY_VERSION = "1.6.491"
-"""The first Supervisor with the flags (docs/notes/supervisor.md#services)."""
+"""The first Supervisor with the flags (testbed/supervisor.md#services)."""
 
 _FIRST_SAFE_RELEASE = "20230101000000"
 """That version is from April 2022. An image of an older package may have been exported before it was in use."""

@@ -44,7 +44,7 @@ _WITHOUT_EVENT = {RingCode.SPLIT, RingCode.NOT_JOINED, RingCode.ELECTION_OPEN, R
 
 _WHOLE_SECONDS = 10.0
 """A split ring counts as whole when no member has suspected another for this long. A member that was introduced across
-a broken network is suspected after its next probe (docs/notes/supervisor.md#membership)."""
+a broken network is suspected after its next probe (testbed/supervisor.md#membership)."""
 
 _NOTICE_SECONDS = 14.0
 """A split is found about this long after the network has failed, when a member first considers another one dead."""
