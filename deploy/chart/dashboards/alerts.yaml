@@ -444,8 +444,8 @@ groups:
           summary: An edit has stalled a rollout, because the new pods would start without the data.
           description: >-
             An edit has moved pods in namespace {{ $labels.namespace }} to the group {{ $labels.group }} of the ring
-            {{ $labels.ring }}, while the old pods have the data. To see the edit, and the commands that undo it, move the
-            data, or start empty, run: habitat-webhook status -n {{ $labels.namespace }}
+            {{ $labels.ring }}, while the old pods have the data. habitat-webhook status -n {{ $labels.namespace }}
+            shows the edit, and the commands that undo it, move the data, or start empty.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupdatainanothergroup
 
       - alert: HabitatWebhookGroupOneCopyLeft
