@@ -157,9 +157,9 @@ EDIT_CHECKS: tuple[WorkloadCheck, ...] = (
         "EditSplitsGroup",
         "{setting} changes, so new pods cannot join the group that has the data: {advice}",
         "The new pods of a leader group get another ring, ring key, discovery, service, group or organization. "
-        "`kubectl rollout undo` takes the edit back. If the data is on claims, you can [move the group]"
-        "(rings.md#move-a-group-to-another-ring). "
-        f'To start empty, set `{PREFIX}stateless: "true"`.',
+        "`kubectl rollout undo` takes the edit back. If the data is on claims, scale to 0 and back. "
+        f'To start empty, set `{PREFIX}stateless: "true"`. '
+        "See [Move a group to another ring](rings.md#move-a-group-to-another-ring).",
         _check_group,
     ),
     WorkloadCheck(
