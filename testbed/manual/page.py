@@ -51,7 +51,7 @@ def commands(page: str) -> dict[str, list[str]]:
     by_heading = {}
     for section in _SECTION.finditer((DOCS / page).read_text()):
         blocks = "".join(block["lines"] for block in _CONSOLE_BLOCK.finditer(section["text"])).replace("\\\n", "")
-        if lines := [line.removeprefix("$ ") for line in blocks.splitlines() if line.startswith("$ ")]:
+        if lines := [line.removeprefix("$ ") for line in map(str.lstrip, blocks.splitlines()) if line.startswith("$ ")]:
             by_heading[section["title"]] = lines
     return by_heading
 
