@@ -60,6 +60,8 @@ class RepairSender:
                 errors |= {pod.uid: error} if error else {}
         for repair in sent:
             self.history.record_sent(repair, now)
+            if _is_result(repair) and repair.subject:
+                self.registry.record_result(repair.recipient.pod.uid, repair.subject.member_id, now)
         return sent, errors
 
     def _deliver(self, repairs: Sequence[Repair]) -> tuple[list[Repair], ProbeError | None]:

@@ -85,7 +85,7 @@ def refusals(group: Group, state: GroupState) -> dict[str, Refusal]:
     refused = succession.refuse_forced_request(group)
     leader = group.running(state.record.leader)
     has_request = leader is not None and (leader.pod.switchover is not None or group.forced is not None)
-    if leader is None or not has_request or state.record.phase is Phase.HANDING_OVER:
+    if leader is None or not has_request or state.record.phase is not Phase.LEADING:
         return refused
     running = RunningLeader(group, state, leader)
     plan = succession.plan_handover(running)

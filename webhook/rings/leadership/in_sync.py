@@ -274,7 +274,8 @@ def lagging(group: Group, record: Record, leader: Member, before: Mapping[str, f
         if member is leader:
             continue
         if member is None or not member.may_run or not member.runs_container_of(copy) or member.has_wrong_role:
-            result[copy.uid] = -math.inf
+            # A synchronous group waits until the leader's position includes the writes that only this copy had.
+            result[copy.uid] = before.get(copy.uid, group.now) if record.synchronous else -math.inf
         elif not member.pod.ready or not leader.reaches(member):
             result[copy.uid] = before.get(copy.uid, min(group.now, member.unreachable_since or group.now))
     return result

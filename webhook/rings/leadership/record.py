@@ -29,6 +29,7 @@ MAX_RECORD_LENGTH = 12_000
 _MAX_GROUPS_WITHOUT_DATA = 16
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,252}")
+_POSITION = re.compile(r"[0-9]{1,40}")
 _MEMBER_ID = re.compile(r"[ -~]{1,64}")
 
 E = TypeVar("E", bound=StrEnum)
@@ -171,6 +172,8 @@ class Record:
     """When the group last continued without its latest data, or 0 if it never has."""
     synchronous: bool = False
     """Whether the leader acknowledges a write only when a follower has it."""
+    min_position: int = 0
+    """The leader's position when it was appointed or last lost a follower. No other copy may have those writes."""
     wrong_roles: tuple[str, ...] = ()
     """The uids of the pods whose service has missed the result of an election."""
     moved_from: Origin | None = None
@@ -218,6 +221,7 @@ def to_text(records: Mapping[str, Record]) -> str:
             dataLostAt=int(record.data_lost_at),
             epoch=record.epoch,
             synchronous=record.synchronous,
+            minPosition=str(record.min_position) if record.min_position else "",  # It can exceed 64 bits.
             wrongRoles=list(record.wrong_roles[:MAX_COPIES]),
             movedFrom=_without_defaults(**asdict(record.moved_from)) if record.moved_from else None,
         )
@@ -273,6 +277,7 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         data_lost_at=_read_number(fields.get("dataLostAt")),
         epoch=_read_number(fields.get("epoch")),
         synchronous=fields.get("synchronous") is True,
+        min_position=int(_read_text(fields.get("minPosition"), _POSITION) or 0),
         wrong_roles=_read_texts(fields.get("wrongRoles"), _NAME),
         moved_from=_read_origin(mapping(fields, "movedFrom")),
     )

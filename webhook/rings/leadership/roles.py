@@ -41,6 +41,7 @@ def repair(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
         number = member.election.term if is_lower else max(member.election.term, term.number + 1)
         sent += messages.result(member, interim, RepairKind.RESULT, number)
         sent += messages.refresh_census(member, interim, number)
+        state = replace(state, role_repaired_at=group.now)
     return replace(state, term=term), sent
 
 

@@ -37,8 +37,8 @@ def has_every_acknowledged_write(group: Group, record: Record, member: Member) -
         return True
     copies = [copy for copy in record.in_sync if is_intact(group, copy) and not copy.has_place_of(record.leader)]
     followers = [holder for copy in copies if (holder := group.holder(copy)) is not member]
-    position = member.position
-    return all(position and f and f.position and f.position.value <= position.value for f in followers)
+    position = member.position.value if member.position else 0
+    return position >= record.min_position and all(f and f.position and f.position.value <= position for f in followers)
 
 
 def members_never_finish_an_election(member: Member, leader: Member | None) -> bool:

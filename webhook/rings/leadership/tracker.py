@@ -187,6 +187,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
     """Return a decision in the form that the labels and the Events need."""
     state, leader, pace = decision.state, decision.state.record.leader, pace_after(group, decision)
     is_doubted = state.doubted_since is not None and group.now - state.doubted_since < timings.ISOLATION
+    is_doubted &= len(group.members) > 2  # One follower is no majority that could replace the leader.
     witnesses = [m for m in group.reporting if m.pod.uid == decision.leader] or group.reporting
 
     def is_dead(member: Member) -> bool:

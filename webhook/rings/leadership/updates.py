@@ -66,11 +66,19 @@ def with_followers(group: Group, state: GroupState, leader: Member | None) -> Gr
     if leader is None or leader.follows_another or (record.leader and leader.has_crashed_since(record.leader)):
         return replace(state, following_since={}, lagging_since={})
     following = in_sync.returning(group, record, leader, state.following_since)
-    record = in_sync.with_ready_members(group, record, leader, following)
+    # A member that was told to lead for a moment may be Ready because of that.
+    if group.now - state.role_repaired_at >= timings.READINESS:
+        record = in_sync.with_ready_members(group, record, leader, following)
     lagging = in_sync.lagging(group, record, leader, state.lagging_since)
-    record = in_sync.without_lagging(group, record, leader, lagging)
+    if leader.position or not record.synchronous:
+        copies, record = record.in_sync, in_sync.without_lagging(group, record, leader, lagging)
+        record = record if len(record.in_sync) == len(copies) else _with_min_position(record, leader)
     lagging = {copy.uid: lagging[copy.uid] for copy in record.in_sync if copy.uid in lagging}
     return replace(state, record=record, following_since=following, lagging_since=lagging)
+
+
+def _with_min_position(record: Record, leader: Member) -> Record:
+    return replace(record, min_position=leader.position.value) if leader.position and record.synchronous else record
 
 
 def _with_doubts(group: Group, state: GroupState, leader: Member | None) -> GroupState:
@@ -97,6 +105,7 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
     """Return the state in which a member is the recorded leader. The state machine then sends that to the group."""
     now, former = group.now, group.running(state.record.leader)
     record = replace(state.record, epoch=state.record.epoch + 1, moved_from=None)
+    record = _with_min_position(record, successor)
     if rules.data_belongs_to_the_workload(group):  # Its claim lacks what the old pods have accepted since.
         record = in_sync.only(group, record, successor)
     elif not rules.only_a_member_with_the_data_leads(group, record, successor):
@@ -116,6 +125,7 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
         change=change,
         term=Term() if must_step_down else state.term,
         replaced_at=replaced_at,
+        role_repaired_at=state.role_repaired_at,
     )
 
 

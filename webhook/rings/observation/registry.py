@@ -195,6 +195,11 @@ class SupervisorRegistry:
         for container in filter(None, map(self._containers.get, uids)):
             container.role.adoption = container.role.adoption or Adoption(skipped=leader_id)
 
+    def record_result(self, uid: str, leader_id: str, now: float) -> None:
+        """Record that a Supervisor was told who leads."""
+        if container := self._containers.get(uid):
+            container.role.record_result(leader_id, now)
+
     def backdate_failure(self, uid: str, since: float) -> None:
         """Record that a Supervisor has been silent since an earlier time, unless it answers."""
         container = self._containers.get(uid)

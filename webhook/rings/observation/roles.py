@@ -58,6 +58,13 @@ class RoleCheck:
             self.adoption = Adoption(self.adoption.follows if self.adoption else follows)
         return has_restarted
 
+    def record_result(self, leader_id: str, now: float) -> None:
+        """Store that the Supervisor was sent a result. It may run the hook and end before its census is read."""
+        if self.adoption and self.adoption.skipped not in ("", leader_id):
+            self.adoption = replace(self.adoption, follows="")
+        elif self._leader not in ("", leader_id):
+            self._changed_at = now
+
     def record_census(self, leader_id: str, now: float) -> None:
         """Store the leader of a finished election in the Supervisor's census."""
         adoption = self.adoption

@@ -44,11 +44,12 @@ class LeaderJudge:
         if conditions.record_of(pod).obstacle == "ComparingCopies":
             return  # The controller has let them. The winner must have the data, as any leader.
         others = [other for other in self.nodes.pods if other.running]
+        just_down = [process for process, time in conditions.down_at.items() if self.clock.now - time < HOLD_SECONDS]
         if not conditions.could_hold(pod):
             excuse = Excuse.UNREACHABLE
         elif self.clock.now - conditions.lossy_at < HOLD_SECONDS:
             excuse = Excuse.LOSSES
-        elif any(other.node in conditions.blocked_within(HOLD_SECONDS) for other in others):
+        elif any(o.node in conditions.blocked_within(HOLD_SECONDS) or o.running in just_down for o in others):
             excuse = Excuse.BLOCKED
         elif any(other.stored.running_since is None and not self.nodes.kubelet_syncs(other.node) for other in others):
             excuse = Excuse.UNREPORTED
