@@ -263,6 +263,11 @@ class Actions:
     def kill_controller(self, _: None, seconds: float) -> None:
         self._kill_controller_on(self._node(None), seconds)
 
+    def hang_watch(self, _: None, seconds: float) -> None:
+        if controller := self.cluster.active:
+            controller.watch_hangs = True
+            self._last(("watch", controller), seconds, partial(setattr, controller, "watch_hangs", False))
+
     def kill_standby(self, _: None, seconds: float) -> None:
         self._kill_controller_on(next(n for n in self.cluster.setup.controllers if n != self._node(None)), seconds)
 

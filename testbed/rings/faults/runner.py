@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from testbed.rings.faults.actions import Actions
 from testbed.rings.faults.client import Client
-from testbed.rings.faults.history import FAILURES, FOLLOWER, NEWEST, History, Moment, Step
+from testbed.rings.faults.history import FAILURES, FOLLOWER, LEADER, NEWEST, History, Moment, Step
 from testbed.rings.faults.judge import Judge
 from testbed.rings.faults.judge.verdict import Excuse, Rule, Violation
 from testbed.rings.faults.story import Timeline
@@ -27,7 +27,7 @@ REST_SECONDS = 240.0
 """It must be at rest within this time, which is enough for a rollout of five pods."""
 AFTERMATH_SECONDS = 5.0
 """The time that a step gets to show an effect."""
-AIM_SECONDS = 25.0
+AIM_SECONDS = 20.0
 """A step waits at most this long for its moment."""
 
 
@@ -87,7 +87,7 @@ class Run:
         )
 
     def _await(self, moment: Moment) -> None:
-        """Run until the moment has come. If the earlier steps change nothing, another transition will do."""
+        """Run until the moment has come. If the earlier steps do not bring it about, an operation does."""
         cluster, appointments = self.cluster, self._appointments
         has_come = {
             Moment.VACANCY: lambda: cluster.labeled is None,
@@ -96,9 +96,14 @@ class Run:
             Moment.APPOINTMENT: lambda: self._appointments > appointments,
             Moment.COPYING: lambda: any(p.running and p.running.service.is_copying for p in cluster.nodes.pods),
         }[moment]
-        if not cluster.wait(has_come, AFTERMATH_SECONDS, 0.1) and self._is_at_rest() and moment is not Moment.WAITING:
-            self._take(Step(0, "switch_over", "any pod"))
-        if cluster.wait(has_come, AIM_SECONDS if not self._is_at_rest() else AFTERMATH_SECONDS, 0.1):
+        if (
+            not cluster.wait(has_come, AFTERMATH_SECONDS, 0.1)
+            and self.client.is_served
+            and moment is not Moment.WAITING
+        ):
+            is_alone = len(cluster.workload.pods) < 2
+            self._take(Step(0, "delete_pod", LEADER) if is_alone else Step(0, "switch_over", FOLLOWER))
+        if cluster.wait(has_come, AIM_SECONDS, 0.1):
             self._reached |= {f"a step {moment}", "a step at any of these moments"}
 
     def _finish_operations(self) -> None:

@@ -45,7 +45,7 @@ class Conditions:
         now, active, nodes, losses = self.clock.now, self.cluster.active, self.nodes, self.cluster.losses
         self.running = [(pod, process) for pod in nodes.pods if (process := pod.running)]
         self.writable = [(pod, process.service) for pod, process in self.running if process.service.accepts_writes]
-        if active is None or not active.link.reaches_api():
+        if active is None or not active.link.reaches_api() or active.watch_hangs:
             self.unmanaged_at = now
         if losses.rate or losses.blocks_messages:
             self.lossy_at = now

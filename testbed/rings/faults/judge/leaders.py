@@ -163,9 +163,8 @@ class LeaderJudge:
                 )
             if conditions.lossy_at == now:  # The label can return only to a leader that has not stepped down.
                 is_healthy = is_healthy and process.service.accepts_writes and process.has_leader
-            is_hindered = (
-                min(conditions.calm_seconds, conditions.reached_seconds(pod)) == 0 and conditions.lossy_at < now
-            )
+            is_down = any(time == now for time in conditions.down_at.values())
+            is_hindered = is_down or (conditions.calm_seconds == 0 and conditions.lossy_at < now)
             if not is_healthy or is_hindered or self.cluster.losses.rate or process.service.status.last_exit:
                 self._label_due_from = now
             elif labeled is None and now - max(self._label_due_from, conditions.unmanaged_at) > RELABEL_SECONDS:
