@@ -112,7 +112,10 @@ class Run:
         if not workload.replicas:
             self._take(Step(0, "scale", "", len(self.history.setup.placement)))
         if self._is_moving() and not self.cluster.wait(lambda: not self._is_moving(), AIM_SECONDS, 1):
-            self._take(Step(0, "move_data") if workload.is_stateful_set else Step(0, "force", NEWEST))
+            waiting = [pod.stored.name for pod in workload.pods if pod.template == workload.template]
+            self._take(
+                Step(0, "force", waiting[0]) if waiting and not workload.is_stateful_set else Step(0, "move_data")
+            )
 
     def _is_moving(self) -> bool:
         """Return whether pods wait for the data of others, or will once the workload has replaced its first pod."""

@@ -38,6 +38,13 @@ def test_role_is_wrong_until_a_hook_has_run_for_the_current_leader(seen, changed
     assert (check.adoption is not None) is is_wrong
 
 
+def test_restart_is_noticed_even_if_the_process_was_never_seen() -> None:
+    check = RoleCheck()
+    check.record_process(Process(None, 3, False), 0, has_served=False)
+    check.record_census("a", 6)
+    assert (check.record_process(LOADED, 99, has_served=False), check.adoption) == (True, Adoption(follows="a"))
+
+
 def test_service_that_its_supervisor_has_restarted_has_the_right_role() -> None:
     check = restarted()
     check.record_census("c", 110)

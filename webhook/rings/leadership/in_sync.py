@@ -184,11 +184,16 @@ def only(group: Group, record: Record, member: Member) -> Record:
     return replace(record, in_sync=(member.copy(group.now, record.epoch),), behind=behind, data_lost_at=group.now // 1)
 
 
-def returning(group: Group, record: Record, leader: Member, before: Mapping[str, float]) -> dict[str, float]:
-    """Return since when each member that is behind has followed the leader, by uid. `before` is the last result."""
+def returning(
+    group: Group, record: Record, leader: Member, former: Member | None, before: Mapping[str, float]
+) -> dict[str, float]:
+    """Return since when each member that is behind has followed the leader, by uid. `before` is the last result.
+
+    The `former` leader was Ready until it followed, so only a later report of its kubelet says that it has caught up.
+    """
     behind = (member for copy in record.behind if (member := group.running(copy)) and member.supervisor)
     following = (m for m in behind if _follows(m, leader) or (m.report is None and m.pod.uid in before))
-    return {member.pod.uid: before.get(member.pod.uid, group.now) for member in following}
+    return {m.pod.uid: before.get(m.pod.uid, group.now + (m is former) * 2 * timings.CLOCK_SKEW) for m in following}
 
 
 def with_ready_members(group: Group, record: Record, leader: Member, following_since: Mapping[str, float]) -> Record:

@@ -65,7 +65,8 @@ def with_followers(group: Group, state: GroupState, leader: Member | None) -> Gr
     record = state.record
     if leader is None or leader.follows_another or (record.leader and leader.has_crashed_since(record.leader)):
         return replace(state, following_since={}, lagging_since={})
-    following = in_sync.returning(group, record, leader, state.following_since)
+    former = group.running(state.change.former) if state.change else None
+    following = in_sync.returning(group, record, leader, former, state.following_since)
     # A member that was told to lead for a moment may be Ready because of that.
     if group.now - state.role_repaired_at >= timings.READINESS:
         record = in_sync.with_ready_members(group, record, leader, following)

@@ -119,8 +119,12 @@ class _Container:
     def next_service_check(self) -> float | None:
         """Return when to check the service for crashes, or None if nothing suggests any."""
         identity, crashes = self.identity, self.crashes
-        if identity is None or (self.pod.ready and identity.hooks is not None and not crashes.in_a_row):
+        if identity is None:
             return None
+        if self.pod.ready and identity.hooks is not None and not crashes.in_a_row:
+            # Only its process shows later whether the Supervisor of a leader group has restarted.
+            lacks_process = self.pod.has_leader_topology and identity.process and identity.process.pid is None
+            return crashes.checked_at + _LEADER_CHECK_SECONDS if lacks_process and not self.role.adoption else None
         if (
             self.pod.leader_label
             and not self.pod.ready

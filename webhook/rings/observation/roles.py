@@ -51,8 +51,10 @@ class RoleCheck:
             return False
         if before is None:
             has_restarted = has_served and process.pid is None
+        elif before.pid is None and not before.has_ended_before:  # The service may have started since.
+            has_restarted = process != before and process.pid is None and bool(self._leader)
         else:
-            has_restarted = process != before and (before.pid is not None or before.has_ended_before)
+            has_restarted = process != before
         if has_restarted:
             follows = self._leader if ran_until - self._changed_at >= _HOOK_SECONDS else ""
             self.adoption = Adoption(self.adoption.follows if self.adoption else follows)
