@@ -389,6 +389,12 @@ def test_forced_member_leads_without_the_data_and_without_a_majority() -> None:
     assert "web-1 on node n1 and pod web-2" in decision.notices[0].note
 
 
+def test_crashed_leader_can_be_forced_to_lead_while_the_other_copies_are_unreachable() -> None:
+    crashed = leading(1, view(1, dead=[2, 3]), crashed_at=NOW - 2, ready=False, switchover="force:web-1")
+    decision = decide(group(crashed, silent(2, 20), silent(3, 20)), state())
+    assert (names(decision.state.record.in_sync), [notice.reason for notice in decision.notices]) == ([1], ["DataLost"])
+
+
 def test_forced_member_must_answer() -> None:
     decision = decide(group(leading(), member(2), silent(3, 1, switchover="force:web-3")), state())
     assert (decision.refusals, decision.leader) == ({pod(3).uid: Refusal.NO_SUCH_MEMBER}, pod(1).uid)

@@ -60,6 +60,18 @@ def test_synchronous_group_waits_for_a_follower_that_may_have_the_last_write() -
     assert "--force" in notice.note
 
 
+def test_follower_below_the_position_of_an_appointment_does_not_lead() -> None:
+    decision = later(ended(1), at(2, 5), at(3, 5), before=state(synchronous=True, min_position=6))
+    assert (leader_of(decision), decision.state.record.obstacle) == (1, Obstacle.LAST_WRITE_UNKNOWN)
+
+
+@pytest.mark.parametrize("survivor", [at(3, 5), new(3, HELD)], ids=["one copy is left", "none is left"])
+def test_synchronous_group_continues_with_a_warning_if_its_last_write_may_be_gone(survivor) -> None:
+    first = decide(observed := group(ended(1), ended(2), survivor), state(synchronous=True, min_position=6))
+    assert [notice.reason for notice in first.notices] == ["DataLost"]
+    assert leader_of(decide(replace(observed, now=observed.now + 2), first.state)) == 3
+
+
 def test_suitability_hooks_run_only_in_members_that_have_the_data() -> None:
     members = ended(1), member(2, HELD, **HOOK), member(3, HELD, **HOOK), new(4, HELD, **HOOK)
     opened = decide(group(*members), replace(state(), term=Term(20)))

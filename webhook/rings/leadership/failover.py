@@ -32,13 +32,12 @@ def replace_leader(group: Group, state: GroupState, reason: ChangeReason) -> tup
     former, forced = group.running(state.record.leader), group.forced
     if former and rules.time_to_step_down(group, state, former):
         return state, Obstacle.LEADER_UNREACHABLE
-    if forced and forced is not former and forced.report:
+    if forced and forced.report and (forced is not former or not in_sync.copy_of(group, state.record.in_sync, forced)):
         return updates.with_leader(group, state, forced, ChangeReason.FORCED), Obstacle.NONE
 
-    state = replace(
-        state, record=ranking.with_advanced_copies(group, in_sync.with_next_best_copies(group, state.record))
-    )
-    record = state.record
+    record = in_sync.without_last_writes(group, in_sync.with_next_best_copies(group, state.record))
+    record = ranking.with_advanced_copies(group, record)
+    state = replace(state, record=record)
     with_data = [m for m in group.candidates if rules.only_a_member_with_the_data_leads(group, record, m)]
     if not with_data or succession.last_leader_is_starting(group, record, with_data):
         return state, Obstacle.NO_DATA

@@ -133,7 +133,7 @@ def without_overwritten(group: Group, record: Record, former: Member | None) -> 
     holders = ((copy, group.holder(copy)) for copy in record.in_sync if usurpers)
     copies = [copy for copy, holder in holders if holder and any(map(holder.follows, usurpers))]
     if copies and not any(is_intact(group, copy) for copy in record.in_sync if copy not in copies):
-        return replace(record, in_sync=(), behind=(), data_lost_at=group.now // 1)
+        return _after_loss(group, record, (), ())
     return _move_behind(record, copies, since=0)
 
 
@@ -162,7 +162,19 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     behind = tuple(
         c for c in record.behind if group.may_return(c) and c not in newest and group.holder(c) not in holders
     )
-    return replace(record, in_sync=in_sync, behind=behind, data_lost_at=group.now // 1)
+    return _after_loss(group, record, in_sync, behind)
+
+
+def without_last_writes(group: Group, record: Record) -> Record:
+    """Return the record of a synchronous group whose last write may have ended with its leader and one follower."""
+    gone = [copy for copy in record.in_sync if not is_intact(group, copy)]
+    if not record.synchronous or len(gone) < 2 or not any(copy.has_place_of(record.leader) for copy in gone):
+        return record
+    return _after_loss(group, record, tuple(copy for copy in record.in_sync if copy not in gone), record.behind)
+
+
+def _after_loss(group: Group, record: Record, in_sync: tuple[Copy, ...], behind: tuple[Copy, ...]) -> Record:
+    return replace(record, in_sync=in_sync, behind=behind, min_position=0, data_lost_at=group.now // 1)
 
 
 def _current_copies(group: Group, copies: Iterable[Copy]) -> tuple[Copy, ...]:
@@ -181,7 +193,7 @@ def with_member(group: Group, record: Record, member: Member) -> Record:
 def only(group: Group, record: Record, member: Member) -> Record:
     """Return the record of a group in which a member leads although it is not in sync."""
     behind = tuple(copy for copy in record.behind if group.holder(copy) is not member)
-    return replace(record, in_sync=(member.copy(group.now, record.epoch),), behind=behind, data_lost_at=group.now // 1)
+    return _after_loss(group, record, (member.copy(group.now, record.epoch),), behind)
 
 
 def returning(

@@ -46,19 +46,16 @@ def repair(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
 
 
 def _detours(group: Group, leader: Member) -> list[tuple[Member, Member]]:
-    """Return the members whose role can be repaired now, each with its interim leader."""
-    missing = [member for member in group.reporting if member.misses(leader) and member.sees(leader)]
-    pairs = ((member, _interim_leader(group, member, leader)) for member in missing if leader.report)
+    """Return the followers whose role can be repaired now, each with its interim leader.
+
+    The leader may have the only copy, so it is never told to follow. It hands over instead (`succession.RULES`).
+    """
+    followers = (member for member in group.reporting if member is not leader and leader.report)
+    pairs = ((m, _interim_leader(group, m, leader)) for m in followers if m.misses(leader) and m.sees(leader))
     return [(member, interim) for member, interim in pairs if interim]
 
 
 def _interim_leader(group: Group, member: Member, leader: Member) -> Member | None:
-    """Return another follower, or else the member itself, which has no label and no follower meanwhile.
-
-    The leader may have the only copy, so its service is never told to follow. It takes the detour only while its
-    Supervisor will skip the hook. Later, it hands over instead (`succession.RULES`).
-    """
+    """Return another follower, or else the member itself, which has no label and no follower meanwhile."""
     others = (other for other in group.candidates if other not in (member, leader) and member.sees(other))
-    if member is leader:
-        return None if member.has_wrong_role else next(others, None)
     return next(others, member if member.has_quorum else None)
