@@ -67,7 +67,7 @@ _UNHANDLED_ADVICE = (
 @click.command(cls=Command, epilog=_EPILOG)
 @click.argument("workload", nargs=-1, required=True, metavar="KIND/NAME")
 @click.option(
-    "--to", default=ANY, metavar="POD", help="Next leader.  [default: the follower that has been Ready longest]"
+    "--to", default=ANY, metavar="POD", help="Next leader.  [default: the follower that the controller chooses]"
 )
 @click.option(
     "--force", is_flag=True, help="Let the pod of --to lead even if it lacks data, which is then lost for good."
