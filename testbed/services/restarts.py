@@ -55,7 +55,8 @@ def _election() -> tuple[str, bool]:
 
 def _restart(pod: Pod, number: signal.Signals) -> float:
     """Signal the Supervisor, wait until it has ended, and return the Unix time of the signal."""
-    (pid,), sent = containers.kill(pod, "hab-sup", number), time.time()
+    # A child that is about to run a hook has the same name, but is younger.
+    pid, sent = containers.kill(pod, "hab-sup", number)[0], time.time()
     report(f"{pod.raw['metadata']['namespace']}/{pod.name}: {number.name} for the Supervisor")
     until("the Supervisor to end", lambda: not Path(f"/proc/{pid}").exists(), LIMIT_SECONDS)
     return sent
