@@ -117,6 +117,11 @@ def _leave_stall(run: Run, group: Group, result: Result, old: set[str], way: str
 def _move(run: Run, result: Result, options: tuple[str, ...], setting: str, way: str) -> None:
     """Give the next pods another ring or group, in the template or through a default of the namespace."""
     group = _start(run, *options)
+    last = f"{group.workload.name}-{REPLICAS - 1}"
+    if VOLUMES in options and group.workload.leader().name != last:
+        # The rollout replaces this pod first, so the new group begins with the claim of the old leader.
+        run.product.run("switchover", group.workload.reference, "-n", run.namespace, "--to", last)
+        group.settle()
     with _judged(group, result, keeps_data=way != "start-empty") as old:
         if setting == DEFAULT_RING:
             group.workload.kubectl("annotate", "namespace", run.namespace, f"{setting}=other")
