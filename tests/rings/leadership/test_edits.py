@@ -12,7 +12,7 @@ from tests.rings.leadership.groups import group, leader_of, member, names, new, 
 from webhook.annotations.rings import Ring
 from webhook.rings.leadership import edits
 from webhook.rings.leadership.machine import decide
-from webhook.rings.leadership.record import Obstacle, Phase, from_text, to_text
+from webhook.rings.leadership.record import Followers, Obstacle, Phase, from_text, to_text
 from webhook.rings.leadership.state import GroupState
 from webhook.rings.pods import Owner
 
@@ -51,6 +51,14 @@ def test_moved_pod_waits_and_names_the_edit_and_the_three_ways_out() -> None:
 def test_moved_pod_waits_even_if_its_own_claim_was_in_sync() -> None:
     records = {(OLD_RING, GROUP): state(1, 2, 3, claims=True).record}
     assert decided(moved(3), records=records).state.record.obstacle is Obstacle.DATA_ELSEWHERE
+
+
+@pytest.mark.parametrize("fields", [None, {"in_sync": ()}, {"followers": Followers.STANDBYS}], ids=str)
+def test_moved_pod_keeps_waiting_whatever_becomes_of_the_old_record(fields) -> None:
+    old = state(1, 2, 3, claims=True).record
+    held = decided(moved(3), records={(OLD_RING, GROUP): old}).state
+    records = {} if fields is None else {(OLD_RING, GROUP): replace(old, **fields)}
+    assert decided(moved(3, HELD), records=records, before=held).state.record.obstacle is Obstacle.DATA_ELSEWHERE
 
 
 def test_claim_of_the_last_leader_leads_once_the_old_pods_are_gone() -> None:

@@ -39,7 +39,17 @@ def find_predecessor(group: Group, record: Record, others: Sequence[RingPod], re
         if _has_data(group, record, other, pods := by_group.get(key, []))
     ]
     newest = max(found, key=lambda predecessor: (bool(predecessor.pods), predecessor.record.led_since), default=None)
-    return newest or _standalone_predecessor(group, record, others)
+    return newest or _known_predecessor(record, by_group) or _standalone_predecessor(group, record, others)
+
+
+def _known_predecessor(record: Record, by_group: Mapping[tuple[Ring, str], Sequence[RingPod]]) -> Predecessor | None:
+    """Return the group that this one already waits for. Its pods count even while its record shows no data."""
+    if (origin := record.moved_from) is None or origin.standalone:
+        return None
+    for (ring, name), pods in by_group.items():
+        if (str(ring), name) == (origin.ring, origin.group) and any(pod.keeps_data for pod in pods):
+            return Predecessor(_inherited(record, Origin(origin.ring, name, _names(pods))), pods)
+    return None
 
 
 def _has_data(group: Group, own: Record, other: Record, pods: Sequence[RingPod]) -> bool:
