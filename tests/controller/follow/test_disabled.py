@@ -14,4 +14,11 @@ print(*sorted(name for name in sys.modules if name.startswith(("webhook.images."
 
 def test_nothing_is_imported_where_the_feature_is_off() -> None:
     result = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=True)
-    assert result.stdout.split() == ["webhook.images.habitat", "webhook.images.habitat.defaults"]
+    assert result.stdout.split() == [
+        "webhook.images.habitat",
+        "webhook.images.habitat.defaults",
+        # The controller parses the names of images to recognize the public plans that keep data.
+        "webhook.images.habitat.release",
+        "webhook.images.oci",
+        "webhook.images.oci.reference",
+    ]
