@@ -151,11 +151,8 @@ def test_any_json_response_is_parsed_without_an_exception(response: object) -> N
 
 
 def test_position_is_read_from_a_failing_health_check() -> None:
-    def failing(connection: socket.socket) -> None:
-        connection.sendall(b'HTTP/1.0 503 Service Unavailable\r\n\r\n{"status":"CRITICAL","stdout":"position: 7"}')
-
-    with serving(failing) as target:
-        assert HttpGossipClient(lambda _: None).fetch_position(target, "web.default@acme") == Position(7)
+    with serving(http(503, b'{"status":"CRITICAL","stdout":"position: 7"}')) as target:
+        assert CLIENT.fetch_position(target, "web.default@acme") == Position(7)
 
 
 def test_slow_responses_do_not_delay_others(monkeypatch: pytest.MonkeyPatch) -> None:
