@@ -66,6 +66,7 @@ def select_second_member_by_keyboard(page: Page) -> str:
     page.driver.execute_script("arguments[0].parentElement.open = false; arguments[0].focus()", line)
     page.press(Keys.ENTER)
     page.until(lambda: page.texts(".ring[open] .member"))
-    page.press(Keys.TAB, Keys.ARROW_RIGHT, Keys.ENTER)
+    links = page.texts(".ring .finding a")  # The findings come before the graph.
+    page.press(*[Keys.TAB] * len(links), Keys.TAB, Keys.ARROW_RIGHT, Keys.ENTER)
     assert page.until(lambda: page.texts(".about h4"))[0].startswith("web-1")
     return page.texts(".about")[0]
