@@ -173,6 +173,10 @@ def test_leader_of_the_old_ring_waits_only_while_the_new_ring_has_the_label() ->
     assert waits_for_older_pods(TWO, [TWO], [as_leader(THREE)]), "the rollout was undone"
 
 
+def test_forced_leader_of_a_new_ring_does_not_wait_for_the_old_pods() -> None:
+    assert not waits_for_older_pods(replace(THREE, switchover="force:web-3"), [THREE], [as_leader(ONE), TWO])
+
+
 def test_label_that_cannot_be_removed_holds_up_only_its_own_group(harness: Harness) -> None:
     """In a shared ring, the other group may belong to another tenant."""
     other = replace(THREE, service_group="db.default", owner=replace(THREE.owner, name="db-1"))

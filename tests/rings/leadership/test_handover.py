@@ -43,6 +43,11 @@ def test_leader_loses_its_label_then_steps_down_and_only_after_the_delay_is_anot
     assert {message.rumor.term for message in handover.decision.messages} == {20}
 
 
+def test_leader_of_a_synchronous_group_is_notified_as_soon_as_it_has_lost_its_label() -> None:
+    begun = decide(group(leading(switchover="any"), *FOLLOWERS), state(synchronous=True))
+    assert sent(decide(group(UNLABELED, *FOLLOWERS), begun.state)) == ["1 follows 2"]
+
+
 def test_leader_that_keeps_its_label_is_never_told() -> None:
     handover = Handover()
     assert handover.at(5, leading(switchover="any")) == []

@@ -395,6 +395,7 @@ def test_crashed_leader_can_be_forced_to_lead_while_the_other_copies_are_unreach
     assert (names(decision.state.record.in_sync), [notice.reason for notice in decision.notices]) == ([1], ["DataLost"])
 
 
-def test_forced_member_must_answer() -> None:
-    decision = decide(group(leading(), member(2), silent(3, 1, switchover="force:web-3")), state())
-    assert (decision.refusals, decision.leader) == ({pod(3).uid: Refusal.NO_SUCH_MEMBER}, pod(1).uid)
+@pytest.mark.parametrize(("seconds", "refusals"), [(1, {}), (10, {pod(3).uid: Refusal.NO_SUCH_MEMBER})])
+def test_forced_member_must_answer_but_may_miss_a_probe(seconds: float, refusals) -> None:
+    decision = decide(group(leading(), member(2), silent(3, seconds, switchover="force:web-3")), state())
+    assert (decision.refusals, decision.leader) == (refusals, pod(1).uid)

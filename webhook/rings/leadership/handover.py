@@ -6,6 +6,8 @@
    it on (testbed/supervisor.md#elections).
 3. When the delay is over and the leader has stepped down, the successor is appointed.
 
+A synchronous group has no delay, because a follower has each write that its leader acknowledges until it steps down.
+
 If a step does not succeed in time, the handover fails. The leader then leads again, and gets its label back.
 """
 
@@ -32,7 +34,7 @@ def advance(group: Group, state: GroupState, delay: float) -> GroupState:
         return state
     if not rules.never_take_what_cannot_be_given_back(running.member, plan.choice):
         return state
-    handover = Handover(plan.choice.pod.uid, plan.reason, group.now, delay)
+    handover = Handover(plan.choice.pod.uid, plan.reason, group.now, 0.0 if state.record.synchronous else delay)
     return replace(state, handover=_observing(running, handover), term=Term(), held_since=None)
 
 

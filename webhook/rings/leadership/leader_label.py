@@ -23,6 +23,7 @@ import orjson
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.objects.raw import mapping
 from webhook.rings.leadership.state import Leadership
+from webhook.rings.leadership.switchover import forced
 from webhook.rings.pods import DELETION_COST, RingPod
 
 LEADS = "true"
@@ -130,10 +131,12 @@ def waits_for_older_pods(leader: RingPod, pods: Iterable[RingPod], separate: Col
 
     That happens while a rollout changes the ring, the service, or the group, and a user's Service selects both sets of
     pods. The new ring does not have the data of the old one. So the label stays with the old pods until the last of
-    them is terminating, and then moves once.
+    them is terminating, and then moves once. A forced leader gets it at once, because the old data is given up.
 
     `pods` are those of the leader's group, and `separate` those of its workload that elect another leader.
     """
+    if leader.switchover == forced(leader.name):
+        return False
     oldest_created = min(
         (pod.created for pod in pods if not pod.terminating_or_finished and pod.workload == leader.workload),
         default=leader.created,

@@ -144,9 +144,11 @@ def _has_caught_up(running: RunningLeader, member: Member) -> bool:
 
 
 def refuse_forced_request(group: Group) -> dict[str, Refusal]:
-    """Return the refusal of a forced request by pod uid, if its pod does not answer."""
+    """Return the refusal of a forced request by pod uid, if its pod does not answer. One lost probe is no reason."""
     target = group.asks_to_lead
-    return {target.pod.uid: Refusal.NO_SUCH_MEMBER} if target and not target.supervisor else {}
+    if target is None or target.supervisor or group.now - (target.unreachable_since or 0.0) < timings.CONFIRMATION:
+        return {}
+    return {target.pod.uid: Refusal.NO_SUCH_MEMBER}
 
 
 def refuse_all_requests(group: Group, leader: Member | None) -> dict[str, Refusal]:
