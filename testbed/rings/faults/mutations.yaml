@@ -10,7 +10,7 @@
 
 # Mistakes that an earlier checker has missed.
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
-- {chosen: true, function: in_sync.with_ready_members, old: "_has_stale_status(group, member, earlier, following_since)", new: "False"}
+- {chosen: true, function: in_sync.with_ready_members, old: "member.pod.uid in stale", new: "False"}
 - {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not leader.reaches(member)", new: "not member.pod.ready"}
 - {chosen: true, function: rules.never_two_leaders, old: "_known_to_leader(group, record, since, apart) < len(apart)", new: "False"}
 - {chosen: true, function: terms.Term.for_leader, old: "not absent <= self.absent", new: "False"}
@@ -64,9 +64,6 @@
 - function: handover._may_appoint
   old: handover.unlabeled_at is None or handover.stepped_down_at is None
   new: 'False'
-- function: in_sync._has_stale_status
-  old: ready_since < max(since - timings.CLOCK_SKEW, earlier.since)
-  new: ready_since <= max(since - timings.CLOCK_SKEW, earlier.since)
 - function: phases._is_established
   old: group.followed <= {leader.member_id}
   new: group.followed < {leader.member_id}

@@ -120,7 +120,8 @@ class Run:
     def _is_moving(self) -> bool:
         """Return whether pods wait for the data of others, or will once the workload has replaced its first pod."""
         pods, template = self.cluster.workload.pods, self.cluster.workload.template
-        is_forced = any(pod.template == template and pod.stored.ready for pod in pods)
+        ready = (pod for pod in pods if pod.template == template and pod.stored.ready)
+        is_forced = any(self.judge.conditions.record_of(pod).obstacle is not Obstacle.DATA_ELSEWHERE for pod in ready)
         return any(pod.template != template for pod in pods) and not is_forced
 
     def _comes_to_rest(self, when: str) -> bool:
@@ -145,17 +146,13 @@ class Run:
             excuse, step = Excuse.UNUSED_CLAIM, Step(0, "scale", "", replicas)
         elif record and record.obstacle is Obstacle.LAST_WRITE_UNKNOWN:
             excuse, step = Excuse.LAST_WRITE, Step(0, "force", NEWEST if len(pods) == 1 else FOLLOWER)
-        elif record and record.leader and record.leader.uid in record.wrong_roles and self._has_one_copy(pods):
+        elif record and self.judge.conditions.is_stuck(pods[0]):
             excuse, step = Excuse.ONLY_COPY_STUCK, Step(0, "kill_process", record.leader.pod)
         else:
             return False
         self.judge.verdict.excuse(excuse)
         self._take(step)
         return True
-
-    def _has_one_copy(self, pods: list[Pod]) -> bool:
-        old = self.judge.data.old
-        return sum(bool(pod.running and old <= pod.running.service.entries) for pod in pods) < 2 or not old
 
     def _is_at_rest(self) -> bool:
         return not any(self.judge.progress.unfinished())

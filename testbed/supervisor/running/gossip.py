@@ -154,7 +154,7 @@ class Gossip:
         """Probe one member. All have their turn before the initial members and doubtful ones are pinged again."""
         if not self.listening:
             return
-        if not self._to_check:
+        if all(self.members[identity].health > SUSPECT for identity in self._to_check):  # These take no time.
             self._ping_initial_members()
             if self._to_verify:
                 self._verify(*self._to_verify.popitem())

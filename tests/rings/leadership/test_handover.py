@@ -9,10 +9,11 @@ import pytest
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
 from tests.rings.leadership.groups import ALL, copy, group, leader_of, leading, member, new, sent, silent, state, view
+from webhook.rings.gossip.reported import Position
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Phase
 from webhook.rings.leadership.switchover import Refusal
-from webhook.rings.leadership.timings import HANDOVER_DELAY
+from webhook.rings.leadership.timings import HANDOVER_DELAY, POSITION
 from webhook.rings.observation.census import Census
 
 FOLLOWERS = member(2), member(3)
@@ -43,9 +44,13 @@ def test_leader_loses_its_label_then_steps_down_and_only_after_the_delay_is_anot
     assert {message.rumor.term for message in handover.decision.messages} == {20}
 
 
-def test_leader_of_a_synchronous_group_is_notified_as_soon_as_it_has_lost_its_label() -> None:
+def test_leader_of_a_synchronous_group_keeps_its_label_until_it_has_stepped_down() -> None:
     begun = decide(group(leading(switchover="any"), *FOLLOWERS), state(synchronous=True))
-    assert sent(decide(group(UNLABELED, *FOLLOWERS), begun.state)) == ["1 follows 2"]
+    assert (sent(begun), begun.may_keep_label) == (["1 follows 2"], pod(1).uid)
+    stepped_down = decide(group(leading(1, STEPPED_DOWN.report, switchover="any"), *FOLLOWERS), begun.state)
+    assert (sent(stepped_down), stepped_down.may_keep_label) == ([], "")
+    followers = (member(number, position=Position(7, synchronous=True)) for number in (2, 3))
+    assert leader_of(decide(group(STEPPED_DOWN, *followers, after=POSITION), stepped_down.state)) == 2
 
 
 def test_leader_that_keeps_its_label_is_never_told() -> None:

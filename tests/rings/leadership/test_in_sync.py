@@ -63,10 +63,14 @@ def test_leader_has_the_data_even_if_a_follower_is_reported_as_ready_first() -> 
     assert in_sync_after(0, leading(ready=False), member(2), new(3), before=first_start) == [1, 2]
 
 
-def test_member_that_was_behind_is_not_in_sync_by_the_status_that_it_had_before_it_followed() -> None:
-    before = state(1, behind=[2])
-    assert [in_sync_after(seconds, leading(), member(2), before=before) for seconds in (14, 15)] == [[1], [1, 2]]
-    assert in_sync_after(0, leading(), member(2, ready_since=NOW), before=before) == [1, 2]
+@pytest.mark.parametrize("container", [{}, {"running_since": NOW - 20, "member_id": "id9"}], ids=["same", "restarted"])
+def test_member_is_not_in_sync_by_the_status_that_it_had_before_it_followed(container) -> None:
+    def in_sync(before, seconds: float) -> list[int]:
+        return names(updated(group(leading(), member(2, **container), after=seconds), before).record.in_sync)
+
+    apart = updated(group(leading(), member(2, view(1, 2, leader=None), **container)), state(1, behind=[2]))
+    assert [in_sync(apart, seconds) for seconds in (14, 15)] == [[1], [1, 2]]
+    assert in_sync(updated(group(leading(), member(2, ready=False, **container), after=2), apart), 3) == [1, 2]
 
 
 @pytest.mark.parametrize(

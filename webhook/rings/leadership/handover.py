@@ -6,7 +6,8 @@
    it on (testbed/supervisor.md#elections).
 3. When the delay is over and the leader has stepped down, the successor is appointed.
 
-A synchronous group has no delay, because a follower has each write that its leader acknowledges until it steps down.
+In a synchronous group, a follower has each write that the leader acknowledges. So there is no delay, and the leader
+keeps its label until it has stepped down.
 
 If a step does not succeed in time, the handover fails. The leader then leads again, and gets its label back.
 """
@@ -52,11 +53,10 @@ def _continue(running: RunningLeader, handover: Handover) -> GroupState:
 def _observing(running: RunningLeader, handover: Handover) -> Handover:
     """Return the handover with the times at which the leader was first seen without its label, and stepped down."""
     now, leader = running.group.now, running.member
-    if leader.pod.leader_label:
-        return replace(handover, unlabeled_at=None)
     has_stepped_down = rules.has_stepped_down(running.group, leader, handover.notified_at)
     stepped_down_at = (handover.stepped_down_at or now) if has_stepped_down else None
-    return replace(handover, unlabeled_at=handover.unlabeled_at or now, stepped_down_at=stepped_down_at)
+    unlabeled_at = None if leader.pod.leader_label else handover.unlabeled_at or now
+    return replace(handover, unlabeled_at=unlabeled_at, stepped_down_at=stepped_down_at)
 
 
 def _may_appoint(running: RunningLeader, handover: Handover, successor: Member) -> bool:

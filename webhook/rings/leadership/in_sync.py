@@ -8,7 +8,7 @@ So a follower that stops being Ready because the leader has failed stays in sync
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from webhook.rings.leadership import timings
@@ -196,19 +196,25 @@ def only(group: Group, record: Record, member: Member) -> Record:
     return _after_loss(group, record, (member.copy(group.now, record.epoch),), behind)
 
 
-def returning(
-    group: Group, record: Record, leader: Member, former: Member | None, before: Mapping[str, float]
-) -> dict[str, float]:
-    """Return since when each member that is behind has followed the leader, by uid. `before` is the last result.
+def stale_readiness(group: Group, leader: Member | None, before: Mapping[str, float]) -> dict[str, float]:
+    """Return when members were last seen apart from the leader, by uid, while their status may be from that time.
 
-    The `former` leader was Ready until it followed, so only a later report of its kubelet says that it has caught up.
+    That ends when the kubelet has reported a pod as not Ready, or has had the time to. `before` is the last result.
     """
-    behind = (member for copy in record.behind if (member := group.running(copy)) and member.supervisor)
-    following = (m for m in behind if _follows(m, leader) or (m.report is None and m.pod.uid in before))
-    return {m.pod.uid: before.get(m.pod.uid, group.now + (m is former) * 2 * timings.CLOCK_SKEW) for m in following}
+    result = {}
+    for member in group.members:
+        pod, seen_at = member.pod, before.get(member.pod.uid, -math.inf)
+        is_silent = member.unreachable_since is not None and bool(member.member_id)
+        follows = leader is not None and _follows(member, leader) and not leader.suspects(member)
+        is_apart = member.supervisor is None or (member.report is not None and not follows)
+        if is_apart and (pod.ready or pod.node_lost or is_silent or member.claims_to_lead):
+            result[pod.uid] = group.now
+        elif group.now - seen_at < (timings.STALE_STATUS if pod.ready or pod.node_lost else timings.STATUS_DELAY):
+            result[pod.uid] = seen_at
+    return result
 
 
-def with_ready_members(group: Group, record: Record, leader: Member, following_since: Mapping[str, float]) -> Record:
+def with_ready_members(group: Group, record: Record, leader: Member, stale: Collection[str]) -> Record:
     """Return the record with the leader and the followers that are Ready. The leader must not have crashed."""
     ready = [m for m in group.candidates if m is not leader and m.pod.ready and _follows(m, leader)]
     # Kubernetes may report a follower as Ready before its leader.
@@ -220,7 +226,7 @@ def with_ready_members(group: Group, record: Record, leader: Member, following_s
         earlier = recorded or copy_of(group, record.behind, member)
         earlier = earlier or next((copy for copy in record.behind if copy.uid == member.pod.uid), None)
         is_full = len(record.in_sync) >= MAX_COPIES
-        if member is leader or not (is_full or _has_stale_status(group, member, earlier, following_since)):
+        if member is leader or not (is_full or member.pod.uid in stale or _has_stale_status(group, member, earlier)):
             in_sync, behind = (
                 tuple(c for c in copies if c is not earlier) for copies in (record.in_sync, record.behind)
             )
@@ -247,17 +253,12 @@ def _follows(member: Member, leader: Member) -> bool:
     return member.follows(leader) and member.sees(leader) and not member.misses(leader)
 
 
-def _has_stale_status(group: Group, member: Member, earlier: Copy | None, following_since: Mapping[str, float]) -> bool:
-    """Return whether a pod may be Ready only because Kubernetes has not noticed what has happened to it."""
-    ready_since = member.pod.ready_since or 0.0
-    if member.crashed_at >= ready_since and group.now - member.crashed_at < timings.RECENT_CRASH:
+def _has_stale_status(group: Group, member: Member, earlier: Copy | None) -> bool:
+    """Return whether a pod may be Ready only because Kubernetes has not noticed a crash or a restart."""
+    if member.crashed_at >= (member.pod.ready_since or 0.0) and group.now - member.crashed_at < timings.RECENT_CRASH:
         return True
-    if earlier is None or (member.pod.uid, member.pod.running_since) != (earlier.uid, earlier.started_at):
-        return False
-    if not member.runs_container_of(earlier):
-        return True  # Another Supervisor answers, so the container has restarted.
-    since = following_since.get(member.pod.uid, group.now)
-    return ready_since < max(since - timings.CLOCK_SKEW, earlier.since) and group.now - since < timings.STALE_STATUS
+    is_reported = earlier is None or (member.pod.uid, member.pod.running_since) != (earlier.uid, earlier.started_at)
+    return not (is_reported or (earlier and member.runs_container_of(earlier)))
 
 
 def _has_standbys(group: Group, leader: Member) -> bool:

@@ -77,13 +77,15 @@ def hand_over(group: Group, state: GroupState) -> Decision:
     plan, leader = state.handover, group.running_leader(state.record)
     successor, sent = group.by_uid[plan.successor_uid], list[Repair]()
     has_left_service = plan.unlabeled_at is not None and group.now >= plan.unlabeled_at + plan.delay / 2
-    if has_left_service and plan.stepped_down_at is None and handover.has_majority(group, state, successor):
+    is_due = has_left_service or state.record.synchronous
+    if is_due and plan.stepped_down_at is None and handover.has_majority(group, state, successor):
         state = replace(state, term=state.term.for_leader(group, state.record, successor))
         sent += messages.result(leader, successor, plan.reason.kind, state.term.number)
         sent += messages.refresh_census(leader, successor, state.term.number)
     sent += (m for m in messages.hold_unled_members(group, state.record) if m.recipient is not leader.supervisor)
     reason = f"{successor.pod.name} takes over from {leader.pod.name}, {plan.reason.clause}"
-    return Decision(state=state, reason=reason, messages=sent)
+    keeper = _label_keeper(group, state) if state.record.synchronous and plan.stepped_down_at is None else ""
+    return Decision(state=state, reason=reason, messages=sent, may_keep_label=keeper)
 
 
 # -- Held and Waiting -------------------------------------------------------------------------------------------------
@@ -102,6 +104,8 @@ def _lasts(group: Group, state: GroupState, obstacle: Obstacle) -> bool:
     is_long = group.now - (state.held_since or group.now) >= timings.HELD
     if obstacle is Obstacle.DATA_ELSEWHERE and group.predecessor:
         return any(not pod.terminating_or_finished or pod.node_lost for pod in group.predecessor.pods)
+    if obstacle is Obstacle.LEADER_TERMINATING:
+        return group.now - (state.held_since or group.now) >= timings.TERMINATION
     is_starting = any(member.is_starting(group.now) and not member.report for member in group.members)
     return obstacle in _LASTING_OBSTACLES and is_long and not is_starting
 

@@ -105,7 +105,7 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     if leader.is_down and not leader.is_lost(group.now):
         return since + timings.NODE_LOST - group.now
     if state.reached_at > since:
-        since = max(since, (state.doubted_since or group.now) - timings.SUSPICION)
+        since = max(since, (state.doubted_since or state.reached_at) - timings.SUSPICION)
     return max(0.0, since + group.step_down_seconds - group.now)
 
 

@@ -96,8 +96,8 @@ class GroupState:
     """When a member was last told of an interim leader."""
     lagging_since: Mapping[str, float] = field(default_factory=dict)
     """Since when each copy in sync has missed writes, by pod uid."""
-    following_since: Mapping[str, float] = field(default_factory=dict)
-    """Since when each member that is behind has followed the leader again, by pod uid."""
+    apart_at: Mapping[str, float] = field(default_factory=dict)
+    """When members last did not follow the leader, by pod uid, while their readiness may be from that time."""
     doubted_since: float | None = None
     """Since when gossip has failed between the leader and most members."""
     reached_at: float = 0.0

@@ -56,13 +56,17 @@ has readiness gates, so such a pod counts as lost when it has been unreachable f
 POD_START = 30.0
 """A pod or a container that is younger than this will probably join in a moment."""
 
+TERMINATION = 45.0
+"""A leader's pod that has not ended this long after its deletion may be stuck, for example with its kubelet."""
+
 READINESS = 8.0
 """A follower that has not reached a new leader is no longer Ready after this time."""
 
 STALE_STATUS = 15.0
 """A pod that was cut off, or that led, stays Ready until its probe has failed and its kubelet has reported that."""
 
-CLOCK_SKEW = 2.0
+STATUS_DELAY = 2.0
+"""The controller sees a status that a kubelet reports within this time."""
 
 CREATED_TOGETHER = 10.0
 """The pods and claims that one command creates are at most this far apart."""

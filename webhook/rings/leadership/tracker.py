@@ -61,7 +61,7 @@ class LeaderTracker:
     def decide(self, observed: Observation, stored: str, now: float) -> dict[str, Leadership]:
         """Return what each group needs. `stored` is the annotation with the records, for groups without a state."""
         pods = leader_groups(observed.pods)
-        self._states = {name: self._states.get(name) or self._take_over(stored, pods[name][0], now) for name in pods}
+        self._states = {name: self._states.get(name) or self._take_over(stored, pods[name], now) for name in pods}
         self._claims = {key: entry for key, entry in self._claims.items() if now - entry[0] < timings.CLAIM_CACHE}
         decided = {group.name: self._decide(group) for group in self._groups(observed, pods, now)}
         self._reasons = {name: self._reasons[name] for name in pods}
@@ -90,14 +90,15 @@ class LeaderTracker:
             self._stored = text, records.from_text(text)
         return self._stored[1].get(name, NO_RECORD)
 
-    def _take_over(self, text: str, pod: RingPod, now: float) -> GroupState:
-        """Return the first state of a pod's group, from its stored record."""
-        record = self._stored_record(text, pod.service_group)
-        if str(pod.ring) not in self.cluster.shared_rings:
-            record = edits.restored(record, pod.namespace, now)
+    def _take_over(self, text: str, pods: Sequence[RingPod], now: float) -> GroupState:
+        """Return the first state of a group, from its stored record."""
+        record = self._stored_record(text, pods[0].service_group)
+        if str(pods[0].ring) not in self.cluster.shared_rings:
+            record = edits.restored(record, pods[0].namespace, now)
+        self.registry.doubt_roles((pod.uid for pod in pods), now)
         if record.leader:
             self.registry.assume_wrong_role(record.wrong_roles, record.leader.member_id)
-        return GroupState(record=record, term=Term.of(record))
+        return GroupState(record=record, term=Term.of(record), apart_at={copy.uid: now for copy in record.behind})
 
     def _decide(self, group: Group) -> Leadership:
         """Run the state machine, and run it again whenever a prerequisite of its decision has been met."""

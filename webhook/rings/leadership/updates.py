@@ -62,20 +62,18 @@ def _without_lost_copies(group: Group, state: GroupState, leader: Member | None)
 
 def with_followers(group: Group, state: GroupState, leader: Member | None) -> GroupState:
     """Return the state with the members that have caught up with a leader, and without those that lag behind it."""
-    record = state.record
+    record, apart_at = state.record, in_sync.stale_readiness(group, leader, state.apart_at)
     if leader is None or leader.follows_another or (record.leader and leader.has_crashed_since(record.leader)):
-        return replace(state, following_since={}, lagging_since={})
-    former = group.running(state.change.former) if state.change else None
-    following = in_sync.returning(group, record, leader, former, state.following_since)
+        return replace(state, apart_at=apart_at, lagging_since={})
     # A member that was told to lead for a moment may be Ready because of that.
     if group.now - state.role_repaired_at >= timings.READINESS:
-        record = in_sync.with_ready_members(group, record, leader, following)
+        record = in_sync.with_ready_members(group, record, leader, apart_at)
     lagging = in_sync.lagging(group, record, leader, state.lagging_since)
     if leader.position or not record.synchronous:
         copies, record = record.in_sync, in_sync.without_lagging(group, record, leader, lagging)
         record = record if len(record.in_sync) == len(copies) else _with_min_position(record, leader)
     lagging = {copy.uid: lagging[copy.uid] for copy in record.in_sync if copy.uid in lagging}
-    return replace(state, record=record, following_since=following, lagging_since=lagging)
+    return replace(state, record=record, apart_at=apart_at, lagging_since=lagging)
 
 
 def _with_min_position(record: Record, leader: Member) -> Record:
@@ -107,7 +105,9 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
     now, former = group.now, group.running(state.record.leader)
     record = replace(state.record, epoch=state.record.epoch + 1, moved_from=None)
     record = _with_min_position(record, successor)
-    if rules.data_belongs_to_the_workload(group):  # Its claim lacks what the old pods have accepted since.
+    may_lack_writes = not rules.has_every_acknowledged_write(group, state.record, successor)
+    # After an edit, its claim lacks what the old pods have accepted since.
+    if rules.data_belongs_to_the_workload(group) or (reason is ChangeReason.FORCED and may_lack_writes):
         record = in_sync.only(group, record, successor)
     elif not rules.only_a_member_with_the_data_leads(group, record, successor):
         is_ready = successor.pod.ready and reason is not ChangeReason.FORCED
@@ -125,6 +125,7 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
         record=replace(record, leader=successor.copy(now, record.epoch)),
         change=change,
         term=Term() if must_step_down else state.term,
+        apart_at=state.apart_at,
         replaced_at=replaced_at,
         role_repaired_at=state.role_repaired_at,
     )

@@ -32,7 +32,7 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
         uids = {pod.uid for pod in reachable if pod.has_been_ready}
         places = join_names([copy.describe() for copy in record.in_sync if copy.uid not in uids] or ["another member"])
         message = f"{name} has no leader. It waits for its last acknowledged write, which may be only in {places}"
-    elif record.obstacle is Obstacle.NO_DATA:
+    elif record.obstacle in (Obstacle.NO_DATA, Obstacle.LEADER_TERMINATING):
         kind = RingCode.WAITING_FOR_DATA
         places = join_names([copy.describe() for copy in record.in_sync]) if record.in_sync else "no running pod"
         message = f"{name} has no leader. It waits for its data, which is in {places}"

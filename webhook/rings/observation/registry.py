@@ -194,6 +194,11 @@ class SupervisorRegistry:
             self._containers[pod.uid].has_ended = True
         return ended
 
+    def doubt_roles(self, uids: Iterable[str], now: float) -> None:
+        """Record that another controller may have changed the roles of the services in these pods until now."""
+        for container in filter(None, map(self._containers.get, uids)):
+            container.role.doubt(now)
+
     def assume_wrong_role(self, uids: Iterable[str], leader_id: str) -> None:
         """Record that the services in these pods have missed their leader, as an earlier controller has seen."""
         for container in filter(None, map(self._containers.get, uids)):

@@ -67,6 +67,10 @@ class RoleCheck:
         elif self._leader not in ("", leader_id):
             self._changed_at = now
 
+    def doubt(self, now: float) -> None:
+        """Store that the Supervisor may have got results of which this controller knows nothing."""
+        self.adoption, self._changed_at = self.adoption and replace(self.adoption, follows=""), now
+
     def record_census(self, leader_id: str, now: float) -> None:
         """Store the leader of a finished election in the Supervisor's census."""
         adoption = self.adoption

@@ -27,7 +27,7 @@ class Conditions:
         self.cluster, self.clock, self.nodes = cluster, cluster.clock, cluster.nodes
         self.running: list[tuple[Pod, Supervisor]] = []
         self.writable: list[tuple[Pod, Service]] = []
-        self.unmanaged_at = self.lossy_at = self.hung_at = -math.inf
+        self.rested_at = self.unmanaged_at = self.lossy_at = self.hung_at = -math.inf
         self.silent_at: dict[str, float] = defaultdict(lambda: -math.inf)
         self.blocked_at: dict[str, float] = {}
         self.cut_since: dict[str, float] = {}
@@ -59,7 +59,7 @@ class Conditions:
             self._started_at.setdefault(controller, now)
 
     def forget_disturbances(self) -> None:
-        self.steps, self.has_failed = [], False
+        self.steps, self.has_failed, self.rested_at = [], False, self.clock.now
 
     def has_taken(self, *actions: str) -> bool:
         return any(action in actions for action, _ in self.steps)
@@ -91,6 +91,14 @@ class Conditions:
             if knows_it and controller.link.reaches(pod.address) and self.clock.now - since >= HOLD_SECONDS:
                 return True
         return False
+
+    def is_stuck(self, pod: Pod) -> bool:
+        """Return whether the leader of a pod's group has the wrong role, and no other running member is in sync."""
+        record = self.record_of(pod)
+        others = [copy for copy in record.in_sync if not copy.has_place_of(record.leader)]
+        places = {place for pod, process in self.running for place in (pod.stored.uid, process.identity)}
+        has_follower = any((copy.uid if copy.on_volume else copy.member_id) in places for copy in others)
+        return record.leader is not None and record.leader.uid in record.wrong_roles and not has_follower
 
     def record_of(self, pod: Pod) -> Record:
         """Return the stored record of a pod's group, which is what `status` shows."""

@@ -99,6 +99,7 @@ class DataJudge:
         self._recent.append((now, entry))
         self._written_by[entry] = service
         if not pod.stored.is_labeled and pod.stored.elects_leader:
+            self._recent.clear()  # No follower falls behind a leader without the label.
             return
         if service is not self._last_writer or len(self._kept) > len(service.entries):
             self._account_for_losses(pod, service)
@@ -153,14 +154,12 @@ class DataJudge:
         elif set(copies) <= {p.stored.name for p, _ in conditions.running if p.volume is None and self._has_crashed(p)}:
             self.verdict.excuse(Excuse.CRASHED, missing)
             self._expect_warning(pod, service, missing)
+        elif conditions.unmanaged_at > conditions.rested_at and self._was_reported(self._complete_at):
+            self.verdict.excuse(Excuse.OLDER_COPY, missing)
         else:
-            rule, lacks = (
-                Rule.EDIT if conditions.has_taken(*_EDITS) else Rule.DATA,
-                f"{len(missing)} of {len(self.old)}",
-            )
-            self.verdict.fail(
-                rule, f"{pod.stored.name} leads without {lacks} old entries. Copies: {', '.join(copies)}."
-            )
+            rule = Rule.EDIT if conditions.has_taken(*_EDITS) else Rule.DATA
+            lacks = f"{len(missing)} of {len(self.old)} old entries. Copies: {', '.join(copies)}"
+            self.verdict.fail(rule, f"{pod.stored.name} leads without {lacks}.")
 
     def _has_crashed(self, pod: Pod) -> bool:
         return any(
@@ -212,6 +211,11 @@ class DataJudge:
                 text,
             )
 
+    def _was_reported(self, since: float) -> bool:
+        return any(
+            (e.type, e.reason) == ("Warning", "DataLost") and e.time >= since for e in self.cluster.server.events
+        )
+
     def _check_warnings(self) -> None:
         """The loss of an old entry is reported soon after the group serves, and nothing else is reported as a loss."""
         events = self.cluster.server.events
@@ -221,7 +225,7 @@ class DataJudge:
             self.verdict.fail(Rule.WARNING, "There is a Warning DataLost, although nothing has failed.")
         if self._unreported_loss is not None:
             complete_at, noticed_at, text = self._unreported_loss
-            if any((e.type, e.reason) == ("Warning", "DataLost") and e.time >= complete_at for e in events):
+            if self._was_reported(complete_at):
                 self._unreported_loss = None
             elif min(self.clock.now - noticed_at, self.conditions.managed_seconds) > WARNING_SECONDS:
                 self._unreported_loss = None

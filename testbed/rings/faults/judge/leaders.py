@@ -41,7 +41,9 @@ class LeaderJudge:
         conditions = self.conditions
         self.verdict.note(f"the members elect {pod.stored.name} in term {winner.elections[winner.group].term}")
         self._self_elected.add(winner)
-        if conditions.record_of(pod).obstacle == "ComparingCopies":
+        record = conditions.record_of(pod)
+        is_appointed = record.phase == "Leading" and record.leader.member_id == winner.identity
+        if record.obstacle == "ComparingCopies" or (is_appointed and "suitability" in winner.service.package.hooks):
             return  # The controller has let them. The winner must have the data, as any leader.
         others = [other for other in self.nodes.pods if other.running]
         just_down = [process for process, time in conditions.down_at.items() if self.clock.now - time < HOLD_SECONDS]
@@ -165,7 +167,8 @@ class LeaderJudge:
                 is_healthy = is_healthy and process.service.accepts_writes and process.has_leader
             is_down = any(time == now for time in conditions.down_at.values())
             is_hindered = is_down or (conditions.calm_seconds == 0 and conditions.lossy_at < now)
-            if not is_healthy or is_hindered or self.cluster.losses.rate or process.service.status.last_exit:
+            has_restarted = process.service.status.last_exit or process.restarts
+            if not is_healthy or is_hindered or has_restarted or self.cluster.losses.rate:
                 self._label_due_from = now
             elif labeled is None and now - max(self._label_due_from, conditions.unmanaged_at) > RELABEL_SECONDS:
                 self.verdict.fail(

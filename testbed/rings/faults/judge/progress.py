@@ -68,6 +68,8 @@ class ProgressJudge:
         self._members = {pod: pod.running if self._has_joined(pod) else None for pod in self.cluster.workload.pods}
         ready = (p for p in self._healthy_pods() if p.stored.ready and now - p.stored.ready_changed_at >= READY_SECONDS)
         services = [pod.running.service for pod in ready if pod.node not in blocked and pod.running.service.caught_up]
+        if self.conditions.managed_seconds < READY_SECONDS:  # No controller has seen a follower catch up.
+            services = [service for service in services if service in self._in_sync]
         self._in_sync = {service: service.crashes for service in services}
 
     def _has_joined(self, pod: Pod) -> bool:
@@ -87,7 +89,7 @@ class ProgressJudge:
             )
             with_data = with_data if has_followers and not any(p.running.restarts for p in with_data) else []
         groups = {(pod.ring, pod.stored.group, pod.stored.elects_leader) for pod in nodes.pods}
-        is_stuck = all(pod.running.restarts for pod in with_data) or len(groups) > 1
+        is_stuck = all(pod.running.restarts or self.conditions.is_stuck(pod) for pod in with_data) or len(groups) > 1
         return not is_stuck and 2 * len(healthy) > len(nodes.pods) and not self._majority_may_run_elsewhere()
 
     def _majority_may_run_elsewhere(self) -> bool:
