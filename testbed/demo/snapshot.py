@@ -21,9 +21,8 @@ from testbed.supervisor.running.supervisor import Supervisor
 from webhook.diagnosis.rings.causes import Cause
 from webhook.playground.picture import OVERVIEW
 from webhook.rings.finding_codes import RingCode
-from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.leadership.record import Phase as GroupPhase
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.pods import LEADS, RingPod, full_name
 
 POD_ERRORS = {RingCode.CRASH_LOOP.code, *(cause.code for cause in Cause)}
 """The findings that explain why a pod does not start. The controller repairs the others within seconds."""

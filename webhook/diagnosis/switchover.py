@@ -8,10 +8,10 @@ from datetime import UTC, datetime
 
 from webhook.annotations.context import DOCS_URL
 from webhook.annotations.keys import PREFIX, SWITCHOVER
-from webhook.rings.leadership.leader_label import LEADS, can_lead
+from webhook.rings.leadership.leader_label import can_lead
 from webhook.rings.leadership.record import Copy, Record
 from webhook.rings.leadership.switchover import ANY, Refusal, forced
-from webhook.rings.pods import RingPod
+from webhook.rings.pods import LEADS, RingPod
 from webhook.runtime.findings import join_names
 from webhook.text import quote_value
 

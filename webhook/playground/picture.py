@@ -20,9 +20,8 @@ from webhook.diagnosis.rings.report import KeyStatus, PodState, PodStatus, Prese
 from webhook.diagnosis.rings.startup import UnreadyContainer
 from webhook.playground.events import ControllerEvent, newest_first
 from webhook.playground.members import member_json, next_command, short_labels, state_of
-from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.leadership.record import Phase
-from webhook.rings.pods import full_name, short_name
+from webhook.rings.pods import LEADS, full_name, short_name
 from webhook.runtime.findings import Finding, Severity, pluralize
 
 OVERVIEW = "overview"

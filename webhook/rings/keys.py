@@ -24,6 +24,7 @@ from typing import Any
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
+from webhook.annotations.context import DOCS_URL
 from webhook.annotations.rings import Ring
 from webhook.inject.env import RING_KEY
 from webhook.objects.raw import mapping, sequence
@@ -178,10 +179,8 @@ def missing_key_note(ring: Ring, namespace: str, revision: str) -> str:
     return (
         f"New pods wait for the Secret {namespace}/{ring.key_secret_in(namespace)}, which is missing. Its key "
         f"{revision} cannot be derived again, because it comes from an earlier version or from another master key. "
-        f"Create the Secret again: its key {DATA_KEY} is the variable HAB_RING_KEY of a running pod. Or start with a "
-        f"new ring key: scale the ring's workloads to 0, delete the Service {ring.namespace}/{ring.service}, delete "
-        "the ring's Secret in each namespace, and scale up again. That loses all data that is not on claims, and the "
-        "record of which claim is the latest."
+        f"Create the Secret again: its key {DATA_KEY} is the variable HAB_RING_KEY of a running pod. Or move the "
+        f"workloads to a ring with another name, which gets a new key. See {DOCS_URL}/rings.md#rotate-a-key"
     )
 
 

@@ -37,6 +37,7 @@ from webhook.rings.service import HTTP_PORT, RING_LABEL
 SELECTOR = PREFIX + "service"
 """The label that every injected pod has."""
 
+LEADS = "true"
 DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 _TEMPLATE_LABELS = ("pod-template-hash", "controller-revision-hash")
 
@@ -184,7 +185,9 @@ class RingPod:
     unhealthy_after: float | None = None
     """The seconds after which an unhealthy leader is replaced, or None if it never is."""
     leader_label: str = ""
-    """The value of the label habitat.sh/leader, or "" if it is absent."""
+    """This is LEADS if Services select it as the leader, and otherwise empty."""
+    has_stray_label: bool = False
+    """Whether the label habitat.sh/leader has another value. The controller sets one while it labels another pod."""
     follower_label: str = ""
     has_deletion_cost: bool = False
     owns_deletion_cost: bool = False
@@ -295,7 +298,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
             port=_port("http_port", injection, target),
             tls=any(str(word).startswith("--certs") for word in sequence(target, "args")),
         ),
-        leader_label=sys.intern(labels.get(LEADER_LABEL) or ""),
+        leader_label=LEADS if labels.get(LEADER_LABEL) == LEADS else "",
+        has_stray_label=(labels.get(LEADER_LABEL) or LEADS) != LEADS,
         has_deletion_cost=DELETION_COST in annotations,
         owns_deletion_cost=DELETION_COST in annotations
         and any(map(_owns_cost, _managed_fields(metadata, LEADER_MANAGER))),

@@ -260,6 +260,10 @@ class Actions:
         self.cluster.server.available = False
         self._last("api", seconds, end)
 
+    def slow_api(self, _: None, seconds: float) -> None:
+        self.cluster.losses.max_write_seconds = 1.0
+        self._last("slow api", seconds, partial(setattr, self.cluster.losses, "max_write_seconds", 0.0))
+
     def kill_controller(self, _: None, seconds: float) -> None:
         self._kill_controller_on(self._node(None), seconds)
 

@@ -78,6 +78,7 @@ FAILURES = {
     ),
     "delete_claim": Kind(1, _PODS, (0,), "A person deletes {target} and its claim, if it has one"),
     "stop_api": Kind(1.5, _NO_TARGET, (3, 8, 20), "The API server is down for {amount:g} s"),
+    "slow_api": Kind(2, _NO_TARGET, (15, 30), "Each write to the API server takes up to a second, for {amount:g} s"),
     "kill_controller": Kind(1.5, _NO_TARGET, (3, 20), "The active controller is killed, and down for {amount:g} s"),
     "hang_watch": Kind(1, _NO_TARGET, (10, 30), "The watches of the active controller are stale for {amount:g} s"),
     "kill_standby": Kind(0.5, _NO_TARGET, (20,), "The standby controller is killed, and down for {amount:g} s"),

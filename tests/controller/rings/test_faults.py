@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from testbed.rings.faults.history import KINDS, LEADER, NEWEST, History, Moment, Step, generate
+from testbed.rings.faults.judge.verdict import Rule
 from testbed.rings.faults.mutations import catalogue
 from testbed.rings.faults.runner import Run
 from testbed.rings.faults.story import Timeline
@@ -60,6 +61,15 @@ def test_follower_whose_claim_was_created_again_does_not_replace_a_leader_that_k
     for seed in range(4):
         steps = Step(2, "crash_loop", LEADER, 40), Step(0.9, "delete_claim", NEWEST, moment=Moment.VACANCY)
         assert Run(History(seed, setup, steps)).play().violations == {}
+
+
+def test_moved_pod_with_the_old_leaders_claim_waits_while_the_old_group_labels_another_leader() -> None:
+    """The controller changes the label of the moved pod for a moment, to fence late writes."""
+    setup = Setup(stateful_set=True, volume=Volume.CLAIM, package=Package(hooks=frozenset(), listens_after=8))
+    edit = Step(1, "switch_over", "web-2"), Step(40, "change_ring"), Step(0, "slow_api", "", 30)
+    steps = *edit, Step(7, "kill_container", LEADER, 1, Moment.APPOINTMENT), Step(25, "move_data")
+    for seed in range(3):
+        assert Rule.EDIT not in Run(History(seed, setup, steps)).play().violations
 
 
 def test_histories_have_every_kind_of_step() -> None:

@@ -14,10 +14,10 @@ from tests.controller.rings.test_leaders import ONE, THREE, TWO, as_leader, repl
 from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.rings.leadership.follower_label import SwitchoverResponse, follower_changes
-from webhook.rings.leadership.leader_label import LEADS, LabelChange
+from webhook.rings.leadership.leader_label import LabelChange
 from webhook.rings.leadership.state import ChangeReason, Leadership
 from webhook.rings.leadership.switchover import Refusal
-from webhook.rings.pods import RingPod
+from webhook.rings.pods import LEADS, RingPod
 
 
 def as_follower(pod: RingPod, **fields: Any) -> RingPod:

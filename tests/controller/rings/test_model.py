@@ -33,8 +33,8 @@ from testbed.rings.model.connections import STALL_SECONDS
 from tests.controller.rings.disruptions import DisruptedCluster
 from webhook.annotations.keys import SWITCHOVER
 from webhook.controller.rings.reconcile import leaders
-from webhook.rings.leadership.leader_label import LEADS, LabelChange
-from webhook.rings.pods import RingPod
+from webhook.rings.leadership.leader_label import LabelChange
+from webhook.rings.pods import LEADS, RingPod
 
 WRITES_PER_CHANGE = 9
 """Each of the first nine pods of a ring is in all of its peer lists, so the ninth pod causes nine writes."""

@@ -13,12 +13,11 @@ from webhook.diagnosis.rings.reported import read_records
 from webhook.plans.protection import Replication
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import RingHealth
-from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.leadership.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
 from webhook.rings.leadership.waiting import describe_wait
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.placement import majority_node
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.pods import LEADS, RingPod, full_name
 from webhook.rings.service import LEADER_RECORDS_LENGTH
 from webhook.runtime.findings import Finding, join_names
 

@@ -15,9 +15,8 @@ from webhook.diagnosis.rings.graph import PeerGraph
 from webhook.plans.protection import Replication
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.follower_label import FOLLOWS
-from webhook.rings.leadership.leader_label import LEADS
 from webhook.rings.leadership.record import Record
-from webhook.rings.pods import RingPod
+from webhook.rings.pods import LEADS, RingPod
 from webhook.runtime.findings import Finding
 
 

@@ -12,8 +12,7 @@ from webhook.rings import service
 from webhook.rings.healing import service_state
 from webhook.rings.healing.health import RingHealth, from_text
 from webhook.rings.leadership import record
-from webhook.rings.leadership.leader_label import LEADS
-from webhook.rings.pods import RingPod, short_name
+from webhook.rings.pods import LEADS, RingPod, short_name
 
 RingService = Mapping[str, Any]
 

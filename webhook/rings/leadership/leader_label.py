@@ -24,9 +24,8 @@ from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.objects.raw import mapping
 from webhook.rings.leadership.state import Leadership
 from webhook.rings.leadership.switchover import forced
-from webhook.rings.pods import DELETION_COST, RingPod
+from webhook.rings.pods import DELETION_COST, LEADS, RingPod
 
-LEADS = "true"
 _FENCED = "false"
 """Step 2 sets the label to this value for a moment, which changes the version of the pod."""
 
@@ -102,7 +101,7 @@ def set_operations(field: str, name: str, value: str | None) -> list[dict[str, A
 
 def labels_to_remove(pods: Sequence[RingPod], leadership: Leadership) -> list[LabelChange]:
     """Return the changes that remove the label from pods that must not have it. Pass terminating pods, too."""
-    labeled = [pod for pod in pods if pod.leader_label or pod.owns_deletion_cost]
+    labeled = [pod for pod in pods if pod.leader_label or pod.has_stray_label or pod.owns_deletion_cost]
     return [
         LabelChange(pod.namespace, pod.name, pod.uid, "", cost="" if pod.owns_deletion_cost else None)
         for pod in labeled

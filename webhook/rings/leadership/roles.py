@@ -1,7 +1,7 @@
 """Repair a service that has missed its role, because its Supervisor restarted while the leader changed.
 
-A Supervisor runs a hook only when the rendered templates change. So the member is told of another leader for a moment,
-and then of the real one again. All other elections are held meanwhile, so that no other member hears of it. The leader
+A Supervisor runs a hook only when the rendered templates change. So the member gets another leader for a moment,
+and then the real one again. All other elections are held meanwhile, so that no other member hears of it. The leader
 keeps its label, no container ends, and no permission is needed.
 """
 
@@ -30,7 +30,7 @@ def is_repairing(group: Group, state: GroupState) -> bool:
 
 
 def repair(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
-    """Hold the other members. Once they report that, tell one member with a wrong role of its interim leader."""
+    """Hold the other members. Once they report that, give one member with a wrong role its interim leader."""
     member, interim = _detours(group, group.running_leader(state.record))[0]
     others = [other for other in group.reporting if other is not member]
     term = state.term.for_hold(group, state.record, others)
@@ -48,7 +48,7 @@ def repair(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
 def _detours(group: Group, leader: Member) -> list[tuple[Member, Member]]:
     """Return the followers whose role can be repaired now, each with its interim leader.
 
-    The leader may have the only copy, so it is never told to follow. It hands over instead (`succession.RULES`).
+    The leader may have the only copy, so it is never made to follow. It hands over instead (`succession.RULES`).
     """
     followers = (member for member in group.reporting if member is not leader and leader.report)
     pairs = ((m, _interim_leader(group, m, leader)) for m in followers if m.misses(leader) and m.sees(leader))

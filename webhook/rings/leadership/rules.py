@@ -110,7 +110,7 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
 
 
 def has_stepped_down(group: Group, former: Member, notified_at: float | None = None) -> bool:
-    """Rule 3, for a leader that was told of its successor. Return whether its service has given up its role.
+    """Rule 3, for a leader that was notified of its successor. Return whether its service has given up its role.
 
     Services follow the census, which can lag. A leader that has stopped answering since it was notified gets the same
     time as one that is cut off.
@@ -139,7 +139,7 @@ def never_take_what_cannot_be_given_back(leader: Member, successor: Member) -> b
 def label_must_return(group: Group, handover: Handover, leader: Member) -> bool:
     """Rule 4, for a handover that has begun. Return whether it has failed, because it is far behind its plan.
 
-    A leader that was notified and then stopped answering cannot be told to lead again, so it gets its time.
+    A leader that was notified and then stopped answering cannot be appointed again, so it gets its time.
     """
     allowed = handover.delay + timings.CONFIRMATION
     if handover.notified_at is not None and leader.supervisor is None:

@@ -93,7 +93,7 @@ class GroupState:
     role_repair_since: float | None = None
     """When the last attempt to repair the role of a service began, while one has the wrong role."""
     role_repaired_at: float = 0.0
-    """When a member was last told of an interim leader."""
+    """When a member was last given an interim leader."""
     lagging_since: Mapping[str, float] = field(default_factory=dict)
     """Since when each copy in sync has missed writes, by pod uid."""
     apart_at: Mapping[str, float] = field(default_factory=dict)

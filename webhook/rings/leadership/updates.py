@@ -65,7 +65,7 @@ def with_followers(group: Group, state: GroupState, leader: Member | None) -> Gr
     record, apart_at = state.record, in_sync.stale_readiness(group, leader, state.apart_at)
     if leader is None or leader.follows_another or (record.leader and leader.has_crashed_since(record.leader)):
         return replace(state, apart_at=apart_at, lagging_since={})
-    # A member that was told to lead for a moment may be Ready because of that.
+    # A member that has led for a moment may be Ready because of that.
     if group.now - state.role_repaired_at >= timings.READINESS:
         record = in_sync.with_ready_members(group, record, leader, apart_at)
     lagging = in_sync.lagging(group, record, leader, state.lagging_since)

@@ -205,7 +205,7 @@ class SupervisorRegistry:
             container.role.adoption = container.role.adoption or Adoption(skipped=leader_id)
 
     def record_result(self, uid: str, leader_id: str, now: float) -> None:
-        """Record that a Supervisor was told who leads."""
+        """Record that a Supervisor was sent the result of an election."""
         if container := self._containers.get(uid):
             container.role.record_result(leader_id, now)
 

@@ -154,12 +154,16 @@ class DataJudge:
         elif set(copies) <= {p.stored.name for p, _ in conditions.running if p.volume is None and self._has_crashed(p)}:
             self.verdict.excuse(Excuse.CRASHED, missing)
             self._expect_warning(pod, service, missing)
-        elif conditions.unmanaged_at > conditions.rested_at and self._was_reported(self._complete_at):
+        elif self._was_reported(self._complete_at) and self._has_unknown_age(missing):
             self.verdict.excuse(Excuse.OLDER_COPY, missing)
         else:
             rule = Rule.EDIT if conditions.has_taken(*_EDITS) else Rule.DATA
             lacks = f"{len(missing)} of {len(self.old)} old entries. Copies: {', '.join(copies)}"
             self.verdict.fail(rule, f"{pod.stored.name} leads without {lacks}.")
+
+    def _has_unknown_age(self, missing: set[Hashable]) -> bool:
+        """Return whether two copies have fallen behind at almost the same time, or while no controller ran."""
+        return len(missing) < BETTER_WRITES or self.conditions.unmanaged_at > self.conditions.rested_at
 
     def _has_crashed(self, pod: Pod) -> bool:
         return any(

@@ -84,9 +84,8 @@ class ProgressJudge:
             return False
         with_data = [p for p in healthy if self._in_sync.get(p.running.service) == p.running.service.crashes]
         if cluster.setup.package.synchronous:  # It needs a follower, and the position of each.
-            has_followers = len(with_data) >= max(2, len(self._members) - 1) and not self.conditions.has_taken(
-                "lag", "slow_copy"
-            )
+            copies = max([len(self._members), *(len(self.conditions.record_of(pod).in_sync) for pod in with_data)])
+            has_followers = len(with_data) >= max(2, copies - 1) and not self.conditions.has_taken("lag", "slow_copy")
             with_data = with_data if has_followers and not any(p.running.restarts for p in with_data) else []
         groups = {(pod.ring, pod.stored.group, pod.stored.elects_leader) for pod in nodes.pods}
         is_stuck = all(pod.running.restarts or self.conditions.is_stuck(pod) for pod in with_data) or len(groups) > 1

@@ -17,8 +17,7 @@ from testbed.rings.model.pods import RING
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.connections import IdleConnections
 from webhook.rings.healing.observer import SILENCE_SECONDS
-from webhook.rings.leadership.leader_label import LEADS
-from webhook.rings.pods import RingPod
+from webhook.rings.pods import LEADS, RingPod
 
 TIMEOUT_SECONDS = 60.0
 READY = b"\x04\x1a\x05READY\x0bSocket-Type\x00\x00\x00\x04PULL"

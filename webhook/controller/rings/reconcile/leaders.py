@@ -23,7 +23,6 @@ from webhook.rings.leadership.follower_label import (
     switchover_responses,
 )
 from webhook.rings.leadership.leader_label import (
-    LEADS,
     Claim,
     LabelChange,
     ReadClaims,
@@ -38,7 +37,7 @@ from webhook.rings.leadership.leader_label import (
 )
 from webhook.rings.leadership.record import Obstacle
 from webhook.rings.leadership.state import ChangeReason, Leadership
-from webhook.rings.pods import LEADER_MANAGER, RingPod, leader_groups, ring_pod, short_name
+from webhook.rings.pods import LEADER_MANAGER, LEADS, RingPod, leader_groups, ring_pod, short_name
 
 MAX_REPORT_AGE_SECONDS = 3.0
 """A pod gets the label only if its group has reported it as the leader within this time."""
