@@ -95,6 +95,17 @@ WAYS_OUT = {
 }
 KINDS = OPERATIONS | GLITCHES | FAILURES | EDITS | WAYS_OUT
 
+_PACKAGES = {
+    "persistent": 55,
+    "in memory": 10,
+    "standby": 5,
+    "stateless": 5,
+    "suitability": 7,
+    "position": 6,
+    "synchronous": 12,
+}
+"""The kinds of packages, and how often each is drawn."""
+
 _NEED_READY_FOLLOWERS = ("roll_out", "drain")
 """Kubernetes never completes these in a group whose standbys are not Ready."""
 
@@ -136,11 +147,49 @@ class History:
     steps: tuple[Step, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class Situation:
+    """Steps that need each other, so that single draws would seldom combine them. Each wait varies by a fifth."""
+
+    packages: tuple[str, ...]
+    placement: str
+    """The number of the node of each pod."""
+    steps: tuple[Step, ...]
+
+
+_CUT, _KILL = Step(2, "cut_off", LEADER, 40), Step(4.5, "kill_container", LEADER, 10)
+_SITUATIONS = (
+    # A leader keeps its quorum behind a cut, while new pods outnumber it.
+    Situation(("persistent", "stateless"), "001", (_CUT, Step(3, "scale", "", 5))),
+    Situation(("stateless", "standby"), "0", (_CUT, Step(3, "scale", "", 4))),
+    # Half of the members may run elsewhere.
+    Situation(("persistent",), "0101", (Step(2, "power_off", LEADER, 40),)),
+    Situation(("persistent",), "001", (Step(2, "power_off", FOLLOWER, 40),)),
+    # A follower lacks writes, and is Ready nevertheless.
+    Situation(("position", "suitability", "synchronous"), "012", (Step(2, "lag", FOLLOWER, 4), _KILL)),
+    # A follower misses one leader, and is back for the failure of the next.
+    Situation(
+        ("persistent",),
+        "01212",
+        (Step(2, "cut_off", FOLLOWER, 6), replace(_KILL, wait=0.2), replace(_KILL, wait=5, moment=Moment.APPOINTMENT)),
+    ),
+    # A follower is Ready behind a cut, and returns.
+    Situation(("persistent",), "012", (Step(2, "cut_off", FOLLOWER, 25), replace(_KILL, wait=24))),
+    # The service outlives its Supervisor for longer than a leader needs to step down.
+    Situation(("persistent",), "012", (Step(2, "kill_supervisor", LEADER, 20),)),
+    # A leader without persistence is back before its followers have noticed.
+    Situation(("in memory",), "012", (Step(2, "stop_api", "", 8), Step(0.5, "kill_process", LEADER))),
+    # The first copy takes long.
+    Situation(("persistent",), "0", (Step(15, "slow_copy", "", 30), Step(0, "scale", "", 3), replace(_KILL, wait=28))),
+)
+
+
 def generate(seed: int) -> History:
-    """Return an operation, an edit, or a failure, with faults that are aimed at its transitions."""
+    """Return an operation, an edit, a failure, or a situation, with faults that are aimed at its transitions."""
     random = Random(f"history {seed}")
-    setup = _draw_setup(random)
-    [kind] = random.choices(("planned", "edit", "failure"), (15, 10 if setup.has_data else 0, 75))
+    situation = random.choice(_SITUATIONS) if random.random() < 0.25 else None
+    setup = _draw_setup(random, random.choice(situation.packages) if situation else "")
+    [kind] = random.choices(("planned", "edit", "failure"), (15, 12 if setup.has_data else 0, 73))
 
     def draw(kinds: Mapping[str, Kind], moment: Moment, longest: float) -> Step:
         actions = [action for action in kinds if _is_possible(setup, action)]
@@ -152,7 +201,11 @@ def generate(seed: int) -> History:
     def aim(kinds: Mapping[str, Kind]) -> Step:
         return draw(kinds, random.choice(_BAD_MOMENTS), random.choice((0, 1, 3)))
 
-    if kind == "edit":
+    if situation:
+        setup = replace(setup, placement=tuple(WORKERS[int(number)] for number in situation.placement))
+        steps = [replace(step, wait=round(step.wait * random.uniform(0.8, 1.2), 1)) for step in situation.steps]
+        steps.append(aim(GLITCHES))
+    elif kind == "edit":
         steps = [draw(EDITS, Moment.NOW, 5), draw(FAILURES, random.choice((Moment.NOW, Moment.WAITING)), 8)]
         steps.append(draw(WAYS_OUT, Moment.WAITING, 20))
         if setup.volume is Volume.CLAIM and not setup.package.synchronous and random.random() < 0.4:
@@ -174,13 +227,13 @@ def generate(seed: int) -> History:
 
 def _is_possible(setup: Setup, action: str) -> bool:
     if action == "lag":  # Only a package that compares its copies can tell that a Ready follower lags.
-        return setup.package.synchronous or "suitability" in setup.package.hooks
+        return setup.package.is_ranked
     if action == "move_data":
         return setup.volume is Volume.CLAIM
     return setup.package.replicates or action not in _NEED_READY_FOLLOWERS
 
 
-def _draw_setup(random: Random) -> Setup:
+def _draw_setup(random: Random, kind: str = "") -> Setup:
     """Draw a group that is set up as the manual advises.
 
     So a group with data has a readiness probe that knows about replication, and a service without persistence has a
@@ -200,19 +253,19 @@ def _draw_setup(random: Random) -> Setup:
     )
     package = Package(
         listens_after=random.choice((0.0, 1.0)),
-        copy_seconds=random.choice((0.0, 3.0, 8.0)),
+        copy_seconds=random.choice((0.0, 0.0, 3.0, 3.0, 8.0, 13.0)),
         lag_seconds=0.0 if keeps_connection else random.choice((0.05, 0.3)),
         hooks=frozenset(random.choice(({"reconfigure"}, ()))),
         fences=random.random() < 0.3,
         restart_delay=random.choice((0.0, RESTART_DELAY_SECONDS)),
     )
-    [kind] = random.choices(
-        ("persistent", "in memory", "standby", "stateless", "suitability", "synchronous"), (60, 10, 5, 5, 8, 12)
-    )
+    kind = kind or random.choices(list(_PACKAGES), list(_PACKAGES.values()))[0]
+    if kind in ("position", "synchronous"):
+        package = replace(package, prints_position=True, hooks=package.hooks | {"health-check"})
     if kind == "suitability":
         package = replace(package, hooks=package.hooks | {"suitability"})
     if kind == "synchronous":
-        package = replace(package, synchronous=True, fences=False, hooks=package.hooks | {"health-check"})
+        package = replace(package, synchronous=True, fences=False)
         size, stateful_set, volume = max(size, 2), True, Volume.CLAIM
     if kind == "in memory":
         package = replace(

@@ -89,6 +89,7 @@ def describe(history: History) -> str:
         "restarts for a new leader": "reconfigure" not in package.hooks,
         "starts standalone": not setup.elects_leader,
         "has a suitability hook": "suitability" in package.hooks,
+        "prints its position": package.prints_position,
         "replicates synchronously": package.synchronous,
         "refuses writes during an election": package.fences,
         f"restarts {package.restart_delay:g} s after a crash": package.restart_delay,

@@ -64,8 +64,9 @@ class Link:
         return self.is_up and self.nodes.reaches_api(self.node)
 
     def reaches(self, address: str) -> bool:
-        """Return whether packets arrive at an address. One that no pod has refuses connections."""
-        pod = self.nodes.by_address.get(address)
+        """Return whether packets arrive at an address. One that no pod has refuses connections, if its node can."""
+        listed = (pod for pod in self.nodes.pods if pod.stored.address == address)
+        pod = self.nodes.by_address.get(address) or next(listed, None)
         if not self.is_up or (pod and pod.stored.node in self.losses.blocked_nodes and pod.stored.node != self.node):
             return False
         return self.nodes.connects(self.node, pod.stored.node) if pod else self.node not in self.nodes.isolated

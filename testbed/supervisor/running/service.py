@@ -49,9 +49,15 @@ class Package:
     replicates: bool = True
     """Whether followers copy the leader. Otherwise they are standbys, which never catch up."""
     synchronous: bool = False
-    """Whether the leader acknowledges a write only when a follower has it. Its health check then prints a position."""
+    """Whether the leader acknowledges a write only when a follower has it. That needs `prints_position`."""
+    prints_position: bool = False
     restart_delay: float = 0.0
     """The Supervisor's --service-min-backoff-period. It delays only the restart after a crash."""
+
+    @property
+    def is_ranked(self) -> bool:
+        """Whether the controller can tell which copy is the most advanced."""
+        return self.prints_position or "suitability" in self.hooks
 
 
 HEALTHY = Package()
@@ -248,9 +254,10 @@ class Service:
         return checked and not self._is_orphaned and ("health-check" not in self.package.hooks or self.listens)
 
     def health_output(self) -> dict[str, str]:
-        if not self.package.synchronous or self.status.pid is None or not self.listens:
+        if not self.package.prints_position or self.status.pid is None or not self.listens:
             return {}
-        return {"status": "OK", "stdout": f"position: {len(self.entries)}\nsynchronous: true\n"}
+        mode = "synchronous: true\n" if self.package.synchronous else ""
+        return {"status": "OK", "stdout": f"position: {max(self.entries, default=-1) + 1}\n{mode}"}
 
     # -- data ---------------------------------------------------------------------------------------------------------
     @property

@@ -30,7 +30,9 @@ class Conditions:
         self.rested_at = self.unmanaged_at = self.lossy_at = self.hung_at = -math.inf
         self.silent_at: dict[str, float] = defaultdict(lambda: -math.inf)
         self.blocked_at: dict[str, float] = {}
-        self.cut_since: dict[str, float] = {}
+        self.gone_since: dict[str, float] = {}
+        """Since when each node has been off or cut off. `gone_with` has the pods that had been Ready on it."""
+        self.gone_with: dict[str, set[Pod]] = {}
         self.down_at: dict[Supervisor, float] = defaultdict(lambda: -math.inf)
         """When each Supervisor was last down, while its service may have run."""
         self.steps: list[tuple[str, Pod | None]] = []
@@ -43,6 +45,8 @@ class Conditions:
 
     def observe(self) -> None:
         now, active, nodes, losses = self.clock.now, self.cluster.active, self.nodes, self.cluster.losses
+        for node in (nodes.off | nodes.isolated) - self.gone_since.keys():
+            self.gone_with[node] = {pod for pod, _ in self.running if pod.node == node and pod.stored.ready}
         self.running = [(pod, process) for pod in nodes.pods if (process := pod.running)]
         self.writable = [(pod, process.service) for pod, process in self.running if process.service.accepts_writes]
         if active is None or not active.link.reaches_api() or active.watch_hangs:
@@ -53,7 +57,7 @@ class Conditions:
             self.hung_at = now
         self.silent_at |= dict.fromkeys(nodes.off | nodes.isolated | losses.blocked_nodes, now)
         self.blocked_at |= dict.fromkeys(losses.blocked_nodes, now)
-        self.cut_since = {node: self.cut_since.get(node, now) for node in nodes.isolated}
+        self.gone_since = {node: self.gone_since.get(node, now) for node in nodes.off | nodes.isolated}
         self.down_at |= {process: now for _, process in self.running if process.restarts and not process.listening}
         for controller in self.cluster.controllers.values():
             self._started_at.setdefault(controller, now)

@@ -182,7 +182,7 @@ class DataJudge:
         conditions = self.conditions
         if service in conditions.unsupervised or conditions.has_taken("force", "switch_over", "block_messages"):
             return
-        is_ranked = "suitability" in service.package.hooks and not pod.running.restarts
+        is_ranked = service.package.is_ranked and not pod.running.restarts
         for other, process in conditions.running:
             more = (process.service.entries - service.entries) & self._kept
             is_better = len(more) >= BETTER_WRITES and service.entries <= process.service.entries

@@ -5,6 +5,7 @@ from __future__ import annotations
 from testbed.rings.faults.judge.conditions import HOLD_SECONDS, Conditions
 from testbed.rings.faults.judge.data import DataJudge
 from testbed.rings.faults.judge.verdict import Excuse, Rule, Verdict
+from testbed.rings.model.cluster import NODE_GRACE_SECONDS
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.gossip import DEPARTED
 from testbed.supervisor.running.supervisor import Supervisor
@@ -88,6 +89,7 @@ class LeaderJudge:
             ):
                 continue
             self._check_no_majority_elsewhere(pod)
+            self._check_no_leader_without_supervisor(pod)
             for other, rival in leaders:
                 is_rival = rival in self._leaders and (other.ring, rival.group) == (pod.ring, process.group)
                 if is_rival and rival.service.accepts_writes and rival.service not in conditions.unsupervised:
@@ -140,17 +142,26 @@ class LeaderJudge:
         return has_quorum and pod.terminating and self.clock.now - self.conditions.silent_at[pod.node] < STOP_SECONDS
 
     def _check_no_majority_elsewhere(self, promoted: Pod) -> None:
-        cut = {node for node, since in self.conditions.cut_since.items() if self.clock.now - since >= CUT_SECONDS}
+        """A controller cannot tell a node that is off from one that is cut off, so the members on both may run."""
+        conditions, now = self.conditions, self.clock.now
+        silent = {node: now - since for node, since in conditions.gone_since.items() if now - since >= CUT_SECONDS}
         # A pod that was deleted after the appointment still counts, as long as it runs.
-        pods = {*self.cluster.workload.pods, *(pod for pod, _ in self.conditions.running if pod.node not in cut)}
+        pods = {*self.cluster.workload.pods, *(pod for pod, _ in conditions.running if pod.node not in silent)}
         members = [pod for pod in pods if (pod.ring, pod.stored.group) == (promoted.ring, promoted.stored.group)]
-        for node in cut - {promoted.node}:
-            elsewhere = [pod for pod in members if pod.node == node and pod.running]
-            if 2 * len(elsewhere) > len(members):
-                majority = f"{len(elsewhere)} of {len(members)} members"
-                self.verdict.fail(
-                    Rule.ONE_LEADER, f"{promoted.stored.name} is promoted while {majority} run on {node}."
-                )
+        for node in silent.keys() - {promoted.node}:
+            elsewhere = [pod for pod in members if pod.node == node and pod in conditions.gone_with[node]]
+            is_tie = 2 * len(elsewhere) == len(members) and silent[node] < NODE_GRACE_SECONDS - CUT_SECONDS
+            is_early = self._last_labeled and self._last_labeled[0] is promoted and silent[node] < STOP_SECONDS
+            if (2 * len(elsewhere) > len(members) or is_tie) and not is_early:
+                others = f"{len(elsewhere)} of {len(members)} members may run on {node}"
+                self.verdict.fail(Rule.ONE_LEADER, f"{promoted.stored.name} is promoted while {others}.")
+
+    def _check_no_leader_without_supervisor(self, promoted: Pod) -> None:
+        """A service cannot step down while its Supervisor is down, however long the controller waits."""
+        pod, process = self._last_labeled or (promoted, promoted.running)
+        is_down = pod is not promoted and not process.listening and process.service.accepts_writes
+        if is_down and self.conditions.calm_seconds > self.clock.now - self.conditions.rested_at - CUT_SECONDS:
+            self.verdict.fail(Rule.ONE_LEADER, f"{promoted.stored.name} is promoted while {pod.stored.name} serves.")
 
     # -- rule 4 -------------------------------------------------------------------------------------------------------
     def _check_label(self) -> None:

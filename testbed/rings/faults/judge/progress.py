@@ -111,6 +111,9 @@ class ProgressJudge:
     def _check_record(self, leader: Pod) -> None:
         """A member that the record names as in sync has all old entries. That is what `status` promises."""
         conditions = self.conditions
+        has_standbys = self.cluster.setup.has_data and conditions.record_of(leader).followers == "Standbys"
+        if has_standbys and not conditions.has_failed and not conditions.has_taken("slow_copy"):
+            self.verdict.fail(Rule.RECORD, "The followers count as standbys, although they copy the leader.")
         in_sync = {(copy.uid, copy.since) for copy in conditions.record_of(leader).in_sync}
         is_settled = min(self.client.served_seconds, conditions.reached_seconds(leader)) > ASYNCHRONOUS_SECONDS + 5
         checked, self._recorded = in_sync if is_settled else in_sync - self._recorded, in_sync
@@ -142,6 +145,8 @@ class ProgressJudge:
                 yield "the record does not say that the labeled pod leads"
             if cluster.setup.has_data and {c.uid for c in record.in_sync} != {p.stored.uid for p in self.nodes.pods}:
                 yield "the record does not name all members as in sync"
+            if cluster.setup.has_data and len(record.in_sync) > 1 and record.followers != "Replicas":
+                yield "the record does not say that the followers copy the leader"
 
     def _fault(self, pod: Pod, leader: Pod) -> str:
         process, stored, identity = pod.running, pod.stored, leader.running.identity
