@@ -98,6 +98,7 @@ def _lagging_follower(_: Run, group: Group, result: Result) -> None:
             time.sleep(_LAG_SECONDS)
             result.require(len(result.traffic.succeeded) > before + 1, "no follower lagged, so the test proves nothing")
             containers.kill(leader)
+            time.sleep(2 * _LAG_SECONDS)  # The kernel would still deliver what the killed leader has sent.
         group.judge_recovery(result)
     result.require(group.workload.leader().uid != lagging.uid, "the lagging follower leads")
 

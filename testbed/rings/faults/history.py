@@ -159,6 +159,8 @@ class Situation:
 
 _CUT, _KILL = Step(2, "cut_off", LEADER, 40), Step(4.5, "kill_container", LEADER, 10)
 _SITUATIONS = (
+    # A leader is alone behind a cut.
+    Situation(("persistent",), "012", (_CUT,)),
     # A leader keeps its quorum behind a cut, while new pods outnumber it.
     Situation(("persistent", "stateless"), "001", (_CUT, Step(3, "scale", "", 5))),
     Situation(("stateless", "standby"), "0", (_CUT, Step(3, "scale", "", 4))),
