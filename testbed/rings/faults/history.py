@@ -168,7 +168,8 @@ _SITUATIONS = (
     Situation(("persistent",), "0101", (Step(2, "power_off", LEADER, 40),)),
     Situation(("persistent",), "001", (Step(2, "power_off", FOLLOWER, 40),)),
     # A follower lacks writes, and is Ready nevertheless.
-    Situation(("position", "suitability", "synchronous"), "012", (Step(2, "lag", FOLLOWER, 4), _KILL)),
+    Situation(("position",), "012", (Step(2, "lag", FOLLOWER, 4), replace(_KILL, wait=5.5))),
+    Situation(("suitability", "synchronous"), "012", (Step(2, "lag", FOLLOWER, 4), _KILL)),
     # A follower misses one leader, and is back for the failure of the next.
     Situation(
         ("persistent",),
@@ -189,7 +190,7 @@ _SITUATIONS = (
 def generate(seed: int) -> History:
     """Return an operation, an edit, a failure, or a situation, with faults that are aimed at its transitions."""
     random = Random(f"history {seed}")
-    situation = random.choice(_SITUATIONS) if random.random() < 0.25 else None
+    situation = None if seed % 4 else _SITUATIONS[seed // 4 % len(_SITUATIONS)]
     setup = _draw_setup(random, random.choice(situation.packages) if situation else "")
     [kind] = random.choices(("planned", "edit", "failure"), (15, 12 if setup.has_data else 0, 73))
 
@@ -206,7 +207,7 @@ def generate(seed: int) -> History:
     if situation:
         setup = replace(setup, placement=tuple(WORKERS[int(number)] for number in situation.placement))
         steps = [replace(step, wait=round(step.wait * random.uniform(0.8, 1.2), 1)) for step in situation.steps]
-        steps.append(aim(GLITCHES))
+        steps += [aim(GLITCHES)] if random.random() < 0.5 else []
     elif kind == "edit":
         steps = [draw(EDITS, Moment.NOW, 5), draw(FAILURES, random.choice((Moment.NOW, Moment.WAITING)), 8)]
         steps.append(draw(WAYS_OUT, Moment.WAITING, 20))

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from testbed.rings.model.client import GROUP
+from testbed.rings.model.pods import NOW
 from tests.rings.leadership.groups import ended, group, leader_of, member, new, on_claim, sent, silent, state, view
 from webhook.rings.gossip.reported import Election, Position, parse_position
 from webhook.rings.leadership.machine import decide
@@ -81,6 +82,12 @@ def test_suitability_hooks_run_only_in_members_that_have_the_data() -> None:
         group(ended(1), *(member(n, reports[n], **HOOK) for n in (2, 3)), members[3], ended={"id5"}), opened.state
     )
     assert (sent(decision), {m.rumor.term for m in decision.messages}) == ([f"{n} follows 3" for n in (2, 3, 4)], {30})
+
+
+def test_ready_copy_that_has_joined_the_last_leader_only_just_does_not_count_as_its_follower() -> None:
+    members = member(2, view(2, 3, leader=1)), member(3, view(2, 3, leader=1))
+    before = replace(state(epoch=1), apart_at={members[0].pod.uid: NOW - 1})
+    assert leader_of(decide(group(ended(1), *members), before)) == 3
 
 
 def test_copy_that_has_followed_the_last_leader_precedes_one_that_has_not() -> None:

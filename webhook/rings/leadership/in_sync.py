@@ -95,15 +95,18 @@ def after_unnoticed_crash(group: Group, record: Record, leader: Member) -> Recor
     return replace(record, leader=leader.copy(group.now, record.epoch))
 
 
-def with_epochs(group: Group, record: Record) -> Record:
+def with_epochs(group: Group, record: Record, apart_at: Mapping[str, float]) -> Record:
     """Return the record in which the copies whose members have followed the last leader have its epoch.
 
-    A member that has lost that leader is one term ahead of it, until the controller holds its election.
+    A member that has lost that leader is one term ahead of it, until the controller holds its election. One that has
+    joined the leader late may not have copied it yet, so it counts only once its status is current.
     """
 
     def has_followed(copy: Copy) -> bool:
         member = group.running(copy)
         if copy.epoch == record.epoch or member is None or member.election is None or record.leader is None:
+            return False
+        if apart_at.get(copy.uid, 0.0) > record.led_since + timings.STATUS_DELAY:
             return False
         has_lost_it = record.phase is Phase.LEADING and member.election.term == record.term + 1
         return (member.election.leader == record.leader.member_id or has_lost_it) and member.adoption is None

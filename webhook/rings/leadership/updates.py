@@ -21,7 +21,9 @@ def updated(group: Group, state: GroupState) -> GroupState:
     if state.record is NO_RECORD:
         return state
     leader = group.running(state.record.leader)
-    state = replace(state, record=_without_lost_copies(group, state, leader))
+    state = replace(
+        state, record=in_sync.with_epochs(group, _without_lost_copies(group, state, leader), state.apart_at)
+    )
     is_copied = leader is not None and rules.only_a_member_with_the_data_leads(group, state.record, leader)
     state = with_followers(group, state, leader if is_copied else None)
     state = _with_doubts(group, state, leader)
@@ -90,7 +92,7 @@ def _with_doubts(group: Group, state: GroupState, leader: Member | None) -> Grou
 
 def _with_reports(group: Group, state: GroupState, leader: Member | None) -> Record:
     """Return the record with what the next controller cannot learn from the members any more."""
-    record = in_sync.with_epochs(group, state.record)
+    record = state.record
     term = leader.election.term if leader and leader.election and not state.handover else 0
     positions = [member.position for member in group.reporting if member.position]
     synchronous = any(position.synchronous for position in positions) if positions else record.synchronous
