@@ -53,6 +53,12 @@ def test_leader_of_a_synchronous_group_keeps_its_label_until_it_has_stepped_down
     assert leader_of(decide(group(STEPPED_DOWN, *followers, after=POSITION), stepped_down.state)) == 2
 
 
+def test_deleted_leader_prefers_a_follower_whose_readiness_is_current() -> None:
+    before = replace(state(), apart_at={pod(2).uid: NOW - 1})
+    decision = decide(group(leading(terminating_or_finished=True), *FOLLOWERS), before)
+    assert decision.state.handover.successor_uid == pod(3).uid
+
+
 def test_leader_that_keeps_its_label_is_never_told() -> None:
     handover = Handover()
     assert handover.at(5, leading(switchover="any")) == []

@@ -28,7 +28,7 @@ from webhook.rings.data_volume import DataVolume
 from webhook.rings.leadership.in_sync import claims_to_read
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.pace import Pace, pace_after
-from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Phase
+from webhook.rings.leadership.record import NO_RECORD, Copy, Followers, Obstacle, Phase
 from webhook.rings.leadership.state import ChangeReason, GroupState, Prerequisite
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.observation.census import Census
@@ -399,3 +399,26 @@ def test_crashed_leader_can_be_forced_to_lead_while_the_other_copies_are_unreach
 def test_forced_member_must_answer_but_may_miss_a_probe(seconds: float, refusals) -> None:
     decision = decide(group(leading(), member(2), silent(3, seconds, switchover="force:web-3")), state())
     assert (decision.refusals, decision.leader) == (refusals, pod(1).uid)
+
+
+def test_time_to_step_down_also_runs_out_while_no_member_answers() -> None:
+    before = replace(state(), reached_at=NOW - 50)
+    decision = decide(group(silent(1, 55, node_lost=True), silent(2, 50), silent(3, 50)), before)
+    assert decision.state.record.obstacle is Obstacle.NO_DATA
+
+
+def test_group_says_that_it_waits_for_a_deleted_leader_that_does_not_end() -> None:
+    members = leading(terminating_or_finished=True), new(2), new(3)
+    held = decide(group(*members), state(1)).state
+    notices = [[n.reason for n in decide(group(*members, after=seconds), held).notices] for seconds in (40, 45)]
+    assert notices == [[], ["WaitingForData"]]
+
+
+def test_members_that_were_recorded_after_a_cut_are_unknown_to_the_leader_behind_it() -> None:
+    others = view(3, 4, 5, dead=[1, 2], leader=None)
+    joined = (member(n, others, running_since=NOW - 30, created=NOW - 30) for n in (4, 5))
+    record = state().record
+    late = tuple(Copy.of(pod(n, running_since=NOW - 30), f"id{n}", 0, NOW - 25) for n in (4, 5))
+    before = replace(state(), record=replace(record, in_sync=record.in_sync + late))
+    decision = decide(group(silent(1, 40), silent(2, 40), member(3, others), *joined), before)
+    assert decision.state.record.obstacle is Obstacle.NO_MAJORITY

@@ -61,6 +61,11 @@ def test_synchronous_group_waits_for_a_follower_that_may_have_the_last_write() -
     assert "--force" in notice.note
 
 
+def test_forced_member_that_may_lack_the_last_write_is_reported() -> None:
+    members = ended(1), silent(2, 30, **on_claim(2)), at(3, 6, switchover="force:web-3")
+    assert [notice.reason for notice in decide(group(*members), state(synchronous=True)).notices] == ["DataLost"]
+
+
 def test_follower_below_the_position_of_an_appointment_does_not_lead() -> None:
     decision = later(ended(1), at(2, 5), at(3, 5), before=state(synchronous=True, min_position=6))
     assert (leader_of(decision), decision.state.record.obstacle) == (1, Obstacle.LAST_WRITE_UNKNOWN)

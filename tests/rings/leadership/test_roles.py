@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from testbed.rings.model.client import pod
+from testbed.rings.model.pods import NOW
 from tests.rings.leadership.groups import group, leading, member, names, new, sent, state, view
 from webhook.rings.gossip.reported import Process
 from webhook.rings.leadership.machine import decide
@@ -45,6 +48,21 @@ def test_restart_is_noticed_even_if_the_process_was_never_seen() -> None:
     assert (check.record_process(LOADED, 99, has_served=False), check.adoption) == (True, Adoption(follows="a"))
 
 
+@pytest.mark.parametrize("doubted_at", [98, 105], ids=["before the restart", "after it"])
+def test_role_is_unknown_if_another_controller_may_have_changed_it(doubted_at: float) -> None:
+    check = RoleCheck()
+    check.record_process(UP, 0, has_served=False)
+    check.record_census("a", 6)
+    steps = {
+        doubted_at: lambda: check.doubt(doubted_at),
+        99: lambda: check.record_process(LOADED, 99, has_served=False),
+    }
+    for time in sorted(steps):
+        steps[time]()
+    check.record_census("a", 110)
+    assert check.adoption == Adoption(skipped="a")
+
+
 def test_service_that_its_supervisor_has_restarted_has_the_right_role() -> None:
     check = restarted()
     check.record_census("c", 110)
@@ -76,3 +94,8 @@ def test_leader_hands_over_but_never_follows_if_it_has_the_only_copy() -> None:
     assert (handover.successor_uid, handover.reason) == (pod(2).uid, ChangeReason.WRONG_ROLE)
     alone = decide(group(leader, new(2), new(3)), state(1))
     assert (sent(alone), alone.leader, alone.state.record.wrong_roles) == ([], "", (pod(1).uid,))
+
+
+def test_leader_that_cannot_serve_tries_another_handover_at_once() -> None:
+    members = member(1, adoption=WRONG, ready=False), member(2, ready=False)
+    assert decide(group(*members), replace(state(1, 2), handover_failed_at=NOW - 1)).state.handover

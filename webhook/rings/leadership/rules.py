@@ -86,7 +86,8 @@ def _known_to_leader(group: Group, record: Record, unreachable_since: float, apa
     alone misses every member that was in sync.
     """
     earlier = {m.pod.uid for m in group.members if (m.pod.running_since or math.inf) < unreachable_since - timings.JOIN}
-    in_sync = {copy.uid for copy in record.in_sync if len(apart) == 1 or group.running(copy)}
+    recorded = (copy for copy in record.in_sync if copy.since <= unreachable_since)
+    in_sync = {copy.uid for copy in recorded if len(apart) == 1 or group.running(copy)}
     return len((earlier | in_sync) - {member.pod.uid for member in apart})
 
 

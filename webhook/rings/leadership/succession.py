@@ -250,6 +250,7 @@ def best_successor(group: Group, state: GroupState, candidates: Iterable[Member]
             pod.node_lost,
             not (is_last_leader and has_restarted),  # Its volume has the last writes.
             not pod.ready,
+            pod.ready and pod.uid in state.apart_at,  # It may be Ready with an earlier leader.
             not pod.has_been_ready,
             -sum(other.follows(member) for other in group.reporting),  # A handover to it may have begun.
             is_canary,  # A canary runs a release that is not proven yet.

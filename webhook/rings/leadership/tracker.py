@@ -72,6 +72,9 @@ class LeaderTracker:
         """Return only the holds that each group needs. A controller without the Lease decides nothing."""
         pods = leader_groups(observed.pods)
         self._states = {name: GroupState(record=self._stored_record(stored, name)) for name in pods}
+        for name, state in self._states.items():
+            if state.record.phase is not Phase.LEADING or not any(pod.leader_label for pod in pods[name]):
+                self.registry.doubt_roles((pod.uid for pod in pods[name]), now)
         result = {g.name: standby.stand_by(g, self._states[g.name].record) for g in self._groups(observed, pods, now)}
         self.forget()
         return result

@@ -17,6 +17,8 @@ STOP_SECONDS = 15.0
 CUT_SECONDS = 3.0
 """An appointment that takes effect this soon after a cut may have been sent before it."""
 RELABEL_SECONDS = 20.0
+CONTROLLER_TERM_STEP = 10
+"""The members raise the term by one, so only a controller opens an election in a multiple of this."""
 
 _MOVES_LEADER = ("switch_over", "block_messages", "force", "change_ring", "change_group")
 
@@ -47,9 +49,8 @@ class LeaderJudge:
         conditions = self.conditions
         self.verdict.note(f"the members elect {pod.stored.name} in term {winner.elections[winner.group].term}")
         self._self_elected.add(winner)
-        record = conditions.record_of(pod)
-        is_appointed = record.phase == "Leading" and record.leader.member_id == winner.identity
-        if record.obstacle == "ComparingCopies" or (is_appointed and "suitability" in winner.service.package.hooks):
+        term = winner.elections[winner.group].term
+        if "suitability" in winner.service.package.hooks and term and not term % CONTROLLER_TERM_STEP:
             return  # The controller has let them. The winner must have the data, as any leader.
         others = [other for other in self.nodes.pods if other.running]
         just_down = [process for process, time in conditions.down_at.items() if self.clock.now - time < HOLD_SECONDS]
