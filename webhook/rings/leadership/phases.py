@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from dataclasses import replace
 
@@ -104,8 +105,8 @@ def _lasts(group: Group, state: GroupState, obstacle: Obstacle) -> bool:
     is_long = group.now - (state.held_since or group.now) >= timings.HELD
     if obstacle is Obstacle.DATA_ELSEWHERE and group.predecessor:
         return any(not pod.terminating_or_finished or pod.node_lost for pod in group.predecessor.pods)
-    if obstacle is Obstacle.LEADER_TERMINATING:
-        return group.now - (state.held_since or group.now) >= timings.TERMINATION
+    if obstacle is Obstacle.LEADER_TERMINATING:  # After its grace period, the pod is stuck, as with a hung kubelet.
+        return group.now >= (group.running_leader(state.record).pod.deletion_deadline or math.inf)
     is_starting = any(member.is_starting(group.now) and not member.report for member in group.members)
     return obstacle in _LASTING_OBSTACLES and is_long and not is_starting
 

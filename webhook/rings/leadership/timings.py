@@ -56,9 +56,6 @@ has readiness gates, so such a pod counts as lost when it has been unreachable f
 POD_START = 30.0
 """A pod or a container that is younger than this will probably join in a moment."""
 
-TERMINATION = 40.0
-"""A leader's pod that has not ended this long after its deletion may be stuck, for example with its kubelet."""
-
 READINESS = 8.0
 """A follower that has not reached a new leader is no longer Ready after this time."""
 

@@ -192,6 +192,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
     state, leader, pace = decision.state, decision.state.record.leader, pace_after(group, decision)
     is_doubted = state.doubted_since is not None and group.now - state.doubted_since < timings.ISOLATION
     is_doubted &= len(group.members) > 2  # One follower is no majority that could replace the leader.
+    is_doubted &= len(state.record.in_sync) > 1 or not in_sync.keeps_data(group, state.record)
     witnesses = [m for m in group.reporting if m.pod.uid == decision.leader] or group.reporting
 
     def is_dead(member: Member) -> bool:

@@ -20,6 +20,11 @@ HOLD_SECONDS = 5.0
 _records = lru_cache(maxsize=16)(from_text)
 
 
+def _is_unreported(pod: Pod) -> bool:
+    """Return whether the API server does not know the container that runs in a pod."""
+    return pod.stored.running_since is None or pod.stored.restarts + 1 < pod.starts
+
+
 class Conditions:
     """Has the last time at which each hindrance was in effect. The times of nodes are by name."""
 
@@ -27,7 +32,7 @@ class Conditions:
         self.cluster, self.clock, self.nodes = cluster, cluster.clock, cluster.nodes
         self.running: list[tuple[Pod, Supervisor]] = []
         self.writable: list[tuple[Pod, Service]] = []
-        self.rested_at = self.unmanaged_at = self.lossy_at = self.hung_at = -math.inf
+        self.rested_at = self.unmanaged_at = self.lossy_at = self.hung_at = self.unreported_at = -math.inf
         self.silent_at: dict[str, float] = defaultdict(lambda: -math.inf)
         self.blocked_at: dict[str, float] = {}
         self.gone_since: dict[str, float] = {}
@@ -53,6 +58,8 @@ class Conditions:
             self.unmanaged_at = now
         if losses.rate or losses.blocks_messages:
             self.lossy_at = now
+        if any(_is_unreported(pod) and not nodes.kubelet_syncs(pod.node) for pod, _ in self.running):
+            self.unreported_at = now
         if nodes.hanging:
             self.hung_at = now
         self.silent_at |= dict.fromkeys(nodes.off | nodes.isolated | losses.blocked_nodes, now)
@@ -67,6 +74,11 @@ class Conditions:
 
     def has_taken(self, *actions: str) -> bool:
         return any(action in actions for action, _ in self.steps)
+
+    @property
+    def was_unmanaged(self) -> bool:
+        """Whether no controller could act at some time since the group was last at rest."""
+        return max(self.unmanaged_at, self.lossy_at) > self.rested_at
 
     @property
     def managed_seconds(self) -> float:

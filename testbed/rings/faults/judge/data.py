@@ -163,7 +163,7 @@ class DataJudge:
 
     def _has_unknown_age(self, missing: set[Hashable]) -> bool:
         """Return whether two copies have fallen behind at almost the same time, or while no controller ran."""
-        return len(missing) < BETTER_WRITES or self.conditions.unmanaged_at > self.conditions.rested_at
+        return len(missing) < BETTER_WRITES or self.conditions.was_unmanaged
 
     def _has_crashed(self, pod: Pod) -> bool:
         return any(
@@ -196,7 +196,7 @@ class DataJudge:
             ):
                 writers = {self._written_by[entry] for entry in more}
                 knows_writer = any(self._written_by.get(entry) in writers for entry in service.entries)
-                knows_writer |= conditions.unmanaged_at > conditions.rested_at  # It may have lost that one unnoticed.
+                knows_writer |= conditions.was_unmanaged  # It may have lost that one unnoticed.
                 was_ready = other.stored.uid in {copy.uid for copy in conditions.record_of(pod).in_sync}
                 if was_ready and process.service not in writers and (is_ranked or not knows_writer):
                     self.verdict.fail(Rule.BEST_COPY, f"{pod.stored.name} leads, but {other.stored.name} has more.")

@@ -23,11 +23,6 @@ CONTROLLER_TERM_STEP = 10
 _MOVES_LEADER = ("switch_over", "block_messages", "force", "change_ring", "change_group")
 
 
-def _is_unreported(pod: Pod) -> bool:
-    """Return whether the API server does not know the container that runs in a pod."""
-    return pod.stored.running_since is None or pod.stored.restarts + 1 < pod.starts
-
-
 class LeaderJudge:
     def __init__(self, conditions: Conditions, data: DataJudge, verdict: Verdict) -> None:
         self.conditions, self.data, self.verdict = conditions, data, verdict
@@ -60,7 +55,7 @@ class LeaderJudge:
             excuse = Excuse.LOSSES
         elif any(o.node in conditions.blocked_within(HOLD_SECONDS) or o.running in just_down for o in others):
             excuse = Excuse.BLOCKED
-        elif any(_is_unreported(other) and not self.nodes.kubelet_syncs(other.node) for other in others):
+        elif self.clock.now - conditions.unreported_at < HOLD_SECONDS:
             excuse = Excuse.UNREPORTED
         else:
             excuse = None
