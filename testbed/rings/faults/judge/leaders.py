@@ -151,7 +151,8 @@ class LeaderJudge:
         members = [pod for pod in pods if (pod.ring, pod.stored.group) == (promoted.ring, promoted.stored.group)]
         for node in silent.keys() - {promoted.node}:
             elsewhere = [pod for pod in members if pod.node == node and pod in conditions.gone_with[node]]
-            is_tie = 2 * len(elsewhere) == len(members) and silent[node] < NODE_GRACE_SECONDS - CUT_SECONDS
+            is_given_up = silent[node] >= NODE_GRACE_SECONDS - CUT_SECONDS or node in conditions.blocked_at
+            is_tie = 2 * len(elsewhere) == len(members) and not is_given_up
             is_early = self._last_labeled and self._last_labeled[0] is promoted and silent[node] < STOP_SECONDS
             if (2 * len(elsewhere) > len(members) or is_tie) and not is_early:
                 others = f"{len(elsewhere)} of {len(members)} members may run on {node}"
