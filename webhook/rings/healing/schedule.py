@@ -41,6 +41,7 @@ class ProbeSchedule:
         self.is_hurried = False  # This is True while the leader of a group is changing.
         self._recheck_after: float | None = None
         self._next_in_turn = 0
+        self._turns_taken = 0  # The number of members from that one on that the last round has probed.
         self._members_to_verify = 0
         self._rounds_with_problems = 0
         self._rounds_without_leader = 0
@@ -72,6 +73,8 @@ class ProbeSchedule:
             sample = _unique([*unready, *in_turn])[: 2 if unready else 1]
         # The leaders are limited, because anyone who may change pods can label all of them.
         targets = _unique([*leaders[:MAX_VOTERS_PROBED], *sample, *self._select_voters(supervisors, now)])
+        probed = {supervisor.pod.uid for supervisor in targets}
+        self._turns_taken = next((n for n, s in enumerate(in_turn) if s.pod.uid not in probed), len(in_turn))
         return [supervisor.pod for supervisor in targets]
 
     def _select_voters(self, supervisors: Sequence[LiveSupervisor], now: float) -> list[LiveSupervisor]:
@@ -107,7 +110,7 @@ class ProbeSchedule:
         else:
             self._rounds_with_problems = 0
             self._members_to_verify = max(0, self._members_to_verify - observed.probe_count)
-            self._next_in_turn += observed.probe_count
+            self._next_in_turn += self._turns_taken
 
         delays = (state.recheck_after for state in leadership.values() if state.recheck_after is not None)
         self.is_hurried = any(state.is_changing for state in leadership.values())

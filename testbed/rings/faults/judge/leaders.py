@@ -150,7 +150,7 @@ class LeaderJudge:
         pods = {*self.cluster.workload.pods, *(pod for pod, _ in conditions.running if pod.node not in silent)}
         members = [pod for pod in pods if (pod.ring, pod.stored.group) == (promoted.ring, promoted.stored.group)]
         for node in silent.keys() - {promoted.node}:
-            elsewhere = [pod for pod in members if pod.node == node and pod in conditions.gone_with[node]]
+            elsewhere = [pod for pod in members if pod in conditions.gone_with[node] and pod.stored.running_since]
             is_given_up = silent[node] >= NODE_GRACE_SECONDS - CUT_SECONDS or node in conditions.blocked_at
             is_tie = 2 * len(elsewhere) == len(members) and not is_given_up
             is_early = self._last_labeled and self._last_labeled[0] is promoted and silent[node] < STOP_SECONDS
@@ -181,6 +181,7 @@ class LeaderJudge:
             is_down = any(time == now for time in conditions.down_at.values())
             is_hindered = is_down or (conditions.calm_seconds == 0 and conditions.lossy_at < now)
             has_restarted = process.service.status.last_exit or process.restarts
+            is_hindered |= conditions.record_of(pod).obstacle == "LastWriteUnknown"
             if not is_healthy or is_hindered or has_restarted or self.cluster.losses.rate:
                 self._label_due_from = now
             elif labeled is None and now - max(self._label_due_from, conditions.unmanaged_at) > RELABEL_SECONDS:

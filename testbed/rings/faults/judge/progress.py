@@ -27,6 +27,11 @@ _JOIN_SECONDS = 11.0
 """A controller cannot know whether the leader has heard of a container that is younger than this, and not Ready."""
 
 
+def _has_no_position(pod: Pod) -> bool:
+    """Return whether a service cannot report its position. A Supervisor starts none while its election is held."""
+    return bool(pod.running.restarts) or not pod.running.service.runs
+
+
 class ProgressJudge:
     def __init__(self, conditions: Conditions, client: Client, data: DataJudge, verdict: Verdict) -> None:
         self.conditions, self.client, self.data, self.verdict = conditions, client, data, verdict
@@ -86,7 +91,7 @@ class ProgressJudge:
         if cluster.setup.package.synchronous:  # It needs a follower, and the position of each.
             copies = max([len(self._members), *(len(self.conditions.record_of(pod).in_sync) for pod in with_data)])
             has_followers = len(with_data) >= max(2, copies - 1) and not self.conditions.has_taken("lag", "slow_copy")
-            with_data = with_data if has_followers and not any(p.running.restarts for p in with_data) else []
+            with_data = with_data if has_followers and not any(map(_has_no_position, with_data)) else []
         groups = {(pod.ring, pod.stored.group, pod.stored.elects_leader) for pod in nodes.pods}
         is_stuck = all(pod.running.restarts or self.conditions.is_stuck(pod) for pod in with_data) or len(groups) > 1
         return not is_stuck and 2 * len(healthy) > len(nodes.pods) and not self._majority_may_run_elsewhere()

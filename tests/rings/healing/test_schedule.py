@@ -1,0 +1,27 @@
+"""Test which members a round probes."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import product
+
+import pytest
+
+from testbed.rings.model.client import pod, reported
+from testbed.rings.model.pods import NOW
+from webhook.rings.healing.schedule import ProbeSchedule
+from webhook.rings.leadership.votes import VoteCache
+from webhook.rings.observation.supervisors import LiveSupervisor, Observation
+
+
+@pytest.mark.parametrize(("size", "leader"), [(n, k) for n, k in product(range(2, 7), range(1, 7)) if k <= n])
+def test_quiet_rounds_probe_every_member_in_turn(size: int, leader: int) -> None:
+    numbers, schedule, seen = range(1, size + 1), ProbeSchedule(VoteCache()), []
+    members = [LiveSupervisor(pod(n, leader_label="true" if n == leader else ""), f"id{n}") for n in numbers]
+    for _ in range(3 * size):
+        targets = schedule.select_targets(members, (), NOW, thorough=False)
+        probed = [replace(m, reported=reported(*numbers, leader=leader)) if m.pod in targets else m for m in members]
+        observed = Observation([m.pod for m in members], probed, probed, (), (), len(targets), False, False)
+        schedule.update(observed, (), (), {})
+        seen.append({target.name for target in targets})
+    assert set().union(*seen[-size:]) == {member.pod.name for member in members}
