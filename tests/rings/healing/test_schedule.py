@@ -21,7 +21,16 @@ def test_quiet_rounds_probe_every_member_in_turn(size: int, leader: int) -> None
     for _ in range(3 * size):
         targets = schedule.select_targets(members, (), NOW, thorough=False)
         probed = [replace(m, reported=reported(*numbers, leader=leader)) if m.pod in targets else m for m in members]
-        observed = Observation([m.pod for m in members], probed, probed, (), (), len(targets), False, False)
+        observed = Observation(
+            pods=[m.pod for m in members],
+            supervisors=probed,
+            voters=probed,
+            terminating=(),
+            ended=(),
+            probe_count=len(targets),
+            membership_changed=False,
+            probes_failed=False,
+        )
         schedule.update(observed, (), (), {})
         seen.append({target.name for target in targets})
     assert set().union(*seen[-size:]) == {member.pod.name for member in members}
