@@ -73,7 +73,8 @@ class LeaderTracker:
         pods = leader_groups(observed.pods)
         self._states = {name: GroupState(record=self._stored_record(stored, name)) for name in pods}
         for name, state in self._states.items():
-            if state.record.phase is not Phase.LEADING or not any(pod.leader_label for pod in pods[name]):
+            has_leader = any(pod.leader_label and pod.switchover is None for pod in pods[name])
+            if state.record.phase is not Phase.LEADING or not has_leader:
                 self.registry.doubt_roles((pod.uid for pod in pods[name]), now)
         result = {g.name: standby.stand_by(g, self._states[g.name].record) for g in self._groups(observed, pods, now)}
         self.forget()
