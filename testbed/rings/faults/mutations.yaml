@@ -88,6 +88,7 @@
 - function: in_sync.with_epochs
   old: in_sync == record.in_sync
   new: 'False'
+  survives: The result is an equal record. The condition only saves a copy.
 - function: in_sync.has_crashed
   old: not leader.pod.ready or group.now - leader.crashed_at < timings.RECENT_CRASH
   new: not leader.pod.ready
