@@ -12,7 +12,7 @@
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
 - {chosen: true, function: in_sync.with_ready_members, old: "member.pod.uid in stale", new: "False"}
 - {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not leader.reaches(member)", new: "not member.pod.ready"}
-- {chosen: true, function: rules.never_two_leaders, old: "_known_to_leader(group, record, since, apart) < len(apart)", new: "False"}
+- {chosen: true, function: rules.never_two_leaders, old: "_known_to_leader(group, record, leader.unreachable_since, its_side) < len(its_side)", new: "False"}
 - {chosen: true, function: terms.Term.for_leader, old: "not absent <= self.absent", new: "False"}
 
 # Faults that the controller once had.

@@ -422,3 +422,10 @@ def test_members_that_were_recorded_after_a_cut_are_unknown_to_the_leader_behind
     before = replace(state(), record=replace(record, in_sync=record.in_sync + late))
     decision = decide(group(silent(1, 40), silent(2, 40), member(3, others), *joined), before)
     assert decision.state.record.obstacle is Obstacle.NO_MAJORITY
+
+
+def test_leader_is_not_replaced_while_a_member_that_is_back_from_its_cut_still_reaches_it() -> None:
+    others = view(2, 3, 4, 5, dead=[1], leader=None)
+    joined = (new(n, others, age=35) for n in (4, 5))
+    members = silent(1, 40), member(2, view(1, 2, 3, 4, 5, leader=None)), member(3, others), *joined
+    assert decide(group(*members), state()).state.record.obstacle is Obstacle.NO_MAJORITY

@@ -13,7 +13,7 @@ from webhook.annotations.context import DOCS_URL
 from webhook.rings.leadership import timings
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.in_sync import copy_of, is_intact, keeps_data
-from webhook.rings.leadership.record import Record
+from webhook.rings.leadership.record import Phase, Record
 from webhook.rings.leadership.state import GroupState, Handover, Notice
 from webhook.rings.observation.census import Census
 from webhook.runtime.findings import join_names
@@ -61,9 +61,12 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
     apart = [m for m in running if not (m.supervisor and successor.sees(m)) and not _is_joining(group, record, m)]
     together = len([m for m in running if m.supervisor and successor.sees(m)])
     leader = group.running(record.leader)
-    since = leader.unreachable_since if leader and leader in apart else None
-    if since is not None and _known_to_leader(group, record, since, apart) < len(apart):
-        return False
+    if leader and leader in apart and leader.unreachable_since is not None:
+        # A member that is back from the same cut has kept up the leader's quorum until now.
+        is_notified = record.phase is Phase.HANDING_OVER
+        its_side = [m for m in running if m in apart or (m.reaches(leader) and not is_notified)]
+        if _known_to_leader(group, record, leader.unreachable_since, its_side) < len(its_side):
+            return False
     return together > len(apart) or (together == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run))
 
 

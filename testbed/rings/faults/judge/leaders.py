@@ -47,6 +47,9 @@ class LeaderJudge:
         term = winner.elections[winner.group].term
         if "suitability" in winner.service.package.hooks and term and not term % CONTROLLER_TERM_STEP:
             return  # The controller has let them. The winner must have the data, as any leader.
+        record = conditions.record_of(pod)
+        if record.phase == "Leading" and record.leader.member_id == winner.identity and pod.stored.is_labeled:
+            return  # It has regained its quorum, which changes nothing.
         others = [other for other in self.nodes.pods if other.running]
         just_down = [process for process, time in conditions.down_at.items() if self.clock.now - time < HOLD_SECONDS]
         if not conditions.could_hold(pod):
@@ -152,7 +155,8 @@ class LeaderJudge:
         for node in silent.keys() - {promoted.node}:
             elsewhere = [pod for pod in members if pod in conditions.gone_with[node] and pod.stored.running_since]
             is_given_up = silent[node] >= NODE_GRACE_SECONDS - CUT_SECONDS or node in conditions.blocked_at
-            is_tie = 2 * len(elsewhere) == len(members) and not is_given_up
+            was_handed_over = self._last_labeled and self._last_labeled[0].terminating  # That pod had a vote.
+            is_tie = 2 * len(elsewhere) == len(members) and not (is_given_up or was_handed_over)
             is_early = self._last_labeled and self._last_labeled[0] is promoted and silent[node] < STOP_SECONDS
             if (2 * len(elsewhere) > len(members) or is_tie) and not is_early:
                 others = f"{len(elsewhere)} of {len(members)} members may run on {node}"

@@ -23,6 +23,9 @@ STABLE_SECONDS = 3.0
 EXPLANATION_SECONDS = 50.0
 """A group that has had no leader for this long says what it waits for."""
 
+_NOTICE_WRITES = 16
+"""A follower stays in the record for up to 18 s: 13 s, the time of its probe, and one round. That is 8 s of writes more
+than it takes an entry to become old."""
 _JOIN_SECONDS = 11.0
 """A controller cannot know whether the leader has heard of a container that is younger than this, and not Ready."""
 
@@ -88,6 +91,8 @@ class ProgressJudge:
         if not self.conditions.managed_seconds or cluster.losses.blocked_nodes or nodes.hanging - nodes.not_ready:
             return False
         with_data = [p for p in healthy if self._in_sync.get(p.running.service) == p.running.service.crashes]
+        if self.conditions.has_taken("force"):  # The other copies may have been given up.
+            with_data = [p for p in with_data if p.stored.uid in {c.uid for c in self.conditions.record_of(p).in_sync}]
         if cluster.setup.package.synchronous:  # It needs a follower, and the position of each.
             copies = max([len(self._members), *(len(self.conditions.record_of(pod).in_sync) for pod in with_data)])
             has_followers = len(with_data) >= max(2, copies - 1) and not self.conditions.has_taken("lag", "slow_copy")
@@ -121,13 +126,15 @@ class ProgressJudge:
             self.verdict.fail(Rule.RECORD, "The followers count as standbys, although they copy the leader.")
         in_sync = {(copy.uid, copy.since) for copy in conditions.record_of(leader).in_sync}
         is_settled = min(self.client.served_seconds, conditions.reached_seconds(leader)) > ASYNCHRONOUS_SECONDS + 5
-        checked, self._recorded = in_sync if is_settled else in_sync - self._recorded, in_sync
+        added, self._recorded = in_sync - self._recorded, in_sync
+        checked = in_sync if is_settled else added
         for pod, process in conditions.running if checked and not conditions.has_taken("force") else ():
             is_named = (
                 any(uid == pod.stored.uid for uid, _ in checked) and conditions.reached_seconds(pod) > READY_SECONDS
             )
             is_noticeable = process.service.runs and self.clock.now - conditions.hung_at > ASYNCHRONOUS_SECONDS
-            if is_named and is_noticeable and not self.data.aged <= process.service.entries:
+            missing = self.data.aged - process.service.entries if is_named and is_noticeable else ()
+            if len(missing) > (0 if any(uid == pod.stored.uid for uid, _ in added) else _NOTICE_WRITES):
                 self.verdict.fail(Rule.RECORD, f"{pod.stored.name} counts as in sync, but lacks old entries.")
 
     # -- rest ---------------------------------------------------------------------------------------------------------
