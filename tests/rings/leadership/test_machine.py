@@ -257,7 +257,7 @@ def test_unreachable_leader_gets_the_time_to_step_down(ring_size: int, seconds: 
     assert leader_of(decide(replace(observed, ring_size=ring_size), state())) == leader
 
 
-@pytest.mark.parametrize(("silent_for", "seconds_left"), [(4, 9.4), (9, 7.2), (100, 7.2)])
+@pytest.mark.parametrize(("silent_for", "seconds_left"), [(4, 9.4), (9, 7.2), (100, 11.85)])
 def test_time_to_step_down_begins_later_if_the_group_has_reached_the_leader_for_longer_than_the_controller(
     silent_for: float, seconds_left: float
 ) -> None:

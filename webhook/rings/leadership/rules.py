@@ -109,7 +109,10 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     if leader.is_down and not leader.is_lost(group.now):
         return since + timings.NODE_LOST - group.now
     if state.reached_at > since:
-        since = max(since, (state.doubted_since or state.reached_at) - timings.SUSPICION)
+        doubted_since = state.doubted_since or state.reached_at
+        # No suspicion takes that long, so the members have lost it later, and may have noticed that at once.
+        is_separate_failure = doubted_since - since > timings.ISOLATION
+        since = max(since, doubted_since - (timings.FIRST_SUSPICION if is_separate_failure else timings.SUSPICION))
     return max(0.0, since + group.step_down_seconds - group.now)
 
 

@@ -6,6 +6,9 @@ from webhook.rings.gossip.timings import MAIN_LOOP_SECONDS, PROBE_SECONDS, SUSPE
 SUSPICION = 2 * PROBE_SECONDS
 """Members usually suspect a silent leader within this time."""
 
+FIRST_SUSPICION = PROBE_SECONDS / 2
+"""No member suspects a leader sooner after it has lost it."""
+
 REFUTATION = 2 * PROBE_SECONDS
 """A member hears of a false suspicion in one probe, and refutes it in the next."""
 

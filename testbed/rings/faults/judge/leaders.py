@@ -29,6 +29,7 @@ class LeaderJudge:
         self.cluster, self.clock, self.nodes = conditions.cluster, conditions.clock, conditions.nodes
         self._self_elected: set[Supervisor] = set()
         self._leaders: list[Supervisor] = []
+        self._followers: list[Supervisor] = []
         self._one_writable_at = self._label_due_from = 0.0
         self._last_labeled: tuple[Pod, Supervisor] | None = None
 
@@ -99,6 +100,7 @@ class LeaderJudge:
                 if is_rival and rival.service.accepts_writes and rival.service not in conditions.unsupervised:
                     self._check_rival(pod, other)
         self._leaders = [process for _, process in leaders]
+        self._followers = [p for _, p in conditions.running if p.census_leader not in (None, p.identity)]
 
     def _check_rival(self, appointed: Pod, rival: Pod) -> None:
         if self._was_deleted_with_its_quorum(rival):
@@ -152,12 +154,13 @@ class LeaderJudge:
         # A pod that was deleted after the appointment still counts, as long as it runs.
         pods = {*self.cluster.workload.pods, *(pod for pod, _ in conditions.running if pod.node not in silent)}
         members = [pod for pod in pods if (pod.ring, pod.stored.group) == (promoted.ring, promoted.stored.group)]
+        leads_again = self._last_labeled == (promoted, promoted.running) and promoted.running not in self._followers
         for node in silent.keys() - {promoted.node}:
             elsewhere = [pod for pod in members if pod in conditions.gone_with[node] and pod.stored.running_since]
             is_given_up = silent[node] >= NODE_GRACE_SECONDS - CUT_SECONDS or node in conditions.blocked_at
             was_handed_over = self._last_labeled and self._last_labeled[0].terminating  # That pod had a vote.
             is_tie = 2 * len(elsewhere) == len(members) and not (is_given_up or was_handed_over)
-            is_early = self._last_labeled and self._last_labeled[0] is promoted and silent[node] < STOP_SECONDS
+            is_early = leads_again and silent[node] < STOP_SECONDS  # It has not noticed its lost quorum yet.
             if (2 * len(elsewhere) > len(members) or is_tie) and not is_early:
                 others = f"{len(elsewhere)} of {len(members)} members may run on {node}"
                 self.verdict.fail(Rule.ONE_LEADER, f"{promoted.stored.name} is promoted while {others}.")
