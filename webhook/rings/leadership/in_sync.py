@@ -260,8 +260,9 @@ def _has_stale_status(group: Group, member: Member, earlier: Copy | None) -> boo
     """Return whether a pod may be Ready only because Kubernetes has not noticed a crash or a restart."""
     if member.crashed_at >= (member.pod.ready_since or 0.0) and group.now - member.crashed_at < timings.RECENT_CRASH:
         return True
-    is_reported = earlier is None or (member.pod.uid, member.pod.running_since) != (earlier.uid, earlier.started_at)
-    return not (is_reported or (earlier and member.runs_container_of(earlier)))
+    if earlier is None or (member.pod.uid, member.pod.running_since) != (earlier.uid, earlier.started_at):
+        return False
+    return not member.runs_container_of(earlier)  # Another Supervisor answers, so the container has restarted.
 
 
 def _has_standbys(group: Group, leader: Member) -> bool:

@@ -193,6 +193,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
     state, leader, pace = decision.state, decision.state.record.leader, pace_after(group, decision)
     is_doubted = state.doubted_since is not None and group.now - state.doubted_since < timings.ISOLATION
     is_doubted &= len(group.members) > 2  # One follower is no majority that could replace the leader.
+    # No member can replace a leader that has the only copy either.
     is_doubted &= len(state.record.in_sync) > 1 or not in_sync.keeps_data(group, state.record)
     witnesses = [m for m in group.reporting if m.pod.uid == decision.leader] or group.reporting
 

@@ -21,9 +21,8 @@ def updated(group: Group, state: GroupState) -> GroupState:
     if state.record is NO_RECORD:
         return state
     leader = group.running(state.record.leader)
-    state = replace(
-        state, record=in_sync.with_epochs(group, _without_lost_copies(group, state, leader), state.apart_at)
-    )
+    record = _without_lost_copies(group, state, leader)
+    state = replace(state, record=in_sync.with_epochs(group, record, state.apart_at))
     is_copied = leader is not None and rules.only_a_member_with_the_data_leads(group, state.record, leader)
     state = with_followers(group, state, leader if is_copied else None)
     state = _with_doubts(group, state, leader)
