@@ -162,3 +162,9 @@ def test_records_of_groups_with_pods_come_first_and_claims_outlive_their_pods() 
     assert ({"web.default", "gone99.default"} <= kept.keys(), len(kept)) == (True, 18)
     many = record.updated_text("", {f"web{n}.default": state().record for n in range(1000)})
     assert (len(many) <= LEADER_RECORDS_LENGTH, len(record.from_text(many)) >= 100) == (True, True)
+
+
+def test_leader_that_has_followed_an_empty_winner_loses_its_copy_even_if_that_one_is_held_first() -> None:
+    held = view(1, 2, 3, leader=None, term=20)
+    members = leading(1, view(1, 2, 3, leader=3, term=11)), member(2, held, ready=False), new(3, held)
+    assert in_sync_after(0, *members, before=state(1, 2)) == [2]

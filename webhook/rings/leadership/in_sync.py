@@ -131,7 +131,9 @@ def without_overwritten(group: Group, record: Record, former: Member | None) -> 
     If those are all that it has, the data counts as lost. Members may still report a `former` leader.
     """
     expected = group.running(record.leader), former
-    usurpers = [m for m in group.reporting if m.claims_to_lead and m not in expected]
+    # A winner no longer claims to lead once it is held, but its followers still name it, in the next term.
+    winners = {e.leader for m in group.reporting if (e := m.election) and e.term == record.term + 1}
+    usurpers = [m for m in group.reporting if (m.claims_to_lead or m.member_id in winners) and m not in expected]
     usurpers = [member for member in usurpers if not copy_of(group, record.in_sync, member)]
     holders = ((copy, group.holder(copy)) for copy in record.in_sync if usurpers)
     copies = [copy for copy, holder in holders if holder and any(map(holder.follows, usurpers))]
