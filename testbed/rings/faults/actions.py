@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable, Hashable
 from functools import partial
 
-from testbed.rings.faults.history import (
+from testbed.rings.faults.steps import (
     CONTROLLER,
     EDITS,
     FOLLOWER,
@@ -125,10 +125,13 @@ class Actions:
         self.workload.replicas = int(replicas)
 
     def undo(self, *_: object) -> None:
-        if self.workload.revision > 1:
-            self.workload.undo()
-        if not self.workload.template.elects_leader:
-            self.workload.replicas = 1
+        """Undo the last edit. Once the standalone pod is gone, that would be an edit which no rule protects."""
+        workload = self.workload
+        is_too_late = not self.cluster.setup.elects_leader and all(pod.stored.elects_leader for pod in workload.pods)
+        if workload.revision > 1 and not is_too_late:
+            workload.undo()
+        if not workload.template.elects_leader:
+            workload.replicas = 1
 
     def move_data(self, *_: object) -> None:
         for pod in self.workload.pods:

@@ -5,14 +5,14 @@
 - {chosen: true, function: rules.members_never_finish_an_election, old: "leader is None or not member.sees(leader)", new: "False"}
 - {chosen: true, function: rules.never_two_leaders, old: "together > len(apart)", new: "True"}
 - {chosen: true, function: rules.label_must_return, old: "group.now - handover.started_at > allowed", new: "False"}
-- {chosen: true, function: rules.nothing_is_lost_in_silence, old: "after.data_lost_at == before.data_lost_at", new: "True"}
+- {chosen: true, function: rules.nothing_is_lost_in_silence, old: "after.data_lost_at in (0, before.data_lost_at)", new: "True"}
 - {chosen: true, function: rules.data_belongs_to_the_workload, old: "bool(group.predecessor.pods)", new: "False"}
 
 # Mistakes that an earlier checker has missed.
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
-- {chosen: true, function: in_sync.with_ready_members, old: "member.pod.uid in stale", new: "False"}
+- {chosen: true, function: in_sync.with_ready_members, old: "m.pod.uid not in stale", new: "True"}
 - {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not leader.reaches(member)", new: "not member.pod.ready"}
-- {chosen: true, function: rules.never_two_leaders, old: "_known_to_leader(group, record, leader.unreachable_since, its_side) < len(its_side)", new: "False"}
+- {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(record, leader, running, apart)", new: "False"}
 - {chosen: true, function: terms.Term.for_leader, old: "not absent <= self.absent", new: "False"}
 
 # Faults that the controller once had.
@@ -22,9 +22,6 @@
 - {chosen: true, function: ranking.advancement, old: "member.position.value", new: "0"}
 
 # Generated.
-- function: in_sync.serves
-  old: leader.report is not None and bool(leader.pod.leader_label) and leader.pod.ready
-  new: bool(leader.pod.leader_label) and leader.pod.ready
 - function: edits._has_data
   old: other.moved_from or not other.in_sync or other.followers is Followers.STANDBYS
   new: not other.in_sync or other.followers is Followers.STANDBYS
@@ -37,9 +34,6 @@
 - function: in_sync.claims_to_read
   old: record.phase is Phase.LEADING and leader and leader.supervisor and (not group.forced)
   new: 'False'
-- function: in_sync.without_overwritten
-  old: usurpers
-  new: 'True'
 - function: edits._has_data
   old: any((pod.keeps_data for pod in pods)) and (is_later or any((pod.leader_label for pod in pods)))
   new: 'False'
@@ -52,15 +46,6 @@
 - function: in_sync.keeps_data
   old: bool(record.in_sync) and (not group.stateless) and (record.followers is not Followers.STANDBYS)
   new: not group.stateless and record.followers is not Followers.STANDBYS
-- function: updates._with_doubts
-  old: leader and leader.unreachable_since is not None and group.reporting
-  new: leader and group.reporting
-- function: in_sync.lagging
-  old: member is None or not member.may_run or (not member.runs_container_of(copy)) or member.has_wrong_role
-  new: member is None or not member.may_run or member.has_wrong_role
-- function: in_sync.without_overwritten
-  old: holder and any(map(holder.follows, usurpers))
-  new: 'True'
 - function: handover._may_appoint
   old: handover.unlabeled_at is None or handover.stepped_down_at is None
   new: 'False'
@@ -73,15 +58,9 @@
 - function: in_sync._has_standbys
   old: timings.FIRST_COPY
   new: timings.FIRST_COPY / 2
-- function: in_sync.with_ready_members
-  old: m is not leader and m.pod.ready and _follows(m, leader)
-  new: m is not leader and m.pod.ready
 - function: in_sync._move_behind
   old: since
   new: 'False'
-- function: in_sync.with_next_best_copies
-  old: group.may_return(c) and c not in newest and (group.holder(c) not in holders)
-  new: c not in newest and group.holder(c) not in holders
 - function: in_sync._has_standbys
   old: _follows(member, leader) and (not member.pod.has_been_ready) and (not member.crashed_at)
   new: _follows(member, leader) and (not member.crashed_at)
@@ -119,9 +98,6 @@
 - function: rules.never_two_leaders
   old: together == len(apart) and all((m.is_lost(group.now) for m in apart if m.may_run))
   new: together == len(apart)
-- function: phases._gets_label
-  old: leader.claims_to_lead or group.votes.leader == leader.pod.uid
-  new: leader.claims_to_lead
 - function: machine._missing_prerequisite
   old: is_final or begins_handover
   new: is_final

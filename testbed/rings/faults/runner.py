@@ -11,9 +11,10 @@ from dataclasses import dataclass, replace
 
 from testbed.rings.faults.actions import Actions
 from testbed.rings.faults.client import Client
-from testbed.rings.faults.history import FAILURES, FOLLOWER, LEADER, NEWEST, History, Moment, Step
+from testbed.rings.faults.history import History
 from testbed.rings.faults.judge import Judge
 from testbed.rings.faults.judge.verdict import Excuse, Rule, Violation
+from testbed.rings.faults.steps import FAILURES, FOLLOWER, LEADER, NEWEST, Moment, Step
 from testbed.rings.faults.story import Timeline
 from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.kubelet import Pod
@@ -111,7 +112,8 @@ class Run:
         workload = self.cluster.workload
         if not workload.replicas:
             self._take(Step(0, "scale", "", len(self.history.setup.placement)))
-        if self._is_moving() and not self.cluster.wait(lambda: not self._is_moving(), AIM_SECONDS, 1):
+        may_stall = self.history.setup.has_data and self._is_moving()
+        if may_stall and not self.cluster.wait(lambda: not self._is_moving(), AIM_SECONDS, 1):
             waiting = [pod.stored.name for pod in workload.pods if pod.template == workload.template]
             self._take(
                 Step(0, "force", waiting[0]) if waiting and not workload.is_stateful_set else Step(0, "move_data")
@@ -210,7 +212,7 @@ def _simplifications(history: History) -> Iterator[History]:
         replace(setup, controllers=plain.controllers),
         replace(setup, keeps_connection=False),
         replace(setup, package=plain.package),
-        replace(setup, stateful_set=False, volume=plain.volume),
+        replace(setup, stateful_set=False, volume=plain.volume) if setup.elects_leader else setup,
         replace(setup, placement=setup.placement[: len(plain.placement)]),
     ]
     yield from (replace(history, setup=simpler) for simpler in setups if simpler != setup)

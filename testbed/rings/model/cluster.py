@@ -58,6 +58,11 @@ class Setup:
     def has_data(self) -> bool:
         return self.package.replicates and not self.stateless
 
+    @property
+    def has_standbys(self) -> bool:
+        """Whether only the leader is ever Ready."""
+        return self.probes_replication and not self.package.replicates and not self.stateless
+
 
 class Cluster:
     """A cluster in virtual time. All of its random delays follow from `seed`. Call `close` at the end.

@@ -13,10 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from testbed.rings.faults.history import KINDS, LEADER, NEWEST, History, Moment, Step, generate
+from testbed.rings.faults.history import History, generate
 from testbed.rings.faults.judge.verdict import Rule
 from testbed.rings.faults.mutations import catalogue
 from testbed.rings.faults.runner import Run
+from testbed.rings.faults.steps import KINDS, LEADER, NEWEST, Moment, Step
 from testbed.rings.faults.story import Timeline
 from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import Cluster, Setup

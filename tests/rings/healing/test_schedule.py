@@ -15,9 +15,11 @@ from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 
 
 @pytest.mark.parametrize(("size", "leader"), [(n, k) for n, k in product(range(2, 7), range(1, 7)) if k <= n])
-def test_quiet_rounds_probe_every_member_in_turn(size: int, leader: int) -> None:
+@pytest.mark.parametrize("ready", [True, False])
+def test_quiet_rounds_probe_every_member_in_turn(size: int, leader: int, ready: bool) -> None:
     numbers, schedule, seen = range(1, size + 1), ProbeSchedule(VoteCache()), []
-    members = [LiveSupervisor(pod(n, leader_label="true" if n == leader else ""), f"id{n}") for n in numbers]
+    pods = {n: pod(n, leader_label="true") if n == leader else pod(n, ready=ready) for n in numbers}
+    members = [LiveSupervisor(pods[n], f"id{n}") for n in numbers]
     for _ in range(3 * size):
         targets = schedule.select_targets(members, (), NOW, thorough=False)
         probed = [replace(m, reported=reported(*numbers, leader=leader)) if m.pod in targets else m for m in members]

@@ -76,6 +76,7 @@ def state(*in_sync: int, leader: int = 1, behind=(), claims: bool = False, **fie
         behind=tuple(copy(n, NOW - 100 * (1 + age), claim=claims) for age, n in enumerate(behind)),
         followers=Followers.REPLICAS,
         term=TERM,
+        voters=3,
         phase=Phase.LEADING,
     )
     return GroupState(record=replace(record, **fields), term=Term(TERM, f"id{leader}"))

@@ -48,7 +48,7 @@ def after_waiting(*members, before: GroupState, **fields):
 
 def test_quiet_group_gets_no_message_and_keeps_its_state() -> None:
     decision = decide(quiet := group(leading(), member(2), member(3, None)), state())
-    assert (decision.state, sent(decision), decision.leader) == (state(), [], pod(1).uid)
+    assert (decision.state, sent(decision), decision.leader) == (replace(state(), reached_at=NOW), [], pod(1).uid)
     assert pace_after(quiet, decision) == Pace(settled=True)
 
 
@@ -299,13 +299,27 @@ def test_one_of_two_leads_once_kubernetes_has_given_the_other_up(lost: bool) -> 
 
 def test_member_that_a_leader_no_longer_misses_cannot_replace_it() -> None:
     decision = decide(group(silent(1, 70), member(2, view(2, dead=[1], leader=None))), state(1, 2))
-    assert ("2 DEPARTURE 1" in sent(decision), names(decision.state.record.in_sync)) == (True, [2])
+    assert ("2 DEPARTURE 1" in sent(decision), decision.state.record.voters) == (True, 1)
+    assert leader_of(decide(group(member(1, view(1, dead=[2])), silent(2, 70)), decision.state)) == 2
 
 
 def test_leader_without_a_quorum_keeps_its_label_and_gets_a_term_that_the_others_cannot_reach() -> None:
     decision = decide(group(leading(1, view(1, dead=[2, 3])), silent(2, 20), silent(3, 20)), state())
     assert (sent(decision), decision.messages[0].rumor.term, decision.may_keep_label) == (["1 is held"], 20, pod(1).uid)
     assert names(decision.state.record.in_sync) == [1]
+
+
+@pytest.mark.parametrize(("voters", "leader"), [(3, 1), (4, 3)])
+def test_leader_behind_a_cut_is_replaced_only_if_it_misses_half_of_its_voters(
+    voters, leader
+) -> None:
+    others = (member(number, view(3, 4, 5, dead=[1, 2], leader=None)) for number in (3, 4, 5))
+    assert leader_of(decide(group(silent(1, 70), silent(2, 70), *others), state(voters=voters))) == leader
+
+
+def test_leader_whose_election_is_held_does_not_resume_while_a_majority_may_run_elsewhere() -> None:
+    decision = decide(group(leading(1, view(1, 2, 3, leader=None)), silent(2, 2), silent(3, 2)), state())
+    assert (decision.state.record.obstacle, sent(decision)) == (Obstacle.NO_MAJORITY, ["1 is held"])
 
 
 def test_leader_that_is_cut_off_from_its_group_is_replaced_unless_it_refutes_that() -> None:

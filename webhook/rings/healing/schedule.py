@@ -70,7 +70,7 @@ class ProbeSchedule:
             count = max(2, min(_MAX_PROBES_PER_ROUND, _MAX_LISTED_MEMBERS // len(supervisors)))
             sample = _unique([supervisors[0], *unready, *in_turn])[:count]
         else:
-            sample = _unique([*unready, *in_turn])[: 2 if unready else 1]
+            sample = _unique([*unready[:1], *in_turn])[: 2 if unready else 1]
         # The leaders are limited, because anyone who may change pods can label all of them.
         targets = _unique([*leaders[:MAX_VOTERS_PROBED], *sample, *self._select_voters(supervisors, now)])
         probed = {supervisor.pod.uid for supervisor in targets}

@@ -217,8 +217,10 @@ class Group:
 
     def is_outsider(self, member_id: str, witness: Member) -> bool:
         """Return whether an id is that of a live member outside the cluster, such as one on a virtual machine."""
-        is_pod = member_id in self.ended or any(member.member_id == member_id for member in self.members)
-        return not is_pod and witness.voters.get(member_id) is Health.ALIVE
+        if witness.report is None or witness.voters.get(member_id) is not Health.ALIVE or member_id in self.ended:
+            return False
+        address = witness.report.members[member_id].address  # A container may have restarted without a report.
+        return not any(member.member_id == member_id or member.pod.address == address for member in self.members)
 
     def follows_outsider(self, last_leader: Copy | None) -> bool:
         """Return whether most members follow a live leader that is not one of the pods, and none the last one."""
@@ -258,6 +260,10 @@ class Group:
         """Return the member that may still run the container in which a copy was recorded."""
         member = self.by_uid.get(copy.uid) if copy else None
         return member if copy and member and member.may_run and member.runs_container_of(copy) else None
+
+    def count_voters(self, leader: Member) -> int:
+        """Count the running members that a leader counts for its quorum. Those that have ended are about to depart."""
+        return len(self.by_id.keys() & {leader.member_id, *leader.voters})
 
     def running_leader(self, record: Record) -> Member:
         """Return the recorded leader of a group in which it has not failed."""

@@ -79,8 +79,7 @@ def has_majority(group: Group, state: GroupState, member: Member) -> bool:
 def _has_just_failed(running: RunningLeader) -> bool:
     """Return whether the last handover has failed a moment ago. A leader that cannot serve does not wait."""
     is_recent = running.group.now - running.state.handover_failed_at < timings.RETRY
-    is_stuck = running.member.has_wrong_role and not running.pod.ready
-    return is_recent and not running.pod.terminating_or_finished and not is_stuck
+    return is_recent and not running.pod.terminating_or_finished and not running.is_stuck
 
 
 def refusals(group: Group, state: GroupState) -> dict[str, Refusal]:

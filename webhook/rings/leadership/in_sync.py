@@ -14,6 +14,7 @@ from dataclasses import replace
 from webhook.rings.leadership import timings
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.record import MAX_COPIES, NO_RECORD, Copy, Followers, Phase, Record
+from webhook.rings.leadership.terms import is_raised_by_members
 
 
 def keeps_data(group: Group, record: Record) -> bool:
@@ -76,7 +77,7 @@ def has_crashed(group: Group, record: Record, leader: Member) -> bool:
 
 def serves(leader: Member) -> bool:
     """Return whether clients can write to a leader."""
-    return leader.report is not None and bool(leader.pod.leader_label) and leader.pod.ready
+    return bool(leader.pod.leader_label) and leader.pod.ready
 
 
 def without_crashed(group: Group, record: Record) -> Record:
@@ -130,27 +131,25 @@ def without_overwritten(group: Group, record: Record, former: Member | None) -> 
 
     If those are all that it has, the data counts as lost. Members may still report a `former` leader.
     """
-    expected = group.running(record.leader), former
-    # A winner no longer claims to lead once it is held, but its followers still name it, in the next term.
-    winners = {e.leader for m in group.reporting if (e := m.election) and e.term == record.term + 1}
-    usurpers = [m for m in group.reporting if (m.claims_to_lead or m.member_id in winners) and m not in expected]
-    usurpers = [member for member in usurpers if not copy_of(group, record.in_sync, member)]
-    holders = ((copy, group.holder(copy)) for copy in record.in_sync if usurpers)
-    copies = [copy for copy, holder in holders if holder and any(map(holder.follows, usurpers))]
+    holders = {copy: holder for copy in record.in_sync if (holder := group.holder(copy))}
+    trusted = {each.member_id for each in (record.leader, former, *holders, *holders.values()) if each}
+    copies = [copy for copy, holder in holders.items() if _follows_own_choice(group, record, holder, trusted)]
     if copies and not any(is_intact(group, copy) for copy in record.in_sync if copy not in copies):
         return _after_loss(group, record, (), ())
     return _move_behind(record, copies, since=0)
 
 
-def without_unreachable(group: Group, record: Record, leader: Member) -> Record:
-    """Return the record of a leader that gets a quorum without the unreachable members.
+def _follows_own_choice(group: Group, record: Record, member: Member, trusted: Collection[str]) -> bool:
+    """Return whether a member follows a pod that the members have elected, other than the `trusted` ones.
 
-    It no longer misses them, so it would not step down for one of them.
+    The winner may no longer answer, or may be held by now. The term then shows that no controller has appointed it.
     """
-    if not copy_of(group, record.in_sync, leader):
-        return record
-    copies = [c for c in record.in_sync if (member := group.running(c)) and member.unreachable_since is not None]
-    return _move_behind(record, copies, since=group.now // 1)
+    election = member.election
+    if election is None or election.leader in (None, *trusted) or group.is_outsider(election.candidate, member):
+        return False
+    winner = group.by_id.get(election.candidate)
+    is_own_term = election.term > record.term and is_raised_by_members(election.term)
+    return is_own_term or (winner is not None and winner.claims_to_lead)
 
 
 def with_next_best_copies(group: Group, record: Record) -> Record:
@@ -164,9 +163,7 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     newest = tuple(copy for copy in older if copy.epoch == older[0].epoch and copy.since >= older[0].since - 1)
     in_sync = newest or _current_copies(group, record.in_sync) or _current_copies(group, record.behind)
     holders = {group.holder(copy) for copy in in_sync} - {None}
-    behind = tuple(
-        c for c in record.behind if group.may_return(c) and c not in newest and group.holder(c) not in holders
-    )
+    behind = tuple(copy for copy in record.behind if copy not in newest and group.holder(copy) not in holders)
     return _after_loss(group, record, in_sync, behind)
 
 
@@ -221,7 +218,7 @@ def stale_readiness(group: Group, leader: Member | None, before: Mapping[str, fl
 
 def with_ready_members(group: Group, record: Record, leader: Member, stale: Collection[str]) -> Record:
     """Return the record with the leader and the followers that are Ready. The leader must not have crashed."""
-    ready = [m for m in group.candidates if m is not leader and m.pod.ready and _follows(m, leader)]
+    ready = [m for m in group.candidates if m is not leader and m.pod.ready and m.pod.uid not in stale]
     # Kubernetes may report a follower as Ready before its leader.
     for member in (leader, *ready) if leader.pod.ready or ready else ():
         recorded = copy_of(group, record.in_sync, member)
@@ -231,7 +228,7 @@ def with_ready_members(group: Group, record: Record, leader: Member, stale: Coll
         earlier = recorded or copy_of(group, record.behind, member)
         earlier = earlier or next((copy for copy in record.behind if copy.uid == member.pod.uid), None)
         is_full = len(record.in_sync) >= MAX_COPIES
-        if member is leader or not (is_full or member.pod.uid in stale or _has_stale_status(group, member, earlier)):
+        if member is leader or not (is_full or _has_stale_status(group, member, earlier)):
             in_sync, behind = (
                 tuple(c for c in copies if c is not earlier) for copies in (record.in_sync, record.behind)
             )
@@ -290,14 +287,12 @@ def _data_created(group: Group, member: Member) -> float:
 
 def lagging(group: Group, record: Record, leader: Member, before: Mapping[str, float]) -> dict[str, float]:
     """Return since when each copy in sync has missed writes, by pod uid. `before` is the result of the last round."""
-    if leader.report is None:
-        return dict(before)  # One lost probe must not restart the times.
     result = {}
     for copy in record.in_sync if serves(leader) else ():
         member = group.holder(copy)
         if member is leader:
             continue
-        if member is None or not member.may_run or not member.runs_container_of(copy) or member.has_wrong_role:
+        if member is None or not member.may_run or member.has_wrong_role:
             # A synchronous group waits until the leader's position includes the writes that only this copy had.
             result[copy.uid] = before.get(copy.uid, group.now) if record.synchronous else -math.inf
         elif not member.pod.ready or not leader.reaches(member):

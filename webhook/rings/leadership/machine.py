@@ -75,7 +75,9 @@ def _leading(group: Group, state: GroupState) -> GroupState:
     leader = group.running_leader(state.record)
     if leader.pod.terminating_or_finished:  # The members would start an election as soon as it departs.
         return phases.held(group, state, Obstacle.LEADER_TERMINATING)
-    if leader.report and not leader.has_quorum:  # It would reopen the election. Its service keeps running meanwhile.
+    # Without a quorum, it would reopen the election. Rule 3 also applies to a leader that resumes after a hold.
+    may_lead = leader.has_quorum and (leader.claims_to_lead or handover.has_majority(group, state, leader))
+    if leader.report and not may_lead:
         return phases.held(group, state, Obstacle.NO_MAJORITY)
     state = roles.with_repair(group, state, leader)
     if roles.is_repairing(group, state):

@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import replace
 
-from webhook.rings.leadership import handover, in_sync, messages, ranking, roles, rules, timings
+from webhook.rings.leadership import handover, messages, ranking, roles, rules, timings
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.record import Obstacle, Phase
 from webhook.rings.leadership.state import Decision, GroupState
@@ -28,7 +28,7 @@ def lead(group: Group, state: GroupState) -> Decision:
     sent += (message for member in group.reporting for message in messages.refresh_census(member, leader, term))
     unled = (member for member in group.reporting if rules.members_never_finish_an_election(member, leader))
     sent += (message for member in unled for message in messages.hold(member))
-    gets_label = _gets_label(group, leader, has_rivals=bool(rivals))
+    gets_label = _gets_label(leader, has_rivals=bool(rivals))
     if change and not change.confirmed and gets_label and _is_established(group, leader):
         state = replace(state, change=replace(change, confirmed=True))
     predecessor = f" after {change.former.pod}, {change.reason.clause}" if change and change.former else ""
@@ -54,11 +54,10 @@ def _with_term(group: Group, state: GroupState, leader: Member) -> tuple[GroupSt
     return state, term.number
 
 
-def _gets_label(group: Group, leader: Member, *, has_rivals: bool) -> bool:
+def _gets_label(leader: Member, *, has_rivals: bool) -> bool:
     """Return whether a member has confirmed that it leads, and no other service still accepts writes."""
-    has_confirmed = leader.claims_to_lead or group.votes.leader == leader.pod.uid
     may_serve = leader.pod.ready or not leader.misses(leader)
-    return has_confirmed and may_serve and (bool(leader.pod.leader_label) or not has_rivals)
+    return leader.claims_to_lead and may_serve and (bool(leader.pod.leader_label) or not has_rivals)
 
 
 def _is_established(group: Group, leader: Member) -> bool:
@@ -124,7 +123,8 @@ def hold(group: Group, state: GroupState) -> Decision:
         state = replace(state, term=state.term.for_hold(group, state.record, group.reporting))
         sent = list(_holds(group, state))
     if obstacle is Obstacle.NO_MAJORITY and (leader := _leader_without_quorum(group, state)):
-        state = replace(state, record=in_sync.without_unreachable(group, state.record, leader))
+        reached = sum(map(leader.sees, group.by_id.values()))  # The others are about to depart.
+        state = replace(state, record=replace(state.record, voters=reached))
         sent += messages.restore_quorum(group, leader)
     return Decision(state=state, reason=obstacle.explanation, messages=sent, may_keep_label=_label_keeper(group, state))
 

@@ -47,10 +47,14 @@ def with_comparison(group: Group, state: GroupState, candidates: Sequence[Member
     if comparison is None:
         running = frozenset(m.member_id for m in candidates if m.has_suitability_hook and m.pod.has_been_ready)
         return replace(state, comparison=Comparison(group.now, running)) if len(running) > 1 else state
-    reports = {m.member_id: e for m in group.reporting if (e := m.election) and e.term == comparison.term}
-    results = {e.candidate: e.suitability for e in reports.values() if e.candidate in comparison.members}
-    reported = comparison.reported | reports.keys()
-    return replace(state, comparison=replace(comparison, results={**results, **comparison.results}, reported=reported))
+    elections = {m.member_id: m.election for m in group.reporting if m.election and m.member_id in comparison.members}
+    standing = {member_id: e for member_id, e in elections.items() if 0 < e.term == comparison.term and not e.held}
+    results = {election.candidate: election.suitability for election in standing.values()} | dict(comparison.results)
+    reported = comparison.reported | standing.keys()
+    # A late result or a standby's hold makes a member ignore the candidacy, so the comparison needs another term.
+    is_blocked = any(not e.held or e.term >= comparison.term for m, e in elections.items() if m not in reported)
+    term = 0 if is_blocked else comparison.term
+    return replace(state, comparison=replace(comparison, term=term, results=results, reported=reported))
 
 
 def is_comparing(group: Group, state: GroupState) -> bool:

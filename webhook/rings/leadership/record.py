@@ -166,6 +166,8 @@ class Record:
     followers: Followers = Followers.UNKNOWN
     term: int = 0
     """The highest term that the leader has reported, or in which it was appointed."""
+    voters: int = 0
+    """How many running members the leader counted for its quorum when it last answered, or 0 if that is unknown."""
     phase: Phase = Phase.STARTING
     obstacle: Obstacle = Obstacle.NONE
     data_lost_at: float = 0.0
@@ -216,6 +218,7 @@ def to_text(records: Mapping[str, Record]) -> str:
             behind=[_copy_to_json(copy) for copy in record.behind],
             followers=record.followers,
             term=record.term,
+            voters=record.voters,
             phase=record.phase,
             obstacle=record.obstacle,
             dataLostAt=int(record.data_lost_at),
@@ -272,6 +275,7 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         behind=copies("behind"),
         followers=_read_choice(fields.get("followers"), Followers.UNKNOWN),
         term=_read_number(fields.get("term")),
+        voters=_read_number(fields.get("voters")),
         phase=_read_choice(fields.get("phase"), Phase.HELD),
         obstacle=_read_choice(fields.get("obstacle"), Obstacle.NONE),
         data_lost_at=_read_number(fields.get("dataLostAt")),

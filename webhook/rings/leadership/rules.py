@@ -6,7 +6,6 @@ these functions before it acts. The fault checker (testbed/rings/faults) judges 
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 
 from webhook.annotations.context import DOCS_URL
@@ -61,12 +60,8 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
     apart = [m for m in running if not (m.supervisor and successor.sees(m)) and not _is_joining(group, record, m)]
     together = len([m for m in running if m.supervisor and successor.sees(m)])
     leader = group.running(record.leader)
-    if leader and leader in apart and leader.unreachable_since is not None:
-        # A member that is back from the same cut has kept up the leader's quorum until now.
-        is_notified = record.phase is Phase.HANDING_OVER
-        its_side = [m for m in running if m in apart or (m.reaches(leader) and not is_notified)]
-        if _known_to_leader(group, record, leader.unreachable_since, its_side) < len(its_side):
-            return False
+    if leader and leader.unreachable_since is not None and _may_keep_its_quorum(record, leader, running, apart):
+        return False
     return together > len(apart) or (together == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run))
 
 
@@ -82,16 +77,15 @@ def _is_joining(group: Group, record: Record, member: Member) -> bool:
     return is_new and not is_cut_off and member is not group.running(record.leader)
 
 
-def _known_to_leader(group: Group, record: Record, unreachable_since: float, apart: Sequence[Member]) -> int:
-    """Count the members that an unreachable leader misses. It steps down only if they are at least half of its group.
+def _may_keep_its_quorum(record: Record, leader: Member, running: Sequence[Member], apart: Sequence[Member]) -> bool:
+    """Return whether an unreachable leader may never step down, because it misses less than half of its voters.
 
-    Containers that have started later do not count, because that leader has never heard of them. But a leader that is
-    alone misses every member that was in sync.
+    It has never heard of containers that have started since it last answered. A member that is back from the same cut
+    has kept up its quorum until now, unless it has been told to hand over.
     """
-    earlier = {m.pod.uid for m in group.members if (m.pod.running_since or math.inf) < unreachable_since - timings.JOIN}
-    recorded = (copy for copy in record.in_sync if copy.since <= unreachable_since)
-    in_sync = {copy.uid for copy in recorded if len(apart) == 1 or group.running(copy)}
-    return len((earlier | in_sync) - {member.pod.uid for member in apart})
+    is_notified = record.phase is Phase.HANDING_OVER
+    its_side = [member for member in running if member in apart or (member.reaches(leader) and not is_notified)]
+    return leader in apart and 2 * len(its_side) > (record.voters or len(record.in_sync))
 
 
 def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
@@ -156,7 +150,7 @@ def label_must_return(group: Group, handover: Handover, leader: Member) -> bool:
 
 def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> Notice | None:
     """Rule 5. Return the Warning for a group that continues without the copies that were in sync."""
-    if after.data_lost_at == before.data_lost_at:
+    if after.data_lost_at in (0, before.data_lost_at):  # An inherited record has none.
         return None
     places = [copy.describe() for copy in before.in_sync]
     lost = f" Its latest data was in {join_names(places)}." if places else ""

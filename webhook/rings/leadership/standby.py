@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from webhook.rings.leadership import in_sync, messages
+from webhook.rings.leadership import in_sync, messages, rules
 from webhook.rings.leadership.group import Group
 from webhook.rings.leadership.record import NO_RECORD, Obstacle, Record
 from webhook.rings.leadership.state import Leadership
@@ -10,7 +10,7 @@ from webhook.rings.leadership.state import Leadership
 
 def stand_by(group: Group, record: Record) -> Leadership:
     """Return the holds that a group needs, and whether it is safe without another round."""
-    if record is NO_RECORD or group.members_elect:
+    if group.members_elect or (record is NO_RECORD and not rules.data_belongs_to_the_workload(group)):
         return Leadership(settled=True)
     holds = list(messages.hold_unled_members(group, record))
     if record.obstacle is Obstacle.COMPARING:  # The active controller lets these members stand for election.

@@ -101,7 +101,7 @@ class GroupState:
     doubted_since: float | None = None
     """Since when gossip has failed between the leader and most members."""
     reached_at: float = 0.0
-    """When most members last reached a leader that did not answer the controller."""
+    """When most members last reached the leader."""
     replaced_at: Mapping[str, float] = field(default_factory=dict)
     """When members were replaced as unhealthy leaders, by member id."""
 

@@ -39,13 +39,18 @@ class RunningLeader:
         return self.member.pod
 
     @property
+    def is_stuck(self) -> bool:
+        """Whether its service has the wrong role and serves no client, so that any handover is better than none."""
+        return self.member.has_wrong_role and not self.pod.ready
+
+    @property
     def followers(self) -> list[Member]:
         """The members that could replace it. In a large group, more are Ready than the record can name."""
         is_full = len(self.record.in_sync) >= MAX_COPIES
         return [
             member
             for member in self.group.candidates
-            if member is not self.member and not member.crash_looping
+            if member is not self.member and (self.is_stuck or not member.crash_looping)
             if rules.only_a_member_with_the_data_leads(self.group, self.record, member)
             or (is_full and member.pod.ready)
         ]

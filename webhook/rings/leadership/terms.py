@@ -18,6 +18,10 @@ from webhook.rings.leadership.record import Record
 _STEP = 10
 
 
+def is_raised_by_members(term: int) -> bool:
+    return term % _STEP != 0
+
+
 def held_term(member: Member) -> int:
     """Return the lowest term in which the election of a member can be open."""
     return member.election.term + member.election.finished if member.election else 0
@@ -36,7 +40,8 @@ class Term:
     @classmethod
     def of(cls, record: Record) -> Term:
         """Return the term that an earlier controller has chosen, if any has."""
-        return cls(record.term, record.leader.member_id) if record.leader and record.term % _STEP == 0 else cls()
+        leader = None if is_raised_by_members(record.term) else record.leader
+        return cls(record.term, leader.member_id) if leader else cls()
 
     def following(self) -> Term:
         return Term(self.number + _STEP, absent=self.absent)

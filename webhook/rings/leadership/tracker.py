@@ -107,8 +107,6 @@ class LeaderTracker:
     def _decide(self, group: Group) -> Leadership:
         """Run the state machine, and run it again whenever a prerequisite of its decision has been met."""
         before, pods = self._states[group.name], [member.pod for member in group.members]
-        if not group.members_elect and edits.may_have_predecessor(group, before.record):
-            group.predecessor = edits.find_predecessor(group, before.record, *self.cluster.related(pods))
         group.claims_created = self._read_claims(
             group, group.predecessor.record if group.predecessor else before.record
         )
@@ -159,7 +157,7 @@ class LeaderTracker:
             ids_by_address = _ids_by_address(reports) if any(pod.uid not in answering for pod in group_pods) else {}
             members = [self._member(pod, answering.get(pod.uid), ids_by_address) for pod in group_pods]
             ended = [member.pod.uid for member in members if not member.may_run]
-            yield Group(
+            group = Group(
                 name=name,
                 members=members,
                 now=now,
@@ -168,6 +166,9 @@ class LeaderTracker:
                 ring_size=ring_size,
                 has_key=all(map(self.registry.client.can_send, group_pods)),
             )
+            if not group.members_elect and edits.may_have_predecessor(group, record := self._states[name].record):
+                group.predecessor = edits.find_predecessor(group, record, *self.cluster.related(group_pods))
+            yield group
 
     def _member(self, pod: RingPod, supervisor: LiveSupervisor | None, ids_by_address: Mapping[str, str]) -> Member:
         known = self.registry.last_known(pod.uid)

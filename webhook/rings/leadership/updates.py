@@ -69,6 +69,8 @@ def with_followers(group: Group, state: GroupState, leader: Member | None) -> Gr
     # A member that has led for a moment may be Ready because of that.
     if group.now - state.role_repaired_at >= timings.READINESS:
         record = in_sync.with_ready_members(group, record, leader, apart_at)
+    if leader.report is None:  # One lost probe must neither restart the times nor end them.
+        return replace(state, record=record, apart_at=apart_at)
     lagging = in_sync.lagging(group, record, leader, state.lagging_since)
     if leader.position or not record.synchronous:
         copies, record = record.in_sync, in_sync.without_lagging(group, record, leader, lagging)
@@ -85,8 +87,7 @@ def _with_doubts(group: Group, state: GroupState, leader: Member | None) -> Grou
     """Return the state with the times at which the members have lost their leader, and have last reached it."""
     if leader and group.is_isolated(leader):
         return replace(state, doubted_since=state.doubted_since or group.now)
-    is_reached = leader and leader.unreachable_since is not None and group.reporting
-    return replace(state, doubted_since=None, reached_at=group.now if is_reached else state.reached_at)
+    return replace(state, doubted_since=None, reached_at=group.now if group.reporting else state.reached_at)
 
 
 def _with_reports(group: Group, state: GroupState, leader: Member | None) -> Record:
@@ -95,16 +96,19 @@ def _with_reports(group: Group, state: GroupState, leader: Member | None) -> Rec
     term = leader.election.term if leader and leader.election and not state.handover else 0
     positions = [member.position for member in group.reporting if member.position]
     synchronous = any(position.synchronous for position in positions) if positions else record.synchronous
-    wrong_roles = tuple(member.pod.uid for member in group.members if member.has_wrong_role)
-    if term <= record.term and (synchronous, wrong_roles) == (record.synchronous, record.wrong_roles):
-        return record
-    return replace(record, term=max(term, record.term), synchronous=synchronous, wrong_roles=wrong_roles)
+    return replace(
+        record,
+        term=max(term, record.term),
+        voters=group.count_voters(leader) if leader and leader.report else record.voters,
+        synchronous=synchronous,
+        wrong_roles=tuple(member.pod.uid for member in group.members if member.has_wrong_role),
+    )
 
 
 def with_leader(group: Group, state: GroupState, successor: Member, reason: ChangeReason) -> GroupState:
     """Return the state in which a member is the recorded leader. The state machine then sends that to the group."""
     now, former = group.now, group.running(state.record.leader)
-    record = replace(state.record, epoch=state.record.epoch + 1, moved_from=None)
+    record = replace(state.record, epoch=state.record.epoch + 1, voters=group.count_voters(successor), moved_from=None)
     record = _with_min_position(record, successor)
     may_lack_writes = not rules.has_every_acknowledged_write(group, state.record, successor)
     # After an edit, its claim lacks what the old pods have accepted since.

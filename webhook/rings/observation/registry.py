@@ -152,8 +152,15 @@ class SupervisorRegistry:
         """Identify the Supervisors that are not known yet, and return whether one of them has answered."""
         self._containers = {pod.uid: self._container_of(pod, now) for pod in running}
         due = [c for c in self._worth_probing(now, hurried=hurried) if c.identity is None and c.retry_at <= now]
-        responses = self.map_pods(self.client.identify, [container.pod for container in due])
-        for container, response in zip(due, responses, strict=True):
+        silent = [container for container in self._containers.values() if container.keeps_timing_out(now)]
+        self._identify(due, now)
+        if any(container.identity for container in silent):  # The network is back, and the round must see all of it.
+            self._identify([container for container in silent if container.identity is None], now)
+        return any(container.identity is not None for container in due)
+
+    def _identify(self, containers: Sequence[_Container], now: float) -> None:
+        responses = self.map_pods(self.client.identify, [container.pod for container in containers])
+        for container, response in zip(containers, responses, strict=True):
             if isinstance(response, ProbeError):
                 container.record_failure(response, now)
             elif hostname_matches(container.pod, response.hostname):
@@ -161,7 +168,6 @@ class SupervisorRegistry:
             else:  # Another pod has the address now.
                 container.record_failure(ProbeError.CLOSED, now)
                 container.has_ended = True
-        return any(container.identity is not None for container in due)
 
     def _worth_probing(self, now: float, *, hurried: bool) -> list[_Container]:
         """Return the containers. A `hurried` round leaves out those that keep timing out, which takes a second."""

@@ -2,7 +2,7 @@
 
 The judge sees what is true, and what users see: the entries and the role of each service, the labels, the Events, and
 the stored record. It never asks a controller what it believes. `verdict` has the rules and the excuses, `conditions`
-says what the controllers could do, and `data`, `leaders`, and `progress` check the rules.
+says what the controllers could do, and `data`, `leaders`, `progress`, and `statements` check the rules.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from testbed.rings.faults.judge.conditions import Conditions
 from testbed.rings.faults.judge.data import DataJudge
 from testbed.rings.faults.judge.leaders import LeaderJudge
 from testbed.rings.faults.judge.progress import ProgressJudge
+from testbed.rings.faults.judge.statements import StatementJudge
 from testbed.rings.faults.judge.verdict import Verdict
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import Pod
@@ -29,6 +30,7 @@ class Judge:
         self.data = DataJudge(self.conditions, client, self.verdict)
         self.leaders = LeaderJudge(self.conditions, self.data, self.verdict)
         self.progress = ProgressJudge(self.conditions, client, self.data, self.verdict)
+        self.statements = StatementJudge(self.conditions, client, self.data, self.verdict)
 
     def watch(self, pod: Pod, process: Supervisor) -> None:
         """Follow a Supervisor that starts."""
@@ -41,6 +43,7 @@ class Judge:
         self.data.observe(served_by)
         self.leaders.observe(served_by)
         self.progress.observe(served_by)
+        self.statements.observe(served_by)
 
     def recovered(self) -> None:
         """End all excuses, because the group is at rest."""

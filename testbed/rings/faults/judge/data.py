@@ -19,6 +19,9 @@ Newer entries may be lost in a failure: followers may lack them, and the control
 READY_SECONDS = 2.0
 """A controller can know about a copy once its pod has been Ready for this long."""
 WARNING_SECONDS = 10.0
+NOTICE_WRITES = 16
+"""A follower stays in the record for up to 18 s: 13 s, the time of its probe, and one round. That is 8 s of writes more
+than it takes an entry to become old."""
 BETTER_WRITES = 6
 """A copy is better than another one if it has all its entries, and this many more from a later leader."""
 
@@ -116,7 +119,8 @@ class DataJudge:
         lost = self._kept - service.entries
         if missing := lost & self.old:
             self._check_has_the_data(pod, service)
-            if not any(self.copies_of(missing)):
+            is_given_up = self.conditions.has_taken("force") and len(missing) > NOTICE_WRITES
+            if is_given_up or not any(self.copies_of(missing)):
                 self._expect_warning(pod, service, missing)
         elif lost and not self.conditions.has_failed and self._has_deleted_last_copy:
             self.verdict.excuse(Excuse.LAST_COPY_DELETED, lost)
@@ -205,7 +209,7 @@ class DataJudge:
     def _expect_warning(self, pod: Pod, service: Service, missing: set[Hashable]) -> None:
         if service in self.conditions.unsupervised:
             self.verdict.excuse(Excuse.UNSUPERVISED, missing)
-        elif not service.package.persists and self.conditions.has_taken("kill_process", "crash_loop"):
+        elif not service.package.persists and self._may_hide_a_crash():
             self.verdict.excuse(Excuse.IN_MEMORY, missing)
         elif self._unreported_loss is None:
             text = f"{pod.stored.name} serves without {len(missing)} old entries, and there is no Warning DataLost."
@@ -215,6 +219,10 @@ class DataJudge:
                 self.clock.now,
                 text,
             )
+
+    def _may_hide_a_crash(self) -> bool:
+        """Return whether a service has crashed, and another step may have kept the controllers from noticing that."""
+        return self.conditions.has_taken("kill_process", "crash_loop") and len(self.conditions.steps) > 1
 
     def _was_reported(self, since: float) -> bool:
         return any(

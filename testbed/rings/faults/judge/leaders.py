@@ -9,6 +9,7 @@ from testbed.rings.model.cluster import NODE_GRACE_SECONDS
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.gossip import DEPARTED
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.rings.leadership.terms import is_raised_by_members
 
 OVERLAP_SECONDS = 1.5
 """Supervisors act once a second, so a service may keep a role for this long after its Supervisor has lost it."""
@@ -17,8 +18,6 @@ STOP_SECONDS = 15.0
 CUT_SECONDS = 3.0
 """An appointment that takes effect this soon after a cut may have been sent before it."""
 RELABEL_SECONDS = 20.0
-CONTROLLER_TERM_STEP = 10
-"""The members raise the term by one, so only a controller opens an election in a multiple of this."""
 
 _MOVES_LEADER = ("switch_over", "block_messages", "force", "change_ring", "change_group")
 
@@ -46,7 +45,7 @@ class LeaderJudge:
         self.verdict.note(f"the members elect {pod.stored.name} in term {winner.elections[winner.group].term}")
         self._self_elected.add(winner)
         term = winner.elections[winner.group].term
-        if "suitability" in winner.service.package.hooks and term and not term % CONTROLLER_TERM_STEP:
+        if "suitability" in winner.service.package.hooks and term and not is_raised_by_members(term):
             return  # The controller has let them. The winner must have the data, as any leader.
         record = conditions.record_of(pod)
         if record.phase == "Leading" and record.leader.member_id == winner.identity and pod.stored.is_labeled:
@@ -157,7 +156,8 @@ class LeaderJudge:
         leads_again = self._last_labeled == (promoted, promoted.running) and promoted.running not in self._followers
         for node in silent.keys() - {promoted.node}:
             elsewhere = [pod for pod in members if pod in conditions.gone_with[node] and pod.stored.running_since]
-            is_given_up = silent[node] >= NODE_GRACE_SECONDS - CUT_SECONDS or node in conditions.blocked_at
+            is_given_up = silent[node] >= NODE_GRACE_SECONDS - CUT_SECONDS or node in self.nodes.not_ready
+            is_given_up |= node in conditions.blocked_at
             was_handed_over = self._last_labeled and self._last_labeled[0].terminating  # That pod had a vote.
             is_tie = 2 * len(elsewhere) == len(members) and not (is_given_up or was_handed_over)
             is_early = leads_again and silent[node] < STOP_SECONDS  # It has not noticed its lost quorum yet.
@@ -187,7 +187,7 @@ class LeaderJudge:
             if conditions.lossy_at == now:  # The label can return only to a leader that has not stepped down.
                 is_healthy = is_healthy and process.service.accepts_writes and process.has_leader
             is_down = any(time == now for time in conditions.down_at.values())
-            is_hindered = is_down or (conditions.calm_seconds == 0 and conditions.lossy_at < now)
+            is_hindered = is_down or now in (conditions.hung_at, *conditions.silent_at.values())
             has_restarted = process.service.status.last_exit or process.restarts
             is_hindered |= conditions.record_of(pod).obstacle == "LastWriteUnknown"
             if not is_healthy or is_hindered or has_restarted or self.cluster.losses.rate:

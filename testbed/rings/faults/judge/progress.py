@@ -23,9 +23,8 @@ STABLE_SECONDS = 3.0
 EXPLANATION_SECONDS = 50.0
 """A group that has had no leader for this long says what it waits for."""
 
-_NOTICE_WRITES = 16
-"""A follower stays in the record for up to 18 s: 13 s, the time of its probe, and one round. That is 8 s of writes more
-than it takes an entry to become old."""
+_STALE_SECONDS = 20.0
+"""After a cut, members suspect each other for a few seconds, and a Ready status then counts only after 15 more."""
 _JOIN_SECONDS = 11.0
 """A controller cannot know whether the leader has heard of a container that is younger than this, and not Ready."""
 
@@ -42,7 +41,6 @@ class ProgressJudge:
         self._in_sync: dict[Service, int] = {}  # The members that had the last write, and their number of crashes.
         self._members: dict[Pod, Supervisor | None] = {}  # The pods at the last write, and their processes.
         self._could_serve_since = self._explained_at = 0.0
-        self._recorded: set[tuple[str, float]] = set()
 
     def restart(self) -> None:
         """Start the times again, because another step has been taken."""
@@ -52,7 +50,6 @@ class ProgressJudge:
         conditions, now = self.conditions, self.clock.now
         if served_by is not None:
             self._remember_members()
-            self._check_record(served_by)
         if served_by is not None or not self._could_serve():
             self._could_serve_since = now
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
@@ -76,7 +73,9 @@ class ProgressJudge:
         self._members = {pod: pod.running if self._has_joined(pod) else None for pod in self.cluster.workload.pods}
         ready = (p for p in self._healthy_pods() if p.stored.ready and now - p.stored.ready_changed_at >= READY_SECONDS)
         services = [pod.running.service for pod in ready if pod.node not in blocked and pod.running.service.caught_up]
-        if self.conditions.managed_seconds < READY_SECONDS:  # No controller has seen a follower catch up.
+        # No controller has seen a follower catch up, or it has to allow for a status from the time of a cut.
+        was_cut = self.conditions.has_taken("cut_off") and self.conditions.calm_seconds < _STALE_SECONDS
+        if self.conditions.managed_seconds < READY_SECONDS or was_cut:
             services = [service for service in services if service in self._in_sync]
         self._in_sync = {service: service.crashes for service in services}
 
@@ -117,26 +116,6 @@ class ProgressJudge:
         elif self.clock.now - self._explained_at > EXPLANATION_SECONDS:
             self.verdict.fail(Rule.WARNING, "The group has no leader, and its record does not say that it waits.")
 
-    # -- the record ---------------------------------------------------------------------------------------------------
-    def _check_record(self, leader: Pod) -> None:
-        """A member that the record names as in sync has all old entries. That is what `status` promises."""
-        conditions = self.conditions
-        has_standbys = self.cluster.setup.has_data and conditions.record_of(leader).followers == "Standbys"
-        if has_standbys and not conditions.has_failed and not conditions.has_taken("slow_copy"):
-            self.verdict.fail(Rule.RECORD, "The followers count as standbys, although they copy the leader.")
-        in_sync = {(copy.uid, copy.since) for copy in conditions.record_of(leader).in_sync}
-        is_settled = min(self.client.served_seconds, conditions.reached_seconds(leader)) > ASYNCHRONOUS_SECONDS + 5
-        added, self._recorded = in_sync - self._recorded, in_sync
-        checked = in_sync if is_settled else added
-        for pod, process in conditions.running if checked and not conditions.has_taken("force") else ():
-            is_named = (
-                any(uid == pod.stored.uid for uid, _ in checked) and conditions.reached_seconds(pod) > READY_SECONDS
-            )
-            is_noticeable = process.service.runs and self.clock.now - conditions.hung_at > ASYNCHRONOUS_SECONDS
-            missing = self.data.aged - process.service.entries if is_named and is_noticeable else ()
-            if len(missing) > (0 if any(uid == pod.stored.uid for uid, _ in added) else _NOTICE_WRITES):
-                self.verdict.fail(Rule.RECORD, f"{pod.stored.name} counts as in sync, but lacks old entries.")
-
     # -- rest ---------------------------------------------------------------------------------------------------------
     def serves(self) -> bool:
         return self.client.served_seconds >= STABLE_SECONDS
@@ -159,6 +138,9 @@ class ProgressJudge:
                 yield "the record does not name all members as in sync"
             if cluster.setup.has_data and len(record.in_sync) > 1 and record.followers != "Replicas":
                 yield "the record does not say that the followers copy the leader"
+            is_new = self.conditions.rested_at < 0 and len(self.nodes.pods) > 1
+            if cluster.setup.has_standbys and is_new and record.followers != "Standbys":
+                yield "the record does not say that the followers are standbys"
 
     def _fault(self, pod: Pod, leader: Pod) -> str:
         process, stored, identity = pod.running, pod.stored, leader.running.identity
@@ -168,7 +150,7 @@ class ProgressJudge:
             return "does not follow the leader"
         if SWITCHOVER in stored.annotations:
             return "has a request without a response"
-        if not self.cluster.setup.has_data and not self.cluster.setup.stateless:
+        if self.cluster.setup.has_standbys:
             return ""
         if not stored.ready or self.clock.now - stored.ready_changed_at < STABLE_SECONDS:
             return "is not Ready"

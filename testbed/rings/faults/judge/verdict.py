@@ -19,6 +19,7 @@ class Rule(StrEnum):
     PLANNED = "planned-operations-lose-nothing"
     BEST_COPY = "the-better-copy-leads"
     RECORD = "the-record-is-true"
+    EVENT = "events-are-true"
     STAYS = "a-healthy-leader-stays"
     RECOVERY = "serves-again"
     REST = "comes-to-rest"

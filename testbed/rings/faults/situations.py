@@ -1,0 +1,108 @@
+"""List the situations that random draws would seldom produce, because several steps need each other.
+
+Add one when a mutation survives. A situation only says what happens; the judge applies the same rules as always.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from testbed.rings.faults.steps import FOLLOWER, LAST_FOLLOWER, LEADER, NEWEST, Moment, Step
+from testbed.rings.model.apiserver import Volume
+from testbed.rings.model.cluster import WORKERS, Setup
+
+
+@dataclass(frozen=True, slots=True)
+class Situation:
+    """Steps for one of these kinds of packages. Each wait varies by a fifth, and the rest of the setup is random."""
+
+    packages: tuple[str, ...]
+    placement: str
+    """The number of the node of each pod."""
+    steps: tuple[Step, ...]
+    setup: Mapping[str, Any] = field(default_factory=dict)
+
+    def apply_to(self, setup: Setup) -> Setup:
+        return replace(setup, placement=tuple(WORKERS[int(number)] for number in self.placement), **self.setup)
+
+
+_DATA = ("persistent",)
+_CLAIMS = {"stateful_set": True, "volume": Volume.CLAIM, "deletes_unavailable": False}
+_NO_VOLUME = {"stateful_set": False, "volume": Volume.NONE}
+_CUT, _KILL = Step(2, "cut_off", LEADER, 40), Step(4.5, "kill_container", LEADER, 10)
+_EDIT = Step(2, "change_group")
+
+SITUATIONS = (
+    # A leader is alone behind a cut.
+    Situation(_DATA, "012", (_CUT,)),
+    # A leader keeps its quorum behind a cut, while new pods outnumber it.
+    Situation(("persistent", "stateless"), "001", (_CUT, Step(3, "scale", "", 5))),
+    Situation(("stateless", "standby"), "0", (_CUT, Step(3, "scale", "", 4))),
+    # Half of the members may run elsewhere.
+    Situation(_DATA, "0101", (Step(2, "power_off", LEADER, 40),)),
+    Situation(_DATA, "001", (Step(2, "power_off", FOLLOWER, 40),)),
+    # A follower lacks writes, and is Ready nevertheless.
+    Situation(("position",), "012", (Step(2, "lag", FOLLOWER, 4), replace(_KILL, wait=5.5))),
+    Situation(("suitability", "synchronous"), "012", (Step(2, "lag", FOLLOWER, 4), _KILL)),
+    # A follower misses one leader, and is back for the failure of the next.
+    Situation(
+        _DATA,
+        "01212",
+        (Step(2, "cut_off", FOLLOWER, 6), replace(_KILL, wait=0.2), replace(_KILL, wait=5, moment=Moment.APPOINTMENT)),
+    ),
+    # A follower is Ready behind a cut, and returns.
+    Situation(_DATA, "012", (Step(2, "cut_off", FOLLOWER, 25), replace(_KILL, wait=24))),
+    # The service outlives its Supervisor for longer than a leader needs to step down.
+    Situation(_DATA, "012", (Step(2, "kill_supervisor", LEADER, 20),)),
+    # A leader without persistence is back before its followers, or its kubelet, have noticed.
+    Situation(("in memory",), "012", (Step(2, "stop_api", "", 8), Step(0.5, "kill_process", LEADER))),
+    Situation(("in memory",), "012", (Step(2, "hang_kubelet", LEADER, 20), Step(2, "kill_process", LEADER))),
+    # The only copy ends with its process.
+    Situation(("in memory",), "0", (Step(12, "kill_process", LEADER),)),
+    # The first copy takes long.
+    Situation(_DATA, "0", (Step(15, "slow_copy", "", 30), Step(0, "scale", "", 3), replace(_KILL, wait=28))),
+    Situation(_DATA, "0", (Step(15, "slow_copy", "", 320), Step(0, "scale", "", 2))),
+    # Standbys on claims replace their leader.
+    Situation(("standby",), "012", (_KILL,), _CLAIMS),
+    # Two followers fall behind one after the other, and then the only current copy ends.
+    Situation(
+        _DATA,
+        "012",
+        (
+            Step(2, "slow_copy", "", 60),
+            Step(0, "cut_off", FOLLOWER, 3),
+            Step(15, "cut_off", LAST_FOLLOWER, 3),
+            replace(_KILL, wait=25),
+        ),
+        _NO_VOLUME,
+    ),
+    # An edit follows another one, or one that was forced and then undone.
+    Situation(_DATA, "012", (_EDIT, Step(3, "change_ring", moment=Moment.WAITING), Step(20, "undo"), Step(0, "undo"))),
+    Situation(
+        _DATA,
+        "012",
+        (_EDIT, Step(1, "force", NEWEST, moment=Moment.WAITING), Step(4, "undo"), replace(_EDIT, wait=25)),
+        _NO_VOLUME,
+    ),
+    # A moved pod is forced to lead with a claim that the old pods have left behind.
+    Situation(_DATA, "012", (_EDIT, Step(20, "force", NEWEST, moment=Moment.WAITING)), _CLAIMS),
+    # The old pods are gone, and no new one has the claim with the data.
+    Situation(
+        _DATA,
+        "012",
+        (
+            Step(2, "switch_over", "web-2"),
+            Step(8, "slow_copy", "", 30),
+            Step(0, "kill_container", "web-0", 1),
+            Step(0, "kill_container", "web-1", 1),
+            Step(10, "scale", "", 0),
+            _EDIT,
+            Step(8, "scale", "", 2),
+        ),
+        _CLAIMS,
+    ),
+    # An edit moves a workload that keeps no data.
+    Situation(("undeclared",), "012", (_EDIT,)),
+)
