@@ -118,7 +118,7 @@ class Actions:
         self.workload.edit(ring=Ring(self.workload.namespace, "own"))
 
     def change_group(self, *_: object) -> None:
-        self.workload.edit(group="production")
+        self.workload.edit(group="blue")
 
     def become_leader_group(self, _: None, replicas: float) -> None:
         self.workload.edit(elects_leader=True)
@@ -274,6 +274,12 @@ class Actions:
         if controller := self.cluster.active:
             controller.watch_hangs = True
             self._last(("watch", controller), seconds, partial(setattr, controller, "watch_hangs", False))
+
+    def list_stale_pods(self, _: None, seconds: float) -> None:
+        """Move the Lease to a controller that lists the pods from a replica of the API server that lags behind."""
+        for controller in self.cluster.controllers.values():
+            controller.lists_behind = seconds
+        self.kill_controller(None, 20)
 
     def kill_standby(self, _: None, seconds: float) -> None:
         self._kill_controller_on(next(n for n in self.cluster.setup.controllers if n != self._node(None)), seconds)

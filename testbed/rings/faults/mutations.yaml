@@ -13,10 +13,16 @@
 - {chosen: true, function: in_sync.with_ready_members, old: "m.pod.uid not in stale", new: "True"}
 - {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not leader.reaches(member)", new: "not member.pod.ready"}
 - {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(record, leader, running, apart)", new: "False"}
-- {chosen: true, function: terms.Term.for_leader, old: "not absent <= self.absent", new: "False"}
+- chosen: true
+  function: terms.Term.for_leader
+  old: not absent <= self.absent
+  new: "False"
+  survives: >-
+    A member that returns can then open the leader's election for a second. Its old suspicions do that anyway. The
+    controller closes the election again, so neither the leader nor the data changes.
 
 # Faults that the controller once had.
-- {chosen: true, function: succession.best_successor, old: "-copy.epoch if copy else 0", new: "0"}
+- {chosen: true, function: succession._rank_of_data, old: "-copy.epoch if copy else 0", new: "0"}
 - {chosen: true, function: machine._leading, old: "roles.is_repairing(group, state)", new: "False"}
 - {chosen: true, function: rules.time_to_step_down, old: "leader.is_down", new: "False"}
 - {chosen: true, function: ranking.advancement, old: "member.position.value", new: "0"}
@@ -28,6 +34,8 @@
 - function: roles.repair
   old: other is not member
   new: 'True'
+  survives: >-
+    The member is held with the others, and gets its interim leader one term later. The repair ends in the same way.
 - function: edits._standalone_predecessor
   old: not pod.has_leader_topology and pod.keeps_data and (not pod.finished)
   new: 'True'
@@ -40,6 +48,8 @@
 - function: edits._standalone_predecessor
   old: pods[0].ring or ''
   new: pods[0].ring
+  survives: >-
+    Both values are false, so the stored record and the messages are the same. The empty string only satisfies the type.
 - function: updates._without_lost_copies
   old: leader and has_crashed and (not in_sync.has_crashed(group, record, leader))
   new: leader and has_crashed
@@ -52,6 +62,8 @@
 - function: phases._is_established
   old: group.followed <= {leader.member_id}
   new: group.followed < {leader.member_id}
+  survives: >-
+    The change then counts as confirmed only after 15 s. Until then, the controller probes the group more often.
 - function: updates.with_leader
   old: rules.data_belongs_to_the_workload(group)
   new: 'False'
@@ -80,6 +92,9 @@
 - function: in_sync.with_epochs
   old: record.phase is Phase.LEADING and member.election.term == record.term + 1
   new: record.phase is Phase.LEADING
+  survives: >-
+    A follower gets the epoch in the round in which it is sent the result, and not one round later. That can only
+    change the choice between two copies that are both in sync.
 - function: in_sync._kind_of_followers
   old: len(record.in_sync) > 1 and any((member.pod.ready and member is not leader for member in group.candidates))
   new: 'False'
@@ -101,15 +116,15 @@
 - function: machine._missing_prerequisite
   old: is_final or begins_handover
   new: is_final
+  survives: >-
+    A handover then begins with stale pods, but the appointment still needs current ones. Otherwise the label returns,
+    as in any handover that fails.
 - function: phases._lasts
   old: obstacle is Obstacle.DATA_ELSEWHERE and group.predecessor
   new: group.predecessor
 - function: failover.replace_leader
   old: former and rules.time_to_step_down(group, state, former)
   new: former
-- function: phases._gets_label
-  old: bool(leader.pod.leader_label) or not has_rivals
-  new: not has_rivals
 - function: rules.never_two_leaders
   old: m.supervisor and successor.sees(m)
   new: successor.sees(m)

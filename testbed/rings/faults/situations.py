@@ -23,14 +23,18 @@ class Situation:
     """The number of the node of each pod."""
     steps: tuple[Step, ...]
     setup: Mapping[str, Any] = field(default_factory=dict)
+    package: Mapping[str, Any] = field(default_factory=dict)
 
     def apply_to(self, setup: Setup) -> Setup:
-        return replace(setup, placement=tuple(WORKERS[int(number)] for number in self.placement), **self.setup)
+        placement = tuple(WORKERS[int(number)] for number in self.placement)
+        return replace(setup, placement=placement, package=replace(setup.package, **self.package), **self.setup)
 
 
 _DATA = ("persistent",)
 _CLAIMS = {"stateful_set": True, "volume": Volume.CLAIM, "deletes_unavailable": False}
 _NO_VOLUME = {"stateful_set": False, "volume": Volume.NONE}
+_OWN_NODES = {"controllers": ("n3", "n4")}
+_QUICK = {"copy_seconds": 0.0, "listens_after": 0.0, "hooks": frozenset({"reconfigure"})}
 _CUT, _KILL = Step(2, "cut_off", LEADER, 40), Step(4.5, "kill_container", LEADER, 10)
 _EDIT = Step(2, "change_group")
 
@@ -43,14 +47,58 @@ SITUATIONS = (
     # Half of the members may run elsewhere.
     Situation(_DATA, "0101", (Step(2, "power_off", LEADER, 40),)),
     Situation(_DATA, "001", (Step(2, "power_off", FOLLOWER, 40),)),
+    Situation(
+        _DATA,
+        "0112",
+        (Step(2, "switch_over", "web-0"), Step(8, "cut_off", "web-1", 25), replace(_KILL, wait=2)),
+        _CLAIMS | _OWN_NODES,
+    ),
+    # Most members return when the leader, which has continued alone, has failed.
+    Situation(
+        ("stateless",),
+        "001",
+        (Step(2, "switch_over", "web-2"), Step(8, "cut_off", "web-0", 25), Step(20, "power_off", "web-2", 65)),
+        _CLAIMS | _OWN_NODES,
+    ),
+    # Two followers restart behind a cut, and elect a leader of their own.
+    Situation(
+        _DATA,
+        "00112",
+        (
+            Step(2, "switch_over", "web-4"),
+            Step(8, "cut_off", "web-0", 15),
+            Step(0, "kill_container", "web-0", 1),
+            Step(0, "kill_container", "web-1", 1),
+        ),
+        _CLAIMS | _OWN_NODES,
+    ),
+    # The next controller gets a list of pods from before the leader's container started.
+    Situation(
+        _DATA,
+        "012",
+        (
+            Step(8, "kill_container", FOLLOWER, 1),
+            Step(14, "switch_over", FOLLOWER),
+            Step(12, "list_stale_pods", "", 43),
+        ),
+        _NO_VOLUME | _OWN_NODES,
+        _QUICK,
+    ),
     # A follower lacks writes, and is Ready nevertheless.
     Situation(("position",), "012", (Step(2, "lag", FOLLOWER, 4), replace(_KILL, wait=5.5))),
     Situation(("suitability", "synchronous"), "012", (Step(2, "lag", FOLLOWER, 4), _KILL)),
     # A follower misses one leader, and is back for the failure of the next.
     Situation(
         _DATA,
-        "01212",
-        (Step(2, "cut_off", FOLLOWER, 6), replace(_KILL, wait=0.2), replace(_KILL, wait=5, moment=Moment.APPOINTMENT)),
+        "012",
+        (
+            Step(2, "switch_over", "web-2"),
+            Step(0.8, "cut_off", "web-0", 14, Moment.VACANCY),
+            Step(2, "block_node", "web-2", 8, Moment.APPOINTMENT),
+            Step(6, "kill_container", "web-2", 30),
+        ),
+        _CLAIMS | _OWN_NODES,
+        _QUICK,
     ),
     # A follower is Ready behind a cut, and returns.
     Situation(_DATA, "012", (Step(2, "cut_off", FOLLOWER, 25), replace(_KILL, wait=24))),
@@ -79,15 +127,25 @@ SITUATIONS = (
         _NO_VOLUME,
     ),
     # An edit follows another one, or one that was forced and then undone.
-    Situation(_DATA, "012", (_EDIT, Step(3, "change_ring", moment=Moment.WAITING), Step(20, "undo"), Step(0, "undo"))),
     Situation(
         _DATA,
         "012",
-        (_EDIT, Step(1, "force", NEWEST, moment=Moment.WAITING), Step(4, "undo"), replace(_EDIT, wait=25)),
+        (_EDIT, Step(3, "change_ring", moment=Moment.WAITING), Step(20, "undo"), Step(0, "undo")),
         _NO_VOLUME,
     ),
-    # A moved pod is forced to lead with a claim that the old pods have left behind.
-    Situation(_DATA, "012", (_EDIT, Step(20, "force", NEWEST, moment=Moment.WAITING)), _CLAIMS),
+    Situation(
+        _DATA,
+        "012",
+        (_EDIT, Step(7, "force", NEWEST, moment=Moment.WAITING), Step(4, "undo"), replace(_EDIT, wait=25)),
+        _NO_VOLUME,
+    ),
+    # A moved pod is forced to lead with a claim that has fallen behind unnoticed.
+    Situation(
+        _DATA,
+        "012",
+        (Step(2, "switch_over", "web-0"), Step(8, "block_node", "web-0", 40), _EDIT, Step(28, "force", NEWEST)),
+        _CLAIMS | _OWN_NODES,
+    ),
     # The old pods are gone, and no new one has the claim with the data.
     Situation(
         _DATA,

@@ -73,6 +73,9 @@ FAILURES = {
     "slow_api": Kind(2, _NO_TARGET, (15, 30), "Each write to the API server takes up to a second, for {amount:g} s"),
     "kill_controller": Kind(1.5, _NO_TARGET, (3, 20), "The active controller is killed, and down for {amount:g} s"),
     "hang_watch": Kind(1, _NO_TARGET, (10, 30), "The watches of the active controller are stale for {amount:g} s"),
+    "list_stale_pods": Kind(
+        0.3, _NO_TARGET, (10, 30), "The Lease moves to a controller whose list is {amount:g} s old"
+    ),
     "kill_standby": Kind(0.5, _NO_TARGET, (20,), "The standby controller is killed, and down for {amount:g} s"),
 }
 EDITS = {

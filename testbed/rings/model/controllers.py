@@ -125,6 +125,8 @@ class Controller:
         self.leading = self.connected = False
         self.watch_hangs = False
         """Whether its watches deliver nothing, although its other requests succeed."""
+        self.lists_behind = 0.0
+        """The age of the list of pods with which it begins to lead."""
         self.informers: dict[str, VirtualInformer] = {}
         self._queues: list[VirtualQueue] = []
         self._events = _Recorder(link)
@@ -230,6 +232,9 @@ class Controller:
 
     def _on_started_leading(self) -> None:
         self.leading = True
+        if self.lists_behind:
+            self.connect(self.lists_behind)
+            self.lists_behind = 0.0
         self.rings.on_started_leading()
 
     def _on_stopped_leading(self) -> None:

@@ -42,7 +42,10 @@ def replace_leader(group: Group, state: GroupState, reason: ChangeReason) -> tup
     if not with_data or succession.last_leader_is_starting(group, record, with_data):
         return state, Obstacle.NO_DATA
     allowed = [m for m in with_data if m is former or rules.never_two_leaders(group, record, m)]
-    if succession.after_failure(group, state, allowed, reason) is None:
+    best = succession.after_failure(group, state, allowed, reason)
+    if best is None or succession.better_copy_is_joining(
+        group, state, best, [m for m in with_data if m not in allowed]
+    ):
         return state, Obstacle.NO_MAJORITY
 
     state = ranking.with_comparison(group, state, allowed)

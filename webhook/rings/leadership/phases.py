@@ -57,7 +57,7 @@ def _with_term(group: Group, state: GroupState, leader: Member) -> tuple[GroupSt
 def _gets_label(leader: Member, *, has_rivals: bool) -> bool:
     """Return whether a member has confirmed that it leads, and no other service still accepts writes."""
     may_serve = leader.pod.ready or not leader.misses(leader)
-    return leader.claims_to_lead and may_serve and (bool(leader.pod.leader_label) or not has_rivals)
+    return leader.claims_to_lead and may_serve and not has_rivals
 
 
 def _is_established(group: Group, leader: Member) -> bool:

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from webhook.rings.leadership import ranking, rules, timings
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.in_sync import copy_of, keeps_data
-from webhook.rings.leadership.record import MAX_COPIES, Record
+from webhook.rings.leadership.record import MAX_COPIES, Copy, Record
 from webhook.rings.leadership.state import ChangeReason, GroupState
 from webhook.rings.leadership.switchover import ANY, Refusal, forced
 from webhook.rings.pods import RingPod
@@ -223,6 +223,14 @@ def last_leader_is_starting(group: Group, record: Record, with_data: Iterable[Me
     return not any(group.running(copy_of(group, record.in_sync, member)) for member in with_data)
 
 
+def better_copy_is_joining(group: Group, state: GroupState, best: Member, others: Iterable[Member]) -> bool:
+    """Return whether a member sees one of these others, which has better data, but does not see its group again yet."""
+    rank = _rank_of_data(group, state, best)
+    return keeps_data(group, state.record) and any(
+        best.sees(m) and _rank_of_data(group, state, m) < rank for m in others
+    )
+
+
 def after_failure(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:
     """Return the member that leads after a failure. After a crash, that is the same one if no other is better."""
     former = group.running(state.record.leader)
@@ -241,16 +249,11 @@ def best_successor(group: Group, state: GroupState, candidates: Iterable[Member]
     stable_templates = _stable_templates(group, record)
 
     def rank(member: Member) -> tuple[float | str, ...]:
-        pod, copy = member.pod, copy_of(group, record.in_sync, member)
-        # After a restart, a service has only what it had saved.
-        has_restarted = copy is not None and (not member.runs_container_of(copy) or member.has_crashed_since(copy))
+        pod, has_restarted = member.pod, _has_restarted(member, copy_of(group, record.in_sync, member))
         is_last_leader = record.leader is not None and group.holder(record.leader) is member
         is_canary = stable_templates.get(pod.workload, pod.template_hash) != pod.template_hash
         return (
-            member.crash_looping,
-            has_restarted,
-            -ranking.advancement(state, member),
-            -copy.epoch if copy else 0,  # A copy is only as good as the leader that it has followed.
+            *_rank_of_data(group, state, member),
             member.adoption is not None,
             pod.node_lost,
             not (is_last_leader and has_restarted),  # Its volume has the last writes.
@@ -265,6 +268,18 @@ def best_successor(group: Group, state: GroupState, candidates: Iterable[Member]
         )
 
     return min(candidates, key=rank, default=None)
+
+
+def _rank_of_data(group: Group, state: GroupState, member: Member) -> tuple[int, ...]:
+    """Return a key that is lower for a better copy. A copy is only as good as the leader that it has followed."""
+    copy = copy_of(group, state.record.in_sync, member)
+    advancement = ranking.advancement(state, member)
+    return member.crash_looping, _has_restarted(member, copy), -advancement, -copy.epoch if copy else 0
+
+
+def _has_restarted(member: Member, copy: Copy | None) -> bool:
+    """Return whether a service has only what it had saved."""
+    return copy is not None and (not member.runs_container_of(copy) or member.has_crashed_since(copy))
 
 
 def _stable_templates(group: Group, record: Record) -> dict[tuple[str, str, str], str]:

@@ -117,10 +117,14 @@ class DataJudge:
 
     def _account_for_losses(self, pod: Pod, service: Service) -> None:
         lost = self._kept - service.entries
-        if missing := lost & self.old:
+        missing = lost & self.old
+        # A moved pod has never followed the last leader, so a controller knows that it lacks even the recent writes.
+        given_up = lost if self.conditions.has_taken(*_EDITS) else missing
+        if self.conditions.has_taken("force") and len(given_up) > NOTICE_WRITES:
+            self._expect_warning(pod, service, given_up)
+        if missing:
             self._check_has_the_data(pod, service)
-            is_given_up = self.conditions.has_taken("force") and len(missing) > NOTICE_WRITES
-            if is_given_up or not any(self.copies_of(missing)):
+            if not any(self.copies_of(missing)):
                 self._expect_warning(pod, service, missing)
         elif lost and not self.conditions.has_failed and self._has_deleted_last_copy:
             self.verdict.excuse(Excuse.LAST_COPY_DELETED, lost)
@@ -184,26 +188,22 @@ class DataJudge:
     def _check_is_best_copy(self, pod: Pod, service: Service) -> None:
         """No member that has run all along has followed a later leader, or has more according to its package."""
         conditions = self.conditions
-        if service in conditions.unsupervised or conditions.has_taken("force", "switch_over", "block_messages"):
+        is_requested = any(action == "switch_over" and target in (pod, None) for action, target in conditions.steps)
+        if is_requested or service in conditions.unsupervised or conditions.has_taken("force", "block_messages"):
             return
         is_ranked = service.package.is_ranked and not pod.running.restarts
+        if not is_ranked and conditions.was_unmanaged:  # It may have followed a leader, and lost it unnoticed.
+            return
+        followed = set() if is_ranked else {self._written_by.get(entry) for entry in service.entries}
+        in_sync = {copy.uid for copy in conditions.record_of(pod).in_sync}
         for other, process in conditions.running:
             more = (process.service.entries - service.entries) & self._kept
-            is_better = len(more) >= BETTER_WRITES and service.entries <= process.service.entries
-            is_eligible = not other.terminating and not process.restarts and not self._has_crashed(other)
-            if (
-                is_better
-                and is_eligible
-                and other.starts == 1
-                and conditions.could_hold(other)
-                and process.sees(pod.running)
-            ):
-                writers = {self._written_by[entry] for entry in more}
-                knows_writer = any(self._written_by.get(entry) in writers for entry in service.entries)
-                knows_writer |= conditions.was_unmanaged  # It may have lost that one unnoticed.
-                was_ready = other.stored.uid in {copy.uid for copy in conditions.record_of(pod).in_sync}
-                if was_ready and process.service not in writers and (is_ranked or not knows_writer):
-                    self.verdict.fail(Rule.BEST_COPY, f"{pod.stored.name} leads, but {other.stored.name} has more.")
+            later = sum(self._written_by[entry] not in (*followed, process.service) for entry in more)
+            is_better = later >= BETTER_WRITES and service.entries <= process.service.entries
+            has_restarted = other.starts > 1 or process.restarts or self._has_crashed(other)
+            is_eligible = other.stored.uid in in_sync and not other.terminating and not has_restarted
+            if is_better and is_eligible and conditions.could_hold(other) and process.sees(pod.running):
+                self.verdict.fail(Rule.BEST_COPY, f"{pod.stored.name} leads, but {other.stored.name} has more.")
 
     # -- rule 5 -------------------------------------------------------------------------------------------------------
     def _expect_warning(self, pod: Pod, service: Service, missing: set[Hashable]) -> None:

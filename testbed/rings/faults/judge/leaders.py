@@ -202,12 +202,9 @@ class LeaderJudge:
     def _has_reason_to_move(self, leader: Pod) -> bool:
         """Return whether a step has concerned the leader or its node, or has left the members to themselves."""
         conditions = self.conditions
-        if conditions.has_taken(*_MOVES_LEADER) or self._self_elected or leader.running.restarts:
+        is_replaced = self._self_elected and conditions.was_unmanaged
+        if conditions.has_taken(*_MOVES_LEADER) or is_replaced or leader.running.restarts:
             return True
         is_alone = not any(pod.node != leader.node for pod in self.nodes.pods)
         on_node = (action for action, pod in conditions.steps if pod is leader or (pod and pod.node == leader.node))
-        return (
-            is_alone
-            or any(action != "lose_probe" for action in on_node)
-            or conditions.has_taken("cut_off", "lose_packets")
-        )
+        return is_alone or any(action != "lose_probe" for action in on_node) or conditions.has_taken("lose_packets")

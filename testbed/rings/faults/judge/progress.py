@@ -90,7 +90,9 @@ class ProgressJudge:
         if not self.conditions.managed_seconds or cluster.losses.blocked_nodes or nodes.hanging - nodes.not_ready:
             return False
         with_data = [p for p in healthy if self._in_sync.get(p.running.service) == p.running.service.crashes]
-        if self.conditions.has_taken("force"):  # The other copies may have been given up.
+        if cluster.setup.stateless:
+            with_data = healthy
+        elif self.conditions.has_taken("force"):  # The other copies may have been given up.
             with_data = [p for p in with_data if p.stored.uid in {c.uid for c in self.conditions.record_of(p).in_sync}]
         if cluster.setup.package.synchronous:  # It needs a follower, and the position of each.
             copies = max([len(self._members), *(len(self.conditions.record_of(pod).in_sync) for pod in with_data)])
