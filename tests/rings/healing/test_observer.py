@@ -9,6 +9,7 @@ from testbed.rings.model.pods import NOW
 from webhook.rings.healing.observer import SILENCE_SECONDS, Observer
 from webhook.rings.healing.schedule import ProbeSchedule
 from webhook.rings.leadership.votes import VoteCache
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import SupervisorRegistry
 
@@ -25,3 +26,25 @@ def test_silence_counts_from_the_closed_connection(probe_fails_first: bool, seco
         assert observer.observe(pods, {}, NOW + 10).probes_failed
     observer.observe(pods, {uid: seconds_ago}, NOW + 10.5)
     assert registry.last_known(uid).unreachable_since == NOW + 10.5 - counted - SILENCE_SECONDS
+
+
+def test_all_silent_members_are_probed_in_the_round_in_which_one_is_back() -> None:
+    client, pods = ScriptedClient(reported(1, 2)), [pod(1), pod(2)]
+    registry = SupervisorRegistry(client, map)
+    client.blocked = {pod(1).uid, pod(2).uid}
+    registry.identify_new(pods[:1], NOW)
+    registry.identify_new(pods, NOW + 30)
+    client.blocked.clear()
+    registry.identify_new(pods, NOW + 60)
+    assert len(registry.supervisors) == 2
+
+
+def test_lost_probe_does_not_bring_back_a_member_that_has_ended() -> None:
+    client, target = ScriptedClient(reported(1)), pod(1, service_ports=(6379,))
+    registry, client.refusing = SupervisorRegistry(client, map), {target.uid}
+    registry.identify_new([target], NOW)
+    registry.mark_unreachable(target.uid, ProbeError.CLOSED, NOW + 1)
+    assert registry.find_ended() == [target]
+    registry.mark_unreachable(target.uid, ProbeError.UNREACHABLE, NOW + 2)
+    known = registry.last_known(target.uid)
+    assert (known.member_id in ("", "id1"), known.unreachable_since) == (False, NOW + 1)

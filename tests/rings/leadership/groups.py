@@ -11,7 +11,8 @@ from webhook.rings.data_volume import DataVolume
 from webhook.rings.gossip.message import NO_CANDIDATE, ElectionRumor, Health
 from webhook.rings.gossip.reported import Election, ReportedState
 from webhook.rings.leadership.group import Group, Member
-from webhook.rings.leadership.record import Copy, Followers, Phase, Record
+from webhook.rings.leadership.machine import decide
+from webhook.rings.leadership.record import Copy, Followers, Obstacle, Phase, Record
 from webhook.rings.leadership.state import Decision, GroupState
 from webhook.rings.leadership.terms import Term
 from webhook.rings.leadership.votes import count_votes
@@ -29,6 +30,8 @@ def view(*alive: int, leader: int | None = 1, suspect=(), dead=(), term: int = T
 
 
 ALL = view(1, 2, 3)
+WITHOUT_1 = view(2, 3, suspect=[1])
+HELD = view(1, 2, 3, leader=None, term=20)
 
 
 def member(number: int, report: ReportedState | None = ALL, *, crashed_at=0, adoption=None, **fields: Any) -> Member:
@@ -110,3 +113,12 @@ def names(copies) -> list[int]:
 
 def leader_of(decision: Decision) -> int:
     return names([decision.state.record.leader])[0]
+
+
+def phase(decision) -> tuple[Phase, Obstacle]:
+    return decision.state.record.phase, decision.state.record.obstacle
+
+
+def after_waiting(*members, before: GroupState, **fields):
+    """Return the decision when nothing has changed for 15 s."""
+    return decide(group(*members, after=15, **fields), decide(group(*members, **fields), before).state)

@@ -12,7 +12,8 @@ from tests.rings.leadership.groups import group, leader_of, member, names, new, 
 from webhook.annotations.rings import Ring
 from webhook.rings.leadership import edits
 from webhook.rings.leadership.machine import decide
-from webhook.rings.leadership.record import Followers, Obstacle, Phase, from_text, to_text
+from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Phase, from_text, to_text
+from webhook.rings.leadership.standby import stand_by
 from webhook.rings.leadership.state import GroupState
 from webhook.rings.pods import Owner
 
@@ -120,3 +121,16 @@ def test_restored_claims_count_in_a_namespace_of_another_name() -> None:
     members, created = [moved(n, HELD, namespace="copy") for n in (1, 2, 3)], {("copy", "data-2"): NOW - 60}
     decision = decide(group(*members, claims_created=created), GroupState(record=edits.restored(record, "copy", NOW)))
     assert (leader_of(decision), names(decision.state.record.in_sync), decision.notices) == (2, [2], ())
+
+
+def test_standby_holds_moved_pods_that_have_no_record_yet() -> None:
+    observed = group(moved(3))
+    observed.predecessor = edits.find_predecessor(observed, NO_RECORD, OLD_PODS, OLD_RECORDS)
+    assert sent(stand_by(observed, NO_RECORD)) == ["3 is held"]
+
+
+def test_earlier_loss_is_not_reported_again_when_a_group_inherits_a_record() -> None:
+    before = state(4, leader=4, data_lost_at=NOW - 100)
+    labeled = [replace(old, leader_label="true") for old in OLD_PODS[:1]]
+    decision = decided(moved(3), others=labeled, before=before)
+    assert [notice.reason for notice in decision.notices] == ["DataInAnotherGroup"]

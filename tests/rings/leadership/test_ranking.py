@@ -98,3 +98,22 @@ def test_ready_copy_that_has_joined_the_last_leader_only_just_does_not_count_as_
 def test_copy_that_has_followed_the_last_leader_precedes_one_that_has_not() -> None:
     members = member(2, view(2, 3, leader=None, term=1)), member(3, view(2, 3, leader=1))
     assert leader_of(decide(group(ended(1), *members), state(epoch=1))) == 3
+
+
+@pytest.mark.parametrize("disturbed", [view(2, 3, leader=None, term=30), view(1, 2, 3, term=20)], ids=["held", "led"])
+def test_comparison_starts_again_if_a_member_has_ignored_its_candidacy(disturbed) -> None:
+    def decided(report, before):
+        return decide(group(ended(1), member(2, report, **HOOK), member(3, report, **HOOK)), before)
+
+    opened = decided(HELD, replace(state(), term=Term(20)))
+    again = decided(view(2, 3, leader=None, term=30), decided(disturbed, opened.state).state)
+    assert (leader_of(again), again.state.comparison.term > 30) == (1, True)
+
+
+def test_worse_copy_does_not_lead_while_it_sees_a_better_one_that_does_not_see_it_yet() -> None:
+    record = state(epoch=1).record
+    before = replace(
+        state(), record=replace(record, in_sync=(*record.in_sync[:2], replace(record.in_sync[2], epoch=1)))
+    )
+    members = ended(1), member(2, view(2, 3, leader=None)), member(3, view(3, dead=[2], leader=None))
+    assert decide(group(*members), before).state.record.obstacle is Obstacle.NO_MAJORITY

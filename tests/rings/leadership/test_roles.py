@@ -13,6 +13,7 @@ from webhook.rings.gossip.reported import Process
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle
 from webhook.rings.leadership.state import ChangeReason
+from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.roles import Adoption, RoleCheck
 
 UP, LOADED, ADOPTED = Process(30, 5, False), Process(None, 100, False), Process(30, 101, False)
@@ -99,3 +100,8 @@ def test_leader_hands_over_but_never_follows_if_it_has_the_only_copy() -> None:
 def test_leader_that_cannot_serve_tries_another_handover_at_once() -> None:
     members = member(1, adoption=WRONG, ready=False), member(2, ready=False)
     assert decide(group(*members), replace(state(1, 2), handover_failed_at=NOW - 1)).state.handover
+
+
+def test_leader_that_cannot_serve_hands_over_even_to_a_follower_that_has_kept_crashing() -> None:
+    members = member(1, adoption=WRONG, ready=False), member(2, ready=False, crash_loop=CrashLoop("run", 5))
+    assert decide(group(*members), state(1, 2)).state.handover

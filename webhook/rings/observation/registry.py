@@ -68,7 +68,7 @@ class _Container:
     error: ProbeError = ProbeError.CLOSED
     retry_at: float = 0.0
     member_id: str = ""
-    """The id with which the Supervisor answered last."""
+    """The id with which the Supervisor answered last, or a placeholder if another one may have replaced it."""
     failing_since: float | None = None
     """When the first probe failed after the last response."""
     has_ended: bool = False
@@ -103,7 +103,8 @@ class _Container:
         if self.failing_since is None:
             self.failing_since = now
         self.identity, self.error = None, error
-        self.has_ended &= error is ProbeError.CLOSED  # Its kubelet may start it again without a report.
+        if self.has_ended and error is not ProbeError.CLOSED:  # Its kubelet may have started the next container.
+            self.has_ended, self.member_id = False, f"next in {self.pod.uid}" if self.member_id else ""
         delay = (now - self.last_contact) * _RETRY_FRACTION
         self.retry_at = now + min(_MAX_RETRY_SECONDS, max(_MIN_RETRY_SECONDS, delay))
 
