@@ -168,3 +168,11 @@ def test_leader_that_has_followed_an_empty_winner_loses_its_copy_even_if_that_on
     held = view(1, 2, 3, leader=None, term=20)
     members = leading(1, view(1, 2, 3, leader=3, term=11)), member(2, held, ready=False), new(3, held)
     assert in_sync_after(0, *members, before=state(1, 2)) == [2]
+
+
+def test_member_that_becomes_ready_just_after_a_cut_is_not_in_sync_yet() -> None:
+    before = state(1, 2)
+    for seconds, ready in ((1, False), (4, False), (5, True), (10, True)):
+        back = replace(member(3, ready=ready), returned_at=NOW)
+        before = decide(group(leading(), member(2), back, after=seconds), before).state
+    assert names(before.record.in_sync) == [1, 2]

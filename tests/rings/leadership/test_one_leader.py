@@ -155,3 +155,23 @@ def test_leader_is_not_replaced_while_a_member_that_is_back_from_its_cut_still_r
     joined = (new(n, others, age=35) for n in (4, 5))
     members = silent(1, 40), member(2, view(1, 2, 3, 4, 5, leader=None)), member(3, others), *joined
     assert decide(group(*members), state()).state.record.obstacle is Obstacle.NO_MAJORITY
+
+
+def test_no_leader_is_appointed_before_all_members_are_probed() -> None:
+    decision = decide(group(ended(1), member(2), member(3, None)), state())
+    assert (leader_of(decision), sent(decision), decision.prerequisite) == (1, [], Prerequisite.PROBE_MEMBERS)
+
+
+def test_leader_keeps_its_label_while_only_a_stale_watch_says_that_it_has_ended() -> None:
+    assert decide(group(ended(1), member(2), member(3), pods_confirmed=False), state()).may_keep_label == pod(1).uid
+
+
+def test_deleted_follower_still_gives_its_quorum_to_a_leader_behind_the_same_cut() -> None:
+    here = view(3, 4, dead=[1, 2], leader=None)
+    members = silent(1, 70), silent(2, 70, terminating_or_finished=True), member(3, here), new(4, here)
+    assert decide(group(*members), state()).state.record.obstacle is Obstacle.NO_MAJORITY
+
+
+def test_leader_of_two_is_not_replaced_because_it_still_suspects_its_follower() -> None:
+    members = leading(1, view(1, suspect=[2], leader=None)), member(2, view(1, 2, leader=None))
+    assert leader_of(after_waiting(*members, before=state(1, 2))) == 1

@@ -5,12 +5,20 @@ from __future__ import annotations
 from dataclasses import replace
 
 from webhook.rings.leadership import in_sync, ranking, rules, succession, timings, updates
-from webhook.rings.leadership.group import Group, Member
-from webhook.rings.leadership.record import Obstacle
-from webhook.rings.leadership.state import ChangeReason, GroupState
+from webhook.rings.leadership.group import Group
+from webhook.rings.leadership.record import NO_RECORD, Obstacle
+from webhook.rings.leadership.state import ChangeReason, Failure, GroupState
 
 
-def failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
+def with_failure(group: Group, state: GroupState) -> GroupState:
+    """Return the state with the failure of its leader, if there is one. Another reason is another failure."""
+    reason = None if state.record is NO_RECORD else _failure_of_leader(group, state)
+    if reason is (state.failure and state.failure.reason):
+        return state
+    return replace(state, failure=Failure(reason, group.now) if reason else None)
+
+
+def _failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
     """Return why the recorded leader cannot continue, or None if it can."""
     record, leader = state.record, group.running(state.record.leader)
     if leader is None:
@@ -22,14 +30,14 @@ def failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
     if in_sync.has_crashed(group, record, leader):
         return ChangeReason.CRASH_LOOP if leader.crash_looping else ChangeReason.SERVICE_CRASHED
     is_doubted = state.doubted_since is not None and group.now - state.doubted_since >= timings.REFUTATION
-    is_cut_off = is_doubted and leader.report is not None and not leader.has_quorum
+    is_cut_off = is_doubted and leader.report is not None and not leader.has_quorum and group.has_majority_of_followers
     has_data = rules.only_a_member_with_the_data_leads(group, record, leader)
     return ChangeReason.QUORUM_LOST if is_cut_off or not has_data else None
 
 
-def replace_leader(group: Group, state: GroupState, reason: ChangeReason) -> tuple[GroupState, Obstacle]:
+def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[GroupState, Obstacle]:
     """Return the state with the best member that may lead, or else the obstacle."""
-    former, forced = group.running(state.record.leader), group.forced
+    former, forced, reason = group.running(state.record.leader), group.forced, failure.reason
     if former and rules.time_to_step_down(group, state, former):
         return state, Obstacle.LEADER_UNREACHABLE
     if forced and forced.report and (forced is not former or not in_sync.copy_of(group, state.record.in_sync, forced)):
@@ -49,19 +57,12 @@ def replace_leader(group: Group, state: GroupState, reason: ChangeReason) -> tup
         return state, Obstacle.NO_MAJORITY
 
     state = ranking.with_comparison(group, state, allowed)
-    if ranking.is_comparing(group, state):
+    if ranking.is_comparing(group, state, failure.since):
         return state, Obstacle.COMPARING
     allowed = [member for member in allowed if rules.has_every_acknowledged_write(group, record, member)]
     successor = succession.after_failure(group, state, allowed, reason)
     if successor is None:
         return state, Obstacle.LAST_WRITE_UNKNOWN
-    if successor is former:
-        return _leading_again(group, state, successor), Obstacle.NONE
+    if successor is former:  # Its crash no longer counts.
+        return replace(state, record=replace(record, leader=former.copy(group.now, record.epoch))), Obstacle.NONE
     return updates.with_leader(group, state, successor, reason), Obstacle.NONE
-
-
-def _leading_again(group: Group, state: GroupState, leader: Member) -> GroupState:
-    """Return the state in which a leader's crash no longer counts, unless a member that may be better is not probed."""
-    if group.is_partly_probed:
-        return state
-    return replace(state, record=replace(state.record, leader=leader.copy(group.now, state.record.epoch)))

@@ -35,6 +35,8 @@ class Member:
     """Whether its Supervisor refuses connections, while its service may still run."""
     adoption: Adoption | None = None
     """This is set if its Supervisor has restarted, and has run no hook for the service since."""
+    returned_at: float = 0.0
+    """When its pod first answered again after a long silence."""
 
     @cached_property
     def report(self) -> ReportedState | None:
@@ -195,6 +197,11 @@ class Group:
         """Whether a thorough round would have the reports of more members."""
         answering = sum(member.supervisor is not None for member in self.members)
         return sum(bool(m.supervisor and m.supervisor.reported) for m in self.members) < answering <= MAX_VOTERS_PROBED
+
+    @property
+    def has_majority_of_followers(self) -> bool:
+        """Whether the members that have reported are a majority even without a leader that is one of them."""
+        return 2 * (len(self.reporting) - 1) > sum(member.may_run for member in self.members)
 
     @cached_property
     def asks_to_lead(self) -> Member | None:

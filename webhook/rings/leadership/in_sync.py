@@ -211,6 +211,8 @@ def stale_readiness(group: Group, leader: Member | None, before: Mapping[str, fl
         is_apart = member.supervisor is None or (member.report is not None and not follows)
         if is_apart and (pod.ready or pod.node_lost or is_silent or member.claims_to_lead):
             result[pod.uid] = group.now
+        elif group.now - member.returned_at < timings.OLD_ROLE:  # It may have had another leader behind the cut.
+            result[pod.uid] = max(seen_at, member.returned_at)
         elif group.now - seen_at < (timings.STALE_STATUS if pod.ready or pod.node_lost else timings.STATUS_DELAY):
             result[pod.uid] = seen_at
     return result
@@ -307,7 +309,7 @@ def without_lagging(group: Group, record: Record, leader: Member, since: Mapping
     copies = [copy for copy in record.in_sync if copy.uid in since]
     answering = [copy for copy in copies if (member := group.running(copy)) and member.supervisor]
     size, limits = sum(member.may_run for member in group.members), dict.fromkeys(copies, timings.LAG)
-    if group.is_isolated(leader) and 2 * (len(group.reporting) - 1) > size:
+    if group.is_isolated(leader) and group.has_majority_of_followers:
         limits |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
     elif 2 * len(answering) > size:
         limits |= dict.fromkeys(answering, timings.ISOLATION)  # The leader may be cut off from them.

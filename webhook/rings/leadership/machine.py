@@ -35,7 +35,7 @@ def decide(group: Group, before: GroupState, handover_delay: float = timings.HAN
     if group.members_elect:
         decision = self_election.decide(group, before)
     else:
-        decision = _control(group, updates.updated(group, before), handover_delay)
+        decision = _control(group, failover.with_failure(group, updates.updated(group, before)), handover_delay)
     record = decision.state.record
     notices = (
         rules.nothing_is_lost_in_silence(group, before.record, record),
@@ -60,13 +60,12 @@ def _next_phase(group: Group, state: GroupState, handover_delay: float) -> Group
         return phases.held(group, state, Obstacle.DATA_ELSEWHERE)
     if state.record is NO_RECORD:
         return state
-    failure = failover.failure_of_leader(group, state)
-    if failure is None:
+    if state.failure is None:
         state = handover.advance(group, state, handover_delay)
         return state.in_phase(Phase.HANDING_OVER) if state.handover else _leading(group, state)
     if group.follows_outsider(state.record.leader) and group.forced is None:
         return state.in_phase(Phase.STARTING)
-    state, obstacle = failover.replace_leader(group, state, failure)
+    state, obstacle = failover.replace_leader(group, state, state.failure)
     return phases.held(group, state, obstacle) if obstacle else _leading(group, state)
 
 
@@ -88,9 +87,11 @@ def _leading(group: Group, state: GroupState) -> GroupState:
 def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState) -> Prerequisite | None:
     """Return what must happen before a handover begins, another member is appointed, or data is given up.
 
-    A watch can be stale, so the API server confirms the pods. The record is stored before the members hear of it, so
-    that the next controller knows every leader that may have accepted writes.
+    A quiet round probes only some members, and a watch can be stale, so both are confirmed. The record is stored before
+    the members hear of it, so that the next controller knows every leader that may have accepted writes.
     """
+    if proposed.record.leader != state.record.leader and group.is_partly_probed:
+        return Prerequisite.PROBE_MEMBERS
     is_final = proposed.change is not state.change or proposed.record.data_lost_at != state.record.data_lost_at
     begins_handover = proposed.handover is not None and state.handover is None
     if (is_final or begins_handover) and (not group.pods_confirmed or group.ended_leader_answers):
@@ -100,7 +101,7 @@ def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState)
 
 def _without_change(group: Group, state: GroupState) -> GroupState:
     """Return the state in which the group stays while it may not change its leader."""
-    if failover.failure_of_leader(group, state):
+    if state.failure:
         return phases.held(group, state, Obstacle.PODS_UNCONFIRMED)
     return state if state.handover else _leading(group, state)
 

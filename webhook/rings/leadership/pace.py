@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from webhook.rings.leadership import failover, in_sync, rules, succession, timings
+from webhook.rings.leadership import in_sync, rules, succession, timings
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.record import Obstacle, Phase
 from webhook.rings.leadership.state import Decision, GroupState
@@ -61,5 +61,4 @@ def _while_leading(group: Group, decision: Decision, leader: Member) -> Pace:
 def _is_unconfirmed(group: Group, state: GroupState, leader: Member) -> bool:
     """Return whether the next decision needs the reports of all members."""
     lacks_term = leader.election is not None and leader.election.term != state.term.number
-    has_failed = failover.failure_of_leader(group, state) is not None
-    return lacks_term or has_failed or state.is_changing(group.now) or any(m.adoption for m in group.members)
+    return lacks_term or state.is_changing(group.now) or any(member.adoption for member in group.members)

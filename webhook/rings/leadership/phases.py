@@ -113,8 +113,10 @@ def _lasts(group: Group, state: GroupState, obstacle: Obstacle) -> bool:
 def hold(group: Group, state: GroupState) -> Decision:
     """Keep the members from electing a leader. The last one keeps its label, because it may lead again."""
     obstacle = state.record.obstacle
+    keeper = _label_keeper(group, state)
     if obstacle is Obstacle.PODS_UNCONFIRMED:  # The leader may be well, whatever a stale watch says.
         sent = list(messages.hold_unled_members(group, state.record))
+        keeper = state.record.leader.uid if state.record.leader and not group.pods_confirmed else keeper
     elif obstacle is Obstacle.COMPARING:
         state, sent = ranking.compare(group, state)
     elif obstacle is Obstacle.WRONG_ROLE:
@@ -126,7 +128,7 @@ def hold(group: Group, state: GroupState) -> Decision:
         reached = sum(map(leader.sees, group.by_id.values()))  # The others are about to depart.
         state = replace(state, record=replace(state.record, voters=reached))
         sent += messages.restore_quorum(group, leader)
-    return Decision(state=state, reason=obstacle.explanation, messages=sent, may_keep_label=_label_keeper(group, state))
+    return Decision(state=state, reason=obstacle.explanation, messages=sent, may_keep_label=keeper)
 
 
 def _holds(group: Group, state: GroupState) -> Iterator[Repair]:

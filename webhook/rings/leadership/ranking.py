@@ -57,12 +57,12 @@ def with_comparison(group: Group, state: GroupState, candidates: Sequence[Member
     return replace(state, comparison=replace(comparison, term=term, results=results, reported=reported))
 
 
-def is_comparing(group: Group, state: GroupState) -> bool:
+def is_comparing(group: Group, state: GroupState, writes_ended_at: float) -> bool:
     """Return whether a better copy may show in a moment. The best candidate always reports itself."""
     if comparison := state.comparison:
         is_complete = comparison.members <= comparison.reported
         return not is_complete and group.now - comparison.started_at < timings.CONFIRMATION
-    return not has_current_positions(group, state.held_since or group.now)
+    return not has_current_positions(group, writes_ended_at)
 
 
 def compare(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:

@@ -60,7 +60,7 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
     apart = [m for m in running if not (m.supervisor and successor.sees(m)) and not _is_joining(group, record, m)]
     together = len([m for m in running if m.supervisor and successor.sees(m)])
     leader = group.running(record.leader)
-    if leader and leader.unreachable_since is not None and _may_keep_its_quorum(record, leader, running, apart):
+    if leader and leader.unreachable_since is not None and _may_keep_its_quorum(group, record, leader, apart):
         return False
     return together > len(apart) or (together == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run))
 
@@ -77,14 +77,20 @@ def _is_joining(group: Group, record: Record, member: Member) -> bool:
     return is_new and not is_cut_off and member is not group.running(record.leader)
 
 
-def _may_keep_its_quorum(record: Record, leader: Member, running: Sequence[Member], apart: Sequence[Member]) -> bool:
+def _may_keep_its_quorum(group: Group, record: Record, leader: Member, apart: Sequence[Member]) -> bool:
     """Return whether an unreachable leader may never step down, because it misses less than half of its voters.
 
-    It has never heard of containers that have started since it last answered. A member that is back from the same cut
-    has kept up its quorum until now, unless it has been told to hand over.
+    It has never heard of containers that have started since it last answered, and does not know that a pod on its side
+    was deleted. A member that is back from the same cut has kept up its quorum, unless it was told to hand over.
     """
     is_notified = record.phase is Phase.HANDING_OVER
-    its_side = [member for member in running if member in apart or (member.reaches(leader) and not is_notified)]
+    its_side = [
+        member
+        for member in group.members
+        if member in apart
+        or (member.is_abandoned(group.now) and member.pod.node == leader.pod.node)
+        or (member.reaches(leader) and not is_notified)
+    ]
     return leader in apart and 2 * len(its_side) > (record.voters or len(record.in_sync))
 
 

@@ -51,6 +51,14 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
+class Failure:
+    """Why the recorded leader cannot continue. Its followers may have received writes until `since`."""
+
+    reason: ChangeReason
+    since: float
+
+
+@dataclass(frozen=True, slots=True)
 class Handover:
     """A planned change of the leader. Each time is None until its step has been taken."""
 
@@ -86,6 +94,7 @@ class GroupState:
     record: Record = NO_RECORD
     term: Term = field(default_factory=Term)
     change: Change | None = None
+    failure: Failure | None = None
     handover: Handover | None = None
     handover_failed_at: float = 0.0
     comparison: Comparison | None = None
@@ -133,8 +142,9 @@ class Notice:
 
 
 class Prerequisite(Enum):
-    """What the API server must do before the leader may change."""
+    """What must happen before the leader may change."""
 
+    PROBE_MEMBERS = auto()
     CONFIRM_PODS = auto()
     STORE_RECORD = auto()
 

@@ -65,6 +65,9 @@ READINESS = 8.0
 STALE_STATUS = 15.0
 """A pod that was cut off, or that led, stays Ready until its probe has failed and its kubelet has reported that."""
 
+OLD_ROLE = 6.0
+"""A pod that is back from a cut can become Ready in its old role for this long, until its service has the new one."""
+
 STATUS_DELAY = 2.0
 """The controller sees a status that a kubelet reports within this time."""
 

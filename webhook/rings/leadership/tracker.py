@@ -179,7 +179,14 @@ class LeaderTracker:
             same = (c.member_id for c in copies if c and (c.uid, c.started_at) == (pod.uid, pod.running_since))
             member_id = next(same, "") or ids_by_address.get(pod.address, "")
         return Member(
-            pod, supervisor, member_id, known.unreachable_since, known.crashed_at, known.is_down, known.adoption
+            pod,
+            supervisor,
+            member_id,
+            known.unreachable_since,
+            known.crashed_at,
+            known.is_down,
+            known.adoption,
+            known.returned_at,
         )
 
 

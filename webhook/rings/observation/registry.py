@@ -53,6 +53,7 @@ class LastKnown:
     is_down: bool = False
     """Whether the Supervisor refuses connections, while its service may still run."""
     adoption: Adoption | None = None
+    returned_at: float = 0.0
 
 
 @dataclass(slots=True, eq=False)
@@ -71,6 +72,8 @@ class _Container:
     """The id with which the Supervisor answered last, or a placeholder if another one may have replaced it."""
     failing_since: float | None = None
     """When the first probe failed after the last response."""
+    returned_at: float = 0.0
+    """When a Supervisor in this pod first answered after a long silence."""
     has_ended: bool = False
     """Whether the Supervisor that answered last and its service have both ended, before Kubernetes reports it."""
     census: CensusCheck = field(default_factory=CensusCheck)
@@ -83,6 +86,8 @@ class _Container:
         if identity.hooks is None and self.identity is not None:
             self.crashes.checked_at = now
             return
+        if self.keeps_timing_out(now):
+            self.returned_at = now
         if self.member_id not in ("", identity.member_id):
             self.role, self.pid = RoleCheck(), None
         if identity.process:
@@ -178,7 +183,10 @@ class SupervisorRegistry:
         container = self._containers.get(pod.uid)
         if container is None or container.pod.running_since != pod.running_since:
             started = min(now, pod.running_since or now)
-            return _Container(pod, started, CrashCounter(started))
+            returned_at = (
+                0.0 if container is None else now if container.keeps_timing_out(now) else container.returned_at
+            )
+            return _Container(pod, started, CrashCounter(started), returned_at=returned_at)
         container.pod = pod
         return container
 
@@ -303,8 +311,14 @@ class SupervisorRegistry:
         if container is None:
             return LastKnown()
         unreachable_since = None if container.has_ended and container.member_id else container.failing_since
-        crashed_at, adoption = container.crashes.crashed_at, container.role.adoption
-        return LastKnown(container.member_id, unreachable_since, crashed_at, container.is_down, adoption)
+        return LastKnown(
+            container.member_id,
+            unreachable_since,
+            container.crashes.crashed_at,
+            container.is_down,
+            container.role.adoption,
+            container.returned_at,
+        )
 
     @property
     def supervisors(self) -> list[LiveSupervisor]:

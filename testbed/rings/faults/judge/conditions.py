@@ -33,6 +33,7 @@ class Conditions:
         self.running: list[tuple[Pod, Supervisor]] = []
         self.writable: list[tuple[Pod, Service]] = []
         self.rested_at = self.unmanaged_at = self.lossy_at = self.hung_at = self.unreported_at = -math.inf
+        self.slow_at = -math.inf
         self.silent_at: dict[str, float] = defaultdict(lambda: -math.inf)
         self.blocked_at: dict[str, float] = {}
         self.gone_since: dict[str, float] = {}
@@ -60,6 +61,8 @@ class Conditions:
             self.lossy_at = now
         if any(_is_unreported(pod) and not nodes.kubelet_syncs(pod.node) for pod, _ in self.running):
             self.unreported_at = now
+        if losses.max_write_seconds:
+            self.slow_at = now
         if nodes.hanging:
             self.hung_at = now
         self.silent_at |= dict.fromkeys(nodes.off | nodes.isolated | losses.blocked_nodes, now)
@@ -103,6 +106,7 @@ class Conditions:
         for controller in self.cluster.controllers.values():
             since, nodes = self._started_at.get(controller, math.inf), {controller.link.node, pod.node}
             since = max(since, self.down_at[pod.process], *(self.silent_at[node] for node in nodes if len(nodes) > 1))
+            since = max(since, self.slow_at) if controller.leading else since  # It waits for its write of the record.
             knows_it = pod.terminating or controller.knows_address(pod.address, pod.ring)
             if knows_it and controller.link.reaches(pod.address) and self.clock.now - since >= HOLD_SECONDS:
                 return True

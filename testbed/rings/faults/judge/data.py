@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Hashable, Iterator
 
 from testbed.rings.faults.client import Client
@@ -10,6 +10,7 @@ from testbed.rings.faults.judge.conditions import Conditions
 from testbed.rings.faults.judge.verdict import Excuse, Rule, Verdict
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.service import Service, Storage
+from testbed.supervisor.running.supervisor import Supervisor
 
 ASYNCHRONOUS_SECONDS = 10.0
 """An entry is *old* once a labeled leader that has it has served this long, while a controller reached it.
@@ -39,7 +40,8 @@ class DataJudge:
         """The old entries that every follower in sync has. With synchronous replication, an entry is old at once."""
         self._kept: set[Hashable] = set()  # The acknowledged entries that are not known to be lost.
         self._recent: deque[tuple[float, int]] = deque()
-        self._written_by: dict[Hashable, Service] = {}
+        self._written_by: dict[Hashable, str] = {}
+        self._followed: dict[Supervisor, set[str]] = defaultdict(set)  # The leaders of which each has heard.
         self._last_writer: Service | None = None
         self._complete_at = 0.0  # When the serving leader last had all old entries.
         self._unreported_loss: tuple[float, float, str] | None = None
@@ -67,6 +69,8 @@ class DataJudge:
         if not self.cluster.setup.has_data:
             return
         self._observe_readiness()
+        for _, process in self.conditions.running:
+            self._followed[process] |= {e.leader for e in process.elections.values() if e.finished}
         for pod, service in self.conditions.writable:
             self.check_new_leader(pod, service)
         self._writable = [service for _, service in self.conditions.writable]
@@ -100,7 +104,7 @@ class DataJudge:
         now, entry = self.clock.now, self.client.acknowledged[-1]
         self._kept.add(entry)
         self._recent.append((now, entry))
-        self._written_by[entry] = service
+        self._written_by[entry] = pod.running.identity
         if not pod.stored.is_labeled and pod.stored.elects_leader:
             self._recent.clear()  # No follower falls behind a leader without the label.
             return
@@ -162,7 +166,7 @@ class DataJudge:
         elif set(copies) <= {p.stored.name for p, _ in conditions.running if p.volume is None and self._has_crashed(p)}:
             self.verdict.excuse(Excuse.CRASHED, missing)
             self._expect_warning(pod, service, missing)
-        elif self._was_reported(self._complete_at) and self._has_unknown_age(missing):
+        elif self.was_reported(self._complete_at) and self._has_unknown_age(missing):
             self.verdict.excuse(Excuse.OLDER_COPY, missing)
         else:
             rule = Rule.EDIT if conditions.has_taken(*_EDITS) else Rule.DATA
@@ -194,11 +198,11 @@ class DataJudge:
         is_ranked = service.package.is_ranked and not pod.running.restarts
         if not is_ranked and conditions.was_unmanaged:  # It may have followed a leader, and lost it unnoticed.
             return
-        followed = set() if is_ranked else {self._written_by.get(entry) for entry in service.entries}
+        followed = set() if is_ranked else self._followed[pod.running]
         in_sync = {copy.uid for copy in conditions.record_of(pod).in_sync}
         for other, process in conditions.running:
             more = (process.service.entries - service.entries) & self._kept
-            later = sum(self._written_by[entry] not in (*followed, process.service) for entry in more)
+            later = sum(self._written_by[entry] not in (*followed, process.identity) for entry in more)
             is_better = later >= BETTER_WRITES and service.entries <= process.service.entries
             has_restarted = other.starts > 1 or process.restarts or self._has_crashed(other)
             is_eligible = other.stored.uid in in_sync and not other.terminating and not has_restarted
@@ -224,7 +228,7 @@ class DataJudge:
         """Return whether a service has crashed, and another step may have kept the controllers from noticing that."""
         return self.conditions.has_taken("kill_process", "crash_loop") and len(self.conditions.steps) > 1
 
-    def _was_reported(self, since: float) -> bool:
+    def was_reported(self, since: float) -> bool:
         return any(
             (e.type, e.reason) == ("Warning", "DataLost") and e.time >= since for e in self.cluster.server.events
         )
@@ -238,7 +242,7 @@ class DataJudge:
             self.verdict.fail(Rule.WARNING, "There is a Warning DataLost, although nothing has failed.")
         if self._unreported_loss is not None:
             complete_at, noticed_at, text = self._unreported_loss
-            if self._was_reported(complete_at):
+            if self.was_reported(complete_at):
                 self._unreported_loss = None
             elif min(self.clock.now - noticed_at, self.conditions.managed_seconds) > WARNING_SECONDS:
                 self._unreported_loss = None

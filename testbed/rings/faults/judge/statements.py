@@ -69,6 +69,8 @@ class StatementJudge:
         in_sync = {(copy.uid, copy.since) for copy in conditions.record_of(leader).in_sync}
         is_settled = min(self.client.served_seconds, conditions.reached_seconds(leader)) > ASYNCHRONOUS_SECONDS + 5
         added, self._recorded = in_sync - self._recorded, in_sync
+        if added and self.data.was_reported(conditions.rested_at):  # Older copies take the place of the lost ones.
+            added = set()
         checked = in_sync if is_settled else added
         for pod, process in conditions.running if checked and not conditions.has_taken("force") else ():
             is_named = (
