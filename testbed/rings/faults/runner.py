@@ -150,6 +150,8 @@ class Run:
             excuse, step = Excuse.LAST_WRITE, Step(0, "force", NEWEST if len(pods) == 1 else FOLLOWER)
         elif record and self.judge.conditions.is_stuck(pods[0]):
             excuse, step = Excuse.ONLY_COPY_STUCK, Step(0, "kill_process", record.leader.pod)
+        elif unwatched := next((pod for pod in pods if self.judge.conditions.has_restarted_unwatched(pod)), None):
+            excuse, step = Excuse.UNWATCHED, Step(0, "kill_process", unwatched.stored.name)
         else:
             return False
         self.judge.verdict.excuse(excuse)

@@ -73,6 +73,13 @@ def test_moved_pod_with_the_old_leaders_claim_waits_while_the_old_group_labels_a
         assert Rule.EDIT not in Run(History(seed, setup, steps)).play().violations
 
 
+def test_empty_member_can_be_forced_to_lead_while_the_standalone_pod_still_runs() -> None:
+    setup = Setup(("n0",), stateful_set=True, volume=Volume.CLAIM, elects_leader=False)
+    run = Run(History(0, setup, (Step(1, "become_leader_group", "", 3), Step(8, "force", NEWEST))))
+    assert run.play().violations == {}
+    assert "DataLost" in [event.reason for event in run.cluster.server.events]
+
+
 def test_histories_have_every_kind_of_step() -> None:
     assert {step.action for seed in range(1000) for step in generate(seed).steps} == KINDS.keys()
 

@@ -12,7 +12,7 @@ from datetime import datetime
 from webhook.annotations.keys import PREFIX
 from webhook.kube.client import ApiError, Client
 from webhook.kube.paths import path_to
-from webhook.rings.pods import SELECTOR, RingPod, ring_pod
+from webhook.rings.pods import SELECTOR, RingPod, leader_groups, ring_pod
 from webhook.runtime.log import Log
 
 
@@ -44,8 +44,8 @@ def match_api_server(client: Client, log: Log, shared: Collection[str], pods: Se
     except ApiError as error:
         log("warning", "no leader appointed, because the API server does not answer", group=group, error=str(error))
         return False
-    current = {pod.uid: lifecycle_state(pod) for pod in listed if pod.injected and pod.ring == ring}
-    return current == {pod.uid: lifecycle_state(pod) for pod in pods}
+    members = leader_groups([pod for pod in listed if pod.injected and pod.ring == ring]).get(group, ())
+    return {pod.uid: lifecycle_state(pod) for pod in members} == {pod.uid: lifecycle_state(pod) for pod in pods}
 
 
 def claim_created(client: Client, log: Log, namespace: str, name: str) -> float | None:

@@ -34,6 +34,7 @@ class Conditions:
         self.writable: list[tuple[Pod, Service]] = []
         self.rested_at = self.unmanaged_at = self.lossy_at = self.hung_at = self.unreported_at = -math.inf
         self.slow_at = -math.inf
+        self.ran_at: dict[Pod, float] = {}
         self.silent_at: dict[str, float] = defaultdict(lambda: -math.inf)
         self.blocked_at: dict[str, float] = {}
         self.gone_since: dict[str, float] = {}
@@ -54,6 +55,7 @@ class Conditions:
         for node in (nodes.off | nodes.isolated) - self.gone_since.keys():
             self.gone_with[node] = {pod for pod, _ in self.running if pod.node == node and pod.stored.ready}
         self.running = [(pod, process) for pod in nodes.pods if (process := pod.running)]
+        self.ran_at |= {pod: now for pod, _ in self.running}
         self.writable = [(pod, process.service) for pod, process in self.running if process.service.accepts_writes]
         if active is None or not active.link.reaches_api() or active.watch_hangs:
             self.unmanaged_at = now
@@ -119,6 +121,12 @@ class Conditions:
         places = {place for pod, process in self.running for place in (pod.stored.uid, process.identity)}
         has_follower = any((copy.uid if copy.on_volume else copy.member_id) in places for copy in others)
         return record.leader is not None and record.leader.uid in record.wrong_roles and not has_follower
+
+    def has_restarted_unwatched(self, pod: Pod) -> bool:
+        """Return whether a service has the wrong role, and its Supervisor was down while no controller reached it."""
+        process = pod.running
+        is_wrong = process is not None and process.service.leader != process.census_leader
+        return is_wrong and self.rested_at < self.down_at[process] <= self.silent_at[pod.node]
 
     def record_of(self, pod: Pod) -> Record:
         """Return the stored record of a pod's group, which is what `status` shows."""

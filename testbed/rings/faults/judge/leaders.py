@@ -150,16 +150,16 @@ class LeaderJudge:
         """A controller cannot tell a node that is off from one that is cut off, so the members on both may run."""
         conditions, now = self.conditions, self.clock.now
         silent = {node: now - since for node, since in conditions.gone_since.items() if now - since >= CUT_SECONDS}
-        # A pod that was deleted after the appointment still counts, as long as it runs.
-        pods = {*self.cluster.workload.pods, *(pod for pod, _ in conditions.running if pod.node not in silent)}
+        # A pod that was deleted still counts if it ran at the time of the appointment.
+        running = (pod for pod, time in conditions.ran_at.items() if now - time < CUT_SECONDS)
+        pods = {*self.cluster.workload.pods, *(pod for pod in running if pod.node not in silent)}
         members = [pod for pod in pods if (pod.ring, pod.stored.group) == (promoted.ring, promoted.stored.group)]
         leads_again = self._last_labeled == (promoted, promoted.running) and promoted.running not in self._followers
         for node in silent.keys() - {promoted.node}:
             elsewhere = [pod for pod in members if pod in conditions.gone_with[node] and pod.stored.running_since]
             is_given_up = silent[node] >= NODE_GRACE_SECONDS - CUT_SECONDS or node in self.nodes.not_ready
             is_given_up |= node in conditions.blocked_at
-            was_handed_over = self._last_labeled and self._last_labeled[0].terminating  # That pod had a vote.
-            is_tie = 2 * len(elsewhere) == len(members) and not (is_given_up or was_handed_over)
+            is_tie = 2 * len(elsewhere) == len(members) and not is_given_up
             is_early = leads_again and silent[node] < STOP_SECONDS  # It has not noticed its lost quorum yet.
             if (2 * len(elsewhere) > len(members) or is_tie) and not is_early:
                 others = f"{len(elsewhere)} of {len(members)} members may run on {node}"

@@ -11,6 +11,9 @@ from testbed.rings.model.kubelet import Pod
 _TOGETHER_SECONDS = 13.0
 """Pods have started empty together if they are at most 10 s apart, in whole seconds."""
 
+_SHORT_CUT_WRITES = 8
+"""A cut that is too short for a suspicion still delays the kubelet's report that a pod is not Ready."""
+
 _REASONS = {
     "kill_container": "whose container has ended",
     "kill_process": "whose service has crashed",
@@ -78,5 +81,6 @@ class StatementJudge:
             )
             is_noticeable = process.service.runs and self.clock.now - conditions.hung_at > ASYNCHRONOUS_SECONDS
             missing = self.data.aged - process.service.entries if is_named and is_noticeable else ()
-            if len(missing) > (0 if any(uid == pod.stored.uid for uid, _ in added) else NOTICE_WRITES):
+            allowed = NOTICE_WRITES + _SHORT_CUT_WRITES * (conditions.silent_at[pod.node] > conditions.rested_at)
+            if len(missing) > (0 if any(uid == pod.stored.uid for uid, _ in added) else allowed):
                 self.verdict.fail(Rule.RECORD, f"{pod.stored.name} counts as in sync, but lacks old entries.")

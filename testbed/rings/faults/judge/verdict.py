@@ -42,6 +42,7 @@ class Excuse(StrEnum):
     DELETED = "a leader was cut off with its quorum and then deleted, and could not notice either"
     CUT_OFF = "a former leader that does not fence accepted writes while no controller could tell it to stop"
     ADOPTED = "a service accepted writes in the wrong role, until its restarted Supervisor was repaired"
+    UNWATCHED = "a Supervisor restarted where no controller reached it, and a person stopped its service"
     UNUSED_CLAIM = "the group served only after it was scaled up to a claim that had no pod"
     ONLY_COPY_STUCK = "the only copy kept the wrong role, until a person stopped its process"
     LAST_WRITE = "a synchronous group waited for its last write, until a person forced a leader"
