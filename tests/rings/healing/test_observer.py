@@ -48,3 +48,15 @@ def test_lost_probe_does_not_bring_back_a_member_that_has_ended() -> None:
     registry.mark_unreachable(target.uid, ProbeError.UNREACHABLE, NOW + 2)
     known = registry.last_known(target.uid)
     assert (known.member_id in ("", "id1"), known.unreachable_since) == (False, NOW + 1)
+
+
+@pytest.mark.parametrize(("lost_at", "since"), [(0, 60), (30, 0)], ids=["in the same cut", "later"])
+def test_silence_begins_again_when_a_member_is_back_that_was_lost_in_the_same_cut(lost_at: int, since: int) -> None:
+    client, pods = ScriptedClient(reported(1, 2)), [pod(1), pod(2)]
+    registry = SupervisorRegistry(client, map)
+    registry.identify_new(pods, NOW)
+    registry.mark_unreachable(pod(1).uid, ProbeError.UNREACHABLE, NOW)
+    registry.mark_unreachable(pod(2).uid, ProbeError.UNREACHABLE, NOW + lost_at)
+    client.blocked = {pod(1).uid}
+    registry.identify_new(pods, NOW + 60)
+    assert registry.last_known(pod(1).uid).unreachable_since == NOW + since

@@ -160,9 +160,20 @@ class SupervisorRegistry:
         due = [c for c in self._worth_probing(now, hurried=hurried) if c.identity is None and c.retry_at <= now]
         silent = [container for container in self._containers.values() if container.keeps_timing_out(now)]
         self._identify(due, now)
-        if any(container.identity for container in silent):  # The network is back, and the round must see all of it.
-            self._identify([container for container in silent if container.identity is None], now)
+        if back := [container.last_contact for container in silent if container.identity]:
+            self._after_cut([container for container in silent if container.identity is None], min(back), now)
         return any(container.identity is not None for container in due)
+
+    def _after_cut(self, silent: Sequence[_Container], cut_at: float, now: float) -> None:
+        """Probe the Supervisors that are still silent when another is back, so that one round sees all that return.
+
+        The silence of one that was lost in the same cut begins again. It may have reached the other until now, or only
+        the controller may have been cut off.
+        """
+        self._identify(silent, now)
+        for container in silent:
+            if container.identity is None and container.last_contact >= cut_at - _STARTUP_SECONDS:
+                container.failing_since = now
 
     def _identify(self, containers: Sequence[_Container], now: float) -> None:
         responses = self.map_pods(self.client.identify, [container.pod for container in containers])

@@ -48,10 +48,14 @@ class Conditions:
         """Whether one of them was a failure, which may cost the last writes."""
         self.unsupervised: set[Service] = set()
         """The winners of elections that no controller could hold."""
+        self._off: set[str] = set()
         self._started_at: dict[Controller, float] = {}
 
     def observe(self) -> None:
         now, active, nodes, losses = self.clock.now, self.cluster.active, self.nodes, self.cluster.losses
+        for node in self._off - nodes.off:  # It has answered for a moment, even if it is cut off now.
+            self.gone_since.pop(node, None)
+        self._off = set(nodes.off)
         for node in (nodes.off | nodes.isolated) - self.gone_since.keys():
             self.gone_with[node] = {pod for pod, _ in self.running if pod.node == node and pod.stored.ready}
         self.running = [(pod, process) for pod in nodes.pods if (process := pod.running)]
@@ -108,11 +112,19 @@ class Conditions:
         for controller in self.cluster.controllers.values():
             since, nodes = self._started_at.get(controller, math.inf), {controller.link.node, pod.node}
             since = max(since, self.down_at[pod.process], *(self.silent_at[node] for node in nodes if len(nodes) > 1))
-            since = max(since, self.slow_at) if controller.leading else since  # It waits for its write of the record.
+            since = max(since, self._busy_at()) if controller.leading else since
             knows_it = pod.terminating or controller.knows_address(pod.address, pod.ring)
             if knows_it and controller.link.reaches(pod.address) and self.clock.now - since >= HOLD_SECONDS:
                 return True
         return False
+
+    def _busy_at(self) -> float:
+        """Return when the active controller last had to wait for a request, if that matters.
+
+        It does just after a member has departed, because the others then finish an election in a second.
+        """
+        has_departed = any(not pod.running and self.clock.now - time < 3 for pod, time in self.ran_at.items())
+        return max([self.slow_at, *self.silent_at.values()]) if has_departed else -math.inf
 
     def is_stuck(self, pod: Pod) -> bool:
         """Return whether the leader of a pod's group has the wrong role, and no other running member is in sync."""

@@ -22,11 +22,16 @@ RELABEL_SECONDS = 20.0
 _MOVES_LEADER = ("switch_over", "block_messages", "force", "change_ring", "change_group")
 
 
+def _has_won(process: Supervisor) -> bool:
+    return any(election.finished and election.leader == process.identity for election in process.elections.values())
+
+
 class LeaderJudge:
     def __init__(self, conditions: Conditions, data: DataJudge, verdict: Verdict) -> None:
         self.conditions, self.data, self.verdict = conditions, data, verdict
         self.cluster, self.clock, self.nodes = conditions.cluster, conditions.clock, conditions.nodes
         self._self_elected: set[Supervisor] = set()
+        self._winners: list[Supervisor] = []
         self._leaders: list[Supervisor] = []
         self._followers: list[Supervisor] = []
         self._one_writable_at = self._label_due_from = 0.0
@@ -84,15 +89,14 @@ class LeaderJudge:
         """A Supervisor is appointed only after all others of its group have stepped down, and not in a minority."""
         conditions = self.conditions
         leaders = [(pod, p) for pod, p in conditions.running if p.census_leader == p.identity and p.has_leader]
+        winners = [(pod, p) for pod, p in conditions.running if _has_won(p)]  # The census can follow seconds later.
+        for pod, process in winners:
+            if process not in self._winners and self._is_appointed(process):
+                self._check_no_majority_elsewhere(pod)
+        self._winners = [process for _, process in winners]
         for pod, process in leaders:
-            if (
-                process in self._leaders
-                or process in self._self_elected
-                or process.restarts
-                or conditions.has_taken("force")
-            ):
+            if process in self._leaders or not self._is_appointed(process):
                 continue
-            self._check_no_majority_elsewhere(pod)
             self._check_no_leader_without_supervisor(pod)
             for other, rival in leaders:
                 is_rival = rival in self._leaders and (other.ring, rival.group) == (pod.ring, process.group)
@@ -100,6 +104,9 @@ class LeaderJudge:
                     self._check_rival(pod, other)
         self._leaders = [process for _, process in leaders]
         self._followers = [p for _, p in conditions.running if p.census_leader not in (None, p.identity)]
+
+    def _is_appointed(self, process: Supervisor) -> bool:
+        return not (process in self._self_elected or process.restarts or self.conditions.has_taken("force"))
 
     def _check_rival(self, appointed: Pod, rival: Pod) -> None:
         if self._was_deleted_with_its_quorum(rival):
