@@ -198,7 +198,7 @@ class DataJudge:
         is_ranked = service.package.is_ranked and not pod.running.restarts
         if not is_ranked and conditions.was_unmanaged:  # It may have followed a leader, and lost it unnoticed.
             return
-        followed = set() if is_ranked else self._followed[pod.running]
+        followed = set() if is_ranked else self._followed[pod.running] - {pod.running.identity}
         in_sync = {copy.uid for copy in conditions.record_of(pod).in_sync}
         for other, process in conditions.running:
             more = (process.service.entries - service.entries) & self._kept
