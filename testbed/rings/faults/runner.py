@@ -129,7 +129,7 @@ class Run:
     def _comes_to_rest(self, when: str) -> bool:
         """Run until the group is at rest, and return whether it is. A person helps where the manual says."""
         cluster, progress = self.cluster, self.judge.progress
-        for _ in range(3):
+        for _ in Excuse:  # A person may have to help several times.
             if cluster.wait(progress.serves, RECOVERY_SECONDS, 1) and cluster.wait(self._is_at_rest, REST_SECONDS, 1):
                 self.judge.recovered()
                 return True

@@ -193,10 +193,9 @@ class Controller:
             informer.disconnect()
 
     def knows_address(self, address: str, ring: Ring) -> bool:
-        """Return whether the cache has a live pod of the ring at this address."""
-        return any(
-            pod.live and (pod.address, pod.ring) == (address, ring) for pod in self.informers["pods"].store.values()
-        )
+        """Return whether the cache has a live pod of the ring at this address, whose container runs if it is stale."""
+        pods = (pod for pod in self.informers["pods"].store.values() if pod.running_since or not self.watch_hangs)
+        return any(pod.live and (pod.address, pod.ring) == (address, ring) for pod in pods)
 
     def new_queue(self, max_delay: float, process: Callable[[Ring], None], *, connects: bool = False) -> VirtualQueue:
         """Return a queue whose rings are processed in this controller's time. `connects` is that of `Link.run`."""

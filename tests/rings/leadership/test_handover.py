@@ -95,6 +95,14 @@ def test_leader_that_ignores_the_message_gets_its_label_back() -> None:
     assert (handover.decision.leader, handover.decision.refusals) == (pod(1).uid, {pod(1).uid: Refusal.NOT_DELIVERED})
 
 
+def test_term_of_a_failed_handover_is_not_used_again_although_no_member_reports_it_yet() -> None:
+    handover = Handover()
+    handover.at(1, UNLABELED)
+    [notice] = handover.decision.messages
+    handover.at(10, UNLABELED)
+    assert min(message.rumor.term for message in handover.decision.messages) > notice.rumor.term
+
+
 def test_leader_leads_again_if_its_successor_ends() -> None:
     handover = Handover()
     handover.at(1, UNLABELED)

@@ -47,6 +47,29 @@ def test_follower_that_has_ended_falls_behind_at_once_and_is_remembered_if_it_ha
         assert (names(result.in_sync), names(result.behind)) == ([1, 2], behind)
 
 
+def test_follower_that_has_restarted_on_its_claim_falls_behind_at_once() -> None:
+    restarted = member(3, ready=False, running_since=NOW - 1, member_id="id9", **on_claim(3))
+    members = leading(**on_claim(1)), member(2, **on_claim(2)), restarted
+    assert in_sync_after(0, *members, before=state(claims=True)) == [1, 2]
+
+
+def test_follower_falls_behind_a_leader_that_serves_while_its_supervisor_is_down() -> None:
+    down = replace(silent(1, 0, leader_label="true"), is_down=True)
+    for away in (member(3, ready=False), silent(3, 0)):
+        assert in_sync_after(13, down, member(2), away) == [1, 2]
+
+
+def test_follower_stays_in_sync_while_the_restarted_supervisor_of_the_leader_does_not_know_it() -> None:
+    assert in_sync_after(600, leading(1, view(1, 2)), member(2), member(3)) == [1, 2, 3]
+
+
+def test_claim_is_recorded_once_although_the_only_pod_is_deleted_before_it_is_ready() -> None:
+    deleted = member(1, uid="next", terminating_or_finished=True, **on_claim(1))
+    before = state(1, claims=True)
+    before = replace(before, record=replace(before.record, leader=deleted.copy(NOW)))
+    assert in_sync_after(1, deleted, before=before) == [1]
+
+
 def test_followers_that_have_all_lost_their_leader_stay_in_sync() -> None:
     unready = member(2, ready=False), member(3, ready=False)
     assert (in_sync_after(12, leading(), *unready), in_sync_after(13, leading(), *unready)) == ([1, 2, 3], [1])

@@ -302,3 +302,8 @@ def test_last_copy_is_lost_if_it_follows_an_unknown_container_that_the_members_h
     restarted = replace(silent(4, 30), member_id="before the restart")
     decision = decide(group(leading(1, view(1, 4, leader=4, term=term)), restarted), state(1))
     assert [notice.reason for notice in decision.notices] == notices
+
+
+def test_leader_keeps_its_label_if_the_watch_is_older_than_its_container() -> None:
+    decision = decide(group(ended(1), ended(2), ended(3)), state())
+    assert decision.may_keep_label == pod(1).uid

@@ -8,7 +8,7 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
-from tests.rings.leadership.groups import group, leading, member, names, new, sent, state, view
+from tests.rings.leadership.groups import ended, group, leading, member, names, new, sent, state, view
 from webhook.rings.gossip.reported import Process
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle
@@ -105,3 +105,18 @@ def test_leader_that_cannot_serve_tries_another_handover_at_once() -> None:
 def test_leader_that_cannot_serve_hands_over_even_to_a_follower_that_has_kept_crashing() -> None:
     members = member(1, adoption=WRONG, ready=False), member(2, ready=False, crash_loop=CrashLoop("run", 5))
     assert decide(group(*members), state(1, 2)).state.handover
+
+
+def test_role_that_an_appointment_leaves_wrong_is_stored_with_the_appointment() -> None:
+    restarted = member(2, HELD, adoption=Adoption(follows="id1"))
+    decision = decide(group(ended(1), restarted, member(3, HELD)), state())
+    assert decision.state.record.wrong_roles == (pod(2).uid,)
+
+
+def test_role_is_unknown_after_a_result_whose_effect_was_never_seen() -> None:
+    check = RoleCheck()
+    check.record_process(UP, 0, has_served=False)
+    check.record_census("a", 6)
+    check.record_result("b")
+    check.record_process(LOADED, 99, has_served=False)
+    assert check.adoption == Adoption(follows="")

@@ -54,6 +54,11 @@ def test_deleted_leader_hands_over_to_the_member_that_has_been_ready_longest() -
     assert handover(a_member(1, terminating_or_finished=True), *others) == ("id3", ChangeReason.POD_DELETED)
 
 
+def test_member_that_was_ready_last_succeeds_if_none_is_ready() -> None:
+    earlier, later = a_member(2, ready=False, unready_since=NOW - 9), a_member(3, ready=False, unready_since=NOW - 2)
+    assert successor(earlier, later) == "id3"
+
+
 def test_deleted_leader_waits_for_a_ready_member() -> None:
     assert handover(a_member(1, terminating_or_finished=True), a_member(2, ready=False)) is None
 

@@ -61,7 +61,7 @@ class RepairSender:
         for repair in sent:
             self.history.record_sent(repair, now)
             if _is_result(repair) and repair.subject:
-                self.registry.record_result(repair.recipient.pod.uid, repair.subject.member_id, now)
+                self.registry.record_result(repair.recipient.pod.uid, repair.subject.member_id)
         return sent, errors
 
     def _deliver(self, repairs: Sequence[Repair]) -> tuple[list[Repair], ProbeError | None]:

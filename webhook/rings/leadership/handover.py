@@ -47,7 +47,7 @@ def _continue(running: RunningLeader, handover: Handover) -> GroupState:
         return updates.with_leader(group, state, successor, handover.reason)
     if can_succeed and not rules.label_must_return(group, handover, running.member):
         return replace(state, handover=handover)
-    return replace(state, handover=None, handover_failed_at=group.now, term=Term())
+    return replace(state, handover=None, handover_failed_at=group.now)
 
 
 def _observing(running: RunningLeader, handover: Handover) -> Handover:

@@ -223,12 +223,11 @@ def with_ready_members(group: Group, record: Record, leader: Member, stale: Coll
     ready = [m for m in group.candidates if m is not leader and m.pod.ready and m.pod.uid not in stale]
     # Kubernetes may report a follower as Ready before its leader.
     for member in (leader, *ready) if leader.pod.ready or ready else ():
-        recorded = copy_of(group, record.in_sync, member)
+        recorded = _last_copy_of(group, record.in_sync, member)
         is_current = recorded and member.runs_container_of(recorded) and not member.has_crashed_since(recorded)
         if is_current or (recorded and not member.pod.ready):
             continue
-        earlier = recorded or copy_of(group, record.behind, member)
-        earlier = earlier or next((copy for copy in record.behind if copy.uid == member.pod.uid), None)
+        earlier = recorded or _last_copy_of(group, record.behind, member)
         is_full = len(record.in_sync) >= MAX_COPIES
         if member is leader or not (is_full or _has_stale_status(group, member, earlier)):
             in_sync, behind = (
@@ -237,6 +236,12 @@ def with_ready_members(group: Group, record: Record, leader: Member, stale: Coll
             record = with_member(group, replace(record, in_sync=in_sync, behind=behind), member)
     followers = _kind_of_followers(group, record, leader)
     return record if followers is record.followers else replace(record, followers=followers)
+
+
+def _last_copy_of(group: Group, copies: Sequence[Copy], member: Member) -> Copy | None:
+    """Return the copy that a member has, or else one that nobody has, and that was in its pod or on its claim."""
+    orphans = (copy for copy in copies if group.holder(copy) is None and copy.has_place_of(member.copy(group.now)))
+    return copy_of(group, copies, member) or next(orphans, None)
 
 
 def _kind_of_followers(group: Group, record: Record, leader: Member) -> Followers:
@@ -294,12 +299,17 @@ def lagging(group: Group, record: Record, leader: Member, before: Mapping[str, f
         member = group.holder(copy)
         if member is leader:
             continue
-        if member is None or not member.may_run or member.has_wrong_role:
+        if member is None or member is not group.running(copy) or member.has_wrong_role:
             # A synchronous group waits until the leader's position includes the writes that only this copy had.
             result[copy.uid] = before.get(copy.uid, group.now) if record.synchronous else -math.inf
-        elif not member.pod.ready or not leader.reaches(member):
+        elif not member.pod.ready or not _is_reached(member, leader):
             result[copy.uid] = before.get(copy.uid, min(group.now, member.unreachable_since or group.now))
     return result
+
+
+def _is_reached(member: Member, leader: Member) -> bool:
+    """Return whether a leader reaches a member. If its restarted Supervisor cannot say, the last probe counts."""
+    return member.supervisor is not None if leader.health_of(member) is None else leader.reaches(member)
 
 
 def without_lagging(group: Group, record: Record, leader: Member, since: Mapping[str, float]) -> Record:
@@ -309,7 +319,7 @@ def without_lagging(group: Group, record: Record, leader: Member, since: Mapping
     copies = [copy for copy in record.in_sync if copy.uid in since]
     answering = [copy for copy in copies if (member := group.running(copy)) and member.supervisor]
     size, limits = sum(member.may_run for member in group.members), dict.fromkeys(copies, timings.LAG)
-    if group.is_isolated(leader) and group.has_majority_of_followers:
+    if leader.report and group.is_isolated(leader) and group.has_majority_of_followers:
         limits |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
     elif 2 * len(answering) > size:
         limits |= dict.fromkeys(answering, timings.ISOLATION)  # The leader may be cut off from them.

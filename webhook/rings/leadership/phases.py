@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from webhook.rings.leadership import handover, messages, ranking, roles, rules, timings
 from webhook.rings.leadership.group import Group, Member
-from webhook.rings.leadership.record import Obstacle, Phase
+from webhook.rings.leadership.record import Copy, Obstacle, Phase
 from webhook.rings.leadership.state import Decision, GroupState
 from webhook.rings.repairs import Repair, RepairKind
 
@@ -112,11 +112,10 @@ def _lasts(group: Group, state: GroupState, obstacle: Obstacle) -> bool:
 
 def hold(group: Group, state: GroupState) -> Decision:
     """Keep the members from electing a leader. The last one keeps its label, because it may lead again."""
-    obstacle = state.record.obstacle
-    keeper = _label_keeper(group, state)
-    if obstacle is Obstacle.PODS_UNCONFIRMED:  # The leader may be well, whatever a stale watch says.
+    obstacle, last = state.record.obstacle, state.record.leader
+    keeper = last.uid if last and _may_be_stale(group, last, obstacle) else _label_keeper(group, state)
+    if obstacle is Obstacle.PODS_UNCONFIRMED:
         sent = list(messages.hold_unled_members(group, state.record))
-        keeper = state.record.leader.uid if state.record.leader and not group.pods_confirmed else keeper
     elif obstacle is Obstacle.COMPARING:
         state, sent = ranking.compare(group, state)
     elif obstacle is Obstacle.WRONG_ROLE:
@@ -129,6 +128,13 @@ def hold(group: Group, state: GroupState) -> Decision:
         state = replace(state, record=replace(state.record, voters=reached))
         sent += messages.restore_quorum(group, leader)
     return Decision(state=state, reason=obstacle.explanation, messages=sent, may_keep_label=keeper)
+
+
+def _may_be_stale(group: Group, leader: Copy, obstacle: Obstacle) -> bool:
+    """Return whether the last leader may be well, whatever the watch says about its pod."""
+    member = group.by_uid.get(leader.uid)
+    is_older_than_record = member is not None and (member.pod.running_since or 0.0) < leader.started_at
+    return is_older_than_record or (obstacle is Obstacle.PODS_UNCONFIRMED and not group.pods_confirmed)
 
 
 def _holds(group: Group, state: GroupState) -> Iterator[Repair]:

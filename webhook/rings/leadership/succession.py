@@ -262,6 +262,7 @@ def best_successor(group: Group, state: GroupState, candidates: Iterable[Member]
             not pod.has_been_ready,
             -sum(other.follows(member) for other in group.reporting),  # A handover to it may have begun.
             is_canary,  # A canary runs a release that is not proven yet.
+            -(pod.unready_since or 0.0) if pod.has_been_ready else 0.0,  # It has copied the leader until then.
             max(pod.ready_since or 0.0, pod.running_since or 0.0),  # The member that has been Ready longest wins.
             pod.created,
             member.member_id,

@@ -69,7 +69,7 @@ def with_followers(group: Group, state: GroupState, leader: Member | None) -> Gr
     # A member that has led for a moment may be Ready because of that.
     if group.now - state.role_repaired_at >= timings.READINESS:
         record = in_sync.with_ready_members(group, record, leader, apart_at)
-    if leader.report is None:  # One lost probe must neither restart the times nor end them.
+    if leader.report is None and not leader.is_down:  # One lost probe must neither restart the times nor end them.
         return replace(state, record=record, apart_at=apart_at)
     lagging = in_sync.lagging(group, record, leader, state.lagging_since)
     if leader.position or not record.synchronous:
@@ -101,15 +101,20 @@ def _with_reports(group: Group, state: GroupState, leader: Member | None) -> Rec
         term=max(term, record.term),
         voters=group.count_voters(leader) if leader and leader.report else record.voters,
         synchronous=synchronous,
-        wrong_roles=tuple(member.pod.uid for member in group.members if member.has_wrong_role),
+        wrong_roles=_wrong_roles(group, leader if state.is_changing(group.now) else None),
     )
+
+
+def _wrong_roles(group: Group, appointed: Member | None) -> tuple[str, ...]:
+    """Return the uids of the pods whose service has missed a result, or is about to miss an appointment."""
+    return tuple(m.pod.uid for m in group.members if m.has_wrong_role or (appointed and m.misses(appointed)))
 
 
 def with_leader(group: Group, state: GroupState, successor: Member, reason: ChangeReason) -> GroupState:
     """Return the state in which a member is the recorded leader. The state machine then sends that to the group."""
     now, former = group.now, group.running(state.record.leader)
     record = replace(state.record, epoch=state.record.epoch + 1, voters=group.count_voters(successor), moved_from=None)
-    record = _with_min_position(record, successor)
+    record = _with_min_position(replace(record, wrong_roles=_wrong_roles(group, successor)), successor)
     may_lack_writes = not rules.has_every_acknowledged_write(group, state.record, successor)
     # After an edit, its claim lacks what the old pods have accepted since.
     if rules.data_belongs_to_the_workload(group) or (reason is ChangeReason.FORCED and may_lack_writes):

@@ -230,10 +230,10 @@ class SupervisorRegistry:
         for container in filter(None, map(self._containers.get, uids)):
             container.role.adoption = container.role.adoption or Adoption(skipped=leader_id)
 
-    def record_result(self, uid: str, leader_id: str, now: float) -> None:
+    def record_result(self, uid: str, leader_id: str) -> None:
         """Record that a Supervisor was sent the result of an election."""
         if container := self._containers.get(uid):
-            container.role.record_result(leader_id, now)
+            container.role.record_result(leader_id)
 
     def backdate_failure(self, uid: str, since: float) -> None:
         """Record that a Supervisor has been silent since an earlier time, unless it answers."""

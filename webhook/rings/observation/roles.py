@@ -7,6 +7,7 @@ changes again.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, replace
 
 from webhook.rings.gossip.reported import Process
@@ -60,16 +61,17 @@ class RoleCheck:
             self.adoption = Adoption(self.adoption.follows if self.adoption else follows)
         return has_restarted
 
-    def record_result(self, leader_id: str, now: float) -> None:
+    def record_result(self, leader_id: str) -> None:
         """Store that the Supervisor was sent a result. It may run the hook and end before its census is read."""
         if self.adoption and self.adoption.skipped not in ("", leader_id):
             self.adoption = replace(self.adoption, follows="")
         elif self._leader not in ("", leader_id):
-            self._changed_at = now
+            self._changed_at = math.inf  # The role is unknown until the census is read.
 
     def doubt(self, now: float) -> None:
         """Store that the Supervisor may have got results of which this controller knows nothing."""
-        self.adoption, self._changed_at = self.adoption and replace(self.adoption, follows=""), now
+        self.adoption = self.adoption and replace(self.adoption, follows="")
+        self._changed_at = max(self._changed_at, now)
 
     def record_census(self, leader_id: str, now: float) -> None:
         """Store the leader of a finished election in the Supervisor's census."""
@@ -77,6 +79,6 @@ class RoleCheck:
         if adoption and adoption.misses(leader_id):
             self.adoption = replace(adoption, skipped=leader_id)
             return
-        if self._leader not in ("", leader_id) or (adoption and adoption.skipped):
+        if self._leader not in ("", leader_id) or (adoption and adoption.skipped) or self._changed_at > now:
             self._changed_at = now
         self.adoption, self._leader = None, leader_id

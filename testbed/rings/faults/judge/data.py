@@ -50,6 +50,8 @@ class DataJudge:
         self._ready_since: dict[Storage, float] = {}
         self._seen_ready: set[Storage] = set()
         self._writable: list[Service] = []
+        self._most_were_unready = False  # At the last write.
+        self._overwritten: set[Service] = set()  # They have followed a leader that no controller could prevent.
         self.cluster.workload.on_deleted = self._on_deleted
 
     @property
@@ -58,7 +60,7 @@ class DataJudge:
 
     def recovered(self) -> None:
         """Count the writes so far as old, because every member has had the time to copy all but the last ones."""
-        self._has_deleted_last_copy = False
+        self._has_deleted_last_copy, self._overwritten = False, set()
         self._age(self._kept - set(self.client.acknowledged[-2:]))
 
     def _age(self, entries: set[Hashable]) -> None:
@@ -71,6 +73,9 @@ class DataJudge:
         self._observe_readiness()
         for _, process in self.conditions.running:
             self._followed[process] |= {e.leader for e in process.elections.values() if e.finished}
+        if self.conditions.unsupervised and self.conditions.has_taken("block_messages"):
+            winners = {p.identity for _, p in self.conditions.running if p.service in self.conditions.unsupervised}
+            self._overwritten |= {p.service for _, p in self.conditions.running if p.service.leader in winners}
         for pod, service in self.conditions.writable:
             self.check_new_leader(pod, service)
         self._writable = [service for _, service in self.conditions.writable]
@@ -111,6 +116,7 @@ class DataJudge:
         if service is not self._last_writer or len(self._kept) > len(service.entries):
             self._account_for_losses(pod, service)
         self._last_writer, self._complete_at = service, now
+        self._most_were_unready = 2 * sum(not other.stored.ready for other in self.nodes.pods) > len(self.nodes.pods)
         if self.cluster.setup.package.synchronous:
             self.old.add(entry)
         if pod.node in self.cluster.losses.blocked_nodes:
@@ -155,7 +161,7 @@ class DataJudge:
         missing, conditions = self.old - service.entries, self.conditions
         if not missing or not (copies := dict(self.copies_of(missing))):
             return
-        if service in conditions.unsupervised:
+        if service in conditions.unsupervised or service in self._overwritten:
             self.verdict.excuse(Excuse.UNSUPERVISED, missing)
         elif conditions.has_taken("force"):
             self.verdict.excuse(Excuse.FORCED, missing)
@@ -168,6 +174,8 @@ class DataJudge:
             self._expect_warning(pod, service, missing)
         elif self.was_reported(self._complete_at) and self._has_unknown_age(missing):
             self.verdict.excuse(Excuse.OLDER_COPY, missing)
+        elif self._most_were_unready and len(missing) <= NOTICE_WRITES and not service.package.synchronous:
+            self.verdict.excuse(Excuse.LAGGING, missing)
         else:
             rule = Rule.EDIT if conditions.has_taken(*_EDITS) else Rule.DATA
             lacks = f"{len(missing)} of {len(self.old)} old entries. Copies: {', '.join(copies)}"
@@ -211,7 +219,7 @@ class DataJudge:
 
     # -- rule 5 -------------------------------------------------------------------------------------------------------
     def _expect_warning(self, pod: Pod, service: Service, missing: set[Hashable]) -> None:
-        if service in self.conditions.unsupervised:
+        if service in self.conditions.unsupervised or service in self._overwritten:
             self.verdict.excuse(Excuse.UNSUPERVISED, missing)
         elif not service.package.persists and self._may_hide_a_crash():
             self.verdict.excuse(Excuse.IN_MEMORY, missing)

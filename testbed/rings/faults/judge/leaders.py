@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 from testbed.rings.faults.judge.conditions import HOLD_SECONDS, Conditions
 from testbed.rings.faults.judge.data import DataJudge
 from testbed.rings.faults.judge.verdict import Excuse, Rule, Verdict
@@ -31,6 +33,7 @@ class LeaderJudge:
         self.conditions, self.data, self.verdict = conditions, data, verdict
         self.cluster, self.clock, self.nodes = conditions.cluster, conditions.clock, conditions.nodes
         self._self_elected: set[Supervisor] = set()
+        self._kept_quorum: dict[Supervisor, Excuse] = {}
         self._winners: list[Supervisor] = []
         self._leaders: list[Supervisor] = []
         self._followers: list[Supervisor] = []
@@ -57,12 +60,15 @@ class LeaderJudge:
             return  # It has regained its quorum, which changes nothing.
         others = [other for other in self.nodes.pods if other.running]
         just_down = [process for process, time in conditions.down_at.items() if self.clock.now - time < HOLD_SECONDS]
+        is_new = self.clock.now - (pod.stored.running_since or self.clock.now) < HOLD_SECONDS
         if not conditions.could_hold(pod):
             excuse = Excuse.UNREACHABLE
         elif self.clock.now - conditions.lossy_at < HOLD_SECONDS:
             excuse = Excuse.LOSSES
         elif any(o.node in conditions.blocked_within(HOLD_SECONDS) or o.running in just_down for o in others):
             excuse = Excuse.BLOCKED
+        elif is_new and any(self.clock.now - since < CUT_SECONDS for since in conditions.gone_since.values()):
+            excuse = Excuse.BUSY
         elif self.clock.now - conditions.unreported_at < HOLD_SECONDS:
             excuse = Excuse.UNREPORTED
         else:
@@ -109,8 +115,8 @@ class LeaderJudge:
         return not (process in self._self_elected or process.restarts or self.conditions.has_taken("force"))
 
     def _check_rival(self, appointed: Pod, rival: Pod) -> None:
-        if self._was_deleted_with_its_quorum(rival):
-            self.verdict.excuse(Excuse.DELETED)
+        if excuse := self._excuse_of_quorum(rival):
+            self.verdict.excuse(excuse)
         elif rival.running.restarts:
             self.verdict.excuse(Excuse.ADOPTED)
         else:
@@ -136,8 +142,8 @@ class LeaderJudge:
 
     def _excuse_of_writer(self, pod: Pod) -> Excuse | None:
         process, conditions = pod.running, self.conditions
-        if self._was_deleted_with_its_quorum(pod):
-            return Excuse.DELETED
+        if excuse := self._excuse_of_quorum(pod):
+            return excuse
         if pod.stored.is_labeled and process.has_leader and process.census_leader == process.identity:
             return None
         if process.restarts and min(conditions.calm_seconds, conditions.reached_seconds(pod)) < 2 * STOP_SECONDS:
@@ -146,12 +152,22 @@ class LeaderJudge:
         is_held = not process.has_leader and not process.service.package.fences
         return Excuse.CUT_OFF if is_held and cannot_be_told else None
 
-    def _was_deleted_with_its_quorum(self, pod: Pod) -> bool:
-        process = pod.running
+    def _excuse_of_quorum(self, pod: Pod) -> Excuse | None:
+        """Return why a leader that has kept its quorum behind a cut may be replaced, until it can be told to stop."""
+        process, conditions = pod.running, self.conditions
+        if self.clock.now - conditions.silent_at[pod.node] >= STOP_SECONDS:
+            return None
         voters = {identity for identity, known in process.members.items() if known.health != DEPARTED}
         together = {other.running.identity for other in self.nodes.pods if other.running and other.node == pod.node}
-        has_quorum = 2 * len(together & voters | {process.identity}) > len(voters | {process.identity})
-        return has_quorum and pod.terminating and self.clock.now - self.conditions.silent_at[pod.node] < STOP_SECONDS
+        if 2 * len(together & voters | {process.identity}) > len(voters | {process.identity}):
+            cut_at = conditions.gone_since.get(pod.node, math.inf)
+            if pod.terminating:
+                self._kept_quorum[process] = Excuse.DELETED
+            elif any(
+                not other.running and abs(time - cut_at) < CUT_SECONDS for other, time in conditions.ran_at.items()
+            ):
+                self._kept_quorum[process] = Excuse.ALONE
+        return self._kept_quorum.get(process)
 
     def _check_no_majority_elsewhere(self, promoted: Pod) -> None:
         """A controller cannot tell a node that is off from one that is cut off, so the members on both may run."""
@@ -204,7 +220,9 @@ class LeaderJudge:
                     Rule.LABEL, f"{pod.stored.name} is healthy, but has lost the label, and no pod has it."
                 )
         if labeled is not None:
-            self._last_labeled, self._label_due_from = (labeled, labeled.running) if labeled.running else None, now
+            leader = labeled, labeled.running  # The label may be that of an earlier container.
+            has_led = labeled.running and (leader == self._last_labeled or _has_won(labeled.running))
+            self._last_labeled, self._label_due_from = leader if has_led else None, now
 
     def _has_reason_to_move(self, leader: Pod) -> bool:
         """Return whether a step has concerned the leader or its node, or has left the members to themselves."""

@@ -105,7 +105,7 @@ class ProgressJudge:
     def _majority_may_run_elsewhere(self) -> bool:
         """Return whether rule 3 forbids a failover. Unreachable members do not know of containers that start later."""
         unreachable = {pod for pod in self._members if pod.node in self.nodes.off | self.nodes.isolated}
-        if any(pod.running and pod.running.restarts for pod in unreachable):  # It may have forgotten the others.
+        if any(pod.process and pod.process.restarts for pod in unreachable):  # It may have forgotten the others.
             return True
         remaining = {pod for pod, process in self._members.items() if process and pod.running is process} - unreachable
         return len(unreachable) > max(1, len(remaining))
