@@ -11,7 +11,7 @@
 # Mistakes that an earlier checker has missed.
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
 - {chosen: true, function: in_sync.with_ready_members, old: "m.pod.uid not in stale", new: "True"}
-- {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not leader.reaches(member)", new: "not member.pod.ready"}
+- {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not _is_reached(member, leader)", new: "not member.pod.ready"}
 - {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(group, record, leader, apart)", new: "False"}
 - chosen: true
   function: terms.Term.for_leader
