@@ -11,6 +11,7 @@ from testbed.rings.model.pods import NOW
 from tests.rings.leadership.groups import ALL, copy, group, leader_of, leading, member, new, sent, silent, state, view
 from webhook.rings.gossip.reported import Position
 from webhook.rings.leadership.machine import decide
+from webhook.rings.leadership.pace import pace_after
 from webhook.rings.leadership.record import Phase
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.leadership.timings import HANDOVER_DELAY, POSITION
@@ -51,6 +52,16 @@ def test_leader_of_a_synchronous_group_keeps_its_label_until_it_has_stepped_down
     assert (sent(stepped_down), stepped_down.may_keep_label) == ([], "")
     followers = (member(number, position=Position(7, synchronous=True)) for number in (2, 3))
     assert leader_of(decide(group(STEPPED_DOWN, *followers, after=POSITION), stepped_down.state)) == 2
+
+
+@pytest.mark.parametrize(("seconds", "lost", "is_hurried"), [(1, 1, False), (1, 2, False), (1, 3, True), (2, 2, False)])
+def test_rounds_keep_probing_a_silent_member_for_which_the_change_waits(seconds, lost, is_hurried) -> None:
+    handover = Handover()
+    handover.at(HANDOVER_DELAY / 2, UNLABELED)
+    handover.at(seconds, STEPPED_DOWN)  # After 2 s, the successor is appointed.
+    members = [silent(lost, 0) if n == lost else m for n, m in enumerate((STEPPED_DOWN, *FOLLOWERS), start=1)]
+    observed = group(*members, after=seconds)
+    assert pace_after(observed, decide(observed, handover.decision.state)).is_changing is is_hurried
 
 
 def test_deleted_leader_prefers_a_follower_whose_readiness_is_current() -> None:

@@ -25,7 +25,9 @@ class Pace:
     is_changing: bool = False
 
 
-_HURRIED = Pace(recheck_after=timings.POLL, is_changing=True)
+def _hurried(*awaited: Member | None) -> Pace:
+    """Return the pace of a change. Its rounds skip members that keep timing out, unless it waits for one of them."""
+    return Pace(recheck_after=timings.POLL, is_changing=all(member.supervisor for member in awaited if member))
 
 
 def pace_after(group: Group, decision: Decision) -> Pace:
@@ -35,8 +37,10 @@ def pace_after(group: Group, decision: Decision) -> Pace:
     if group.members_elect or record.phase is Phase.STARTING:
         is_recorded = not state.lagging_since and not in_sync.has_unrecorded_followers(group, record)
         return Pace(settled=group.votes.settled and not decision.messages and is_recorded)
-    if record.phase is Phase.HANDING_OVER or record.obstacle in _BRIEF_OBSTACLES:
-        return _HURRIED
+    if state.handover:
+        return _hurried(leader, group.by_uid.get(state.handover.successor_uid))
+    if record.obstacle in _BRIEF_OBSTACLES:
+        return _hurried()
     if leader and record.obstacle is Obstacle.LEADER_UNREACHABLE:
         seconds = rules.time_to_step_down(group, state, leader)
         return Pace(recheck_after=min(seconds, timings.WATCH), is_changing=seconds < timings.FAILOVER_NEAR)
@@ -48,7 +52,7 @@ def pace_after(group: Group, decision: Decision) -> Pace:
 def _while_leading(group: Group, decision: Decision, leader: Member) -> Pace:
     state = decision.state
     if state.is_changing(group.now) and not (decision.leader and leader.pod.leader_label):
-        return _HURRIED
+        return _hurried(leader)
     plan = succession.plan_handover(RunningLeader(group, state, leader))
     has_request = plan is not None and bool(plan.requested_on) and plan.requested_on not in decision.refusals
     if has_request or state.lagging_since or state.doubted_since is not None:

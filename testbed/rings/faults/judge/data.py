@@ -145,8 +145,13 @@ class DataJudge:
         self.aged -= lost
 
     def _on_deleted(self, _: Pod) -> None:
-        remaining = (pod.running.service for pod in self.cluster.workload.pods if pod.stored.ready and pod.running)
-        self._has_deleted_last_copy |= not any(service.caught_up for service in remaining)
+        remaining = (pod for pod in self.cluster.workload.pods if pod.stored.ready and pod.running)
+        self._has_deleted_last_copy |= not any(p.running.service.caught_up and self._counts(p) for p in remaining)
+
+    def _counts(self, pod: Pod) -> bool:
+        """Return whether a controller can trust that a pod is Ready. It cannot tell a lost probe from a short cut."""
+        is_recorded = any(copy.uid == pod.stored.uid for copy in self.conditions.record_of(pod).in_sync)
+        return is_recorded or ("lose_probe", pod) not in self.conditions.steps
 
     # -- rules 1 and 6 ------------------------------------------------------------------------------------------------
     def check_new_leader(self, pod: Pod, service: Service) -> None:
@@ -202,6 +207,8 @@ class DataJudge:
         conditions = self.conditions
         is_requested = any(action == "switch_over" and target in (pod, None) for action, target in conditions.steps)
         if is_requested or service in conditions.unsupervised or conditions.has_taken("force", "block_messages"):
+            return
+        if self._has_restarted_unmanaged(pod, service):
             return
         is_ranked = service.package.is_ranked and not pod.running.restarts
         if not is_ranked and conditions.was_unmanaged:  # It may have followed a leader, and lost it unnoticed.

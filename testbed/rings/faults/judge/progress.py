@@ -49,7 +49,7 @@ class ProgressJudge:
     def observe(self, served_by: Pod | None) -> None:
         conditions, now = self.conditions, self.clock.now
         if served_by is not None:
-            self._remember_members()
+            self._remember_members(served_by)
         if served_by is not None or not self._could_serve():
             self._could_serve_since = now
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
@@ -68,14 +68,14 @@ class ProgressJudge:
         running = (pod for pod, process in self.conditions.running if process.listening and pod.node not in unreachable)
         return [pod for pod in running if not pod.terminating and not pod.running.service.crashes_at_start]
 
-    def _remember_members(self) -> None:
+    def _remember_members(self, leader: Pod) -> None:
         now, blocked = self.clock.now, self.conditions.blocked_within(ASYNCHRONOUS_SECONDS)
         self._members = {pod: pod.running if self._has_joined(pod) else None for pod in self.cluster.workload.pods}
         ready = (p for p in self._healthy_pods() if p.stored.ready and now - p.stored.ready_changed_at >= READY_SECONDS)
         services = [pod.running.service for pod in ready if pod.node not in blocked and pod.running.service.caught_up]
         # No controller has seen a follower catch up, or it has to allow for a status from the time of a cut.
         was_cut = self.conditions.has_taken("cut_off") and self.conditions.calm_seconds < _STALE_SECONDS
-        if self.conditions.managed_seconds < READY_SECONDS or was_cut:
+        if self.conditions.managed_seconds < READY_SECONDS or was_cut or leader.terminating:
             services = [service for service in services if service in self._in_sync]
         self._in_sync = {service: service.crashes for service in services}
 
@@ -106,6 +106,9 @@ class ProgressJudge:
         """Return whether rule 3 forbids a failover. Unreachable members do not know of containers that start later."""
         unreachable = {pod for pod in self._members if pod.node in self.nodes.off | self.nodes.isolated}
         if any(pod.process and pod.process.restarts for pod in unreachable):  # It may have forgotten the others.
+            return True
+        records = {pod.stored.uid: self.conditions.record_of(pod) for pod in unreachable}
+        if any(record.voters == 1 and record.leader.uid == uid for uid, record in records.items()):  # It ran alone.
             return True
         remaining = {pod for pod, process in self._members.items() if process and pod.running is process} - unreachable
         return len(unreachable) > max(1, len(remaining))
