@@ -47,6 +47,12 @@ def test_follower_that_has_ended_falls_behind_at_once_and_is_remembered_if_it_ha
         assert (names(result.in_sync), names(result.behind)) == ([1, 2], behind)
 
 
+def test_new_claim_of_the_same_name_does_not_become_an_older_copy() -> None:
+    members = leading(**on_claim(1)), member(2, **on_claim(2)), new(3, **on_claim(3))
+    result = updated(group(*members, claims_created={("shop", "data-3"): NOW - 40}), state(claims=True)).record
+    assert (names(result.in_sync), result.behind) == ([1, 2], ())
+
+
 def test_follower_that_has_restarted_on_its_claim_falls_behind_at_once() -> None:
     restarted = member(3, ready=False, running_since=NOW - 1, member_id="id9", **on_claim(3))
     members = leading(**on_claim(1)), member(2, **on_claim(2)), restarted

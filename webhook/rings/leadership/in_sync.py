@@ -324,13 +324,16 @@ def without_lagging(group: Group, record: Record, leader: Member, since: Mapping
     elif 2 * len(answering) > size:
         limits |= dict.fromkeys(answering, timings.ISOLATION)  # The leader may be cut off from them.
     overdue = [copy for copy in copies if group.now - since[copy.uid] >= limits[copy]]
-    record = _move_behind(record, overdue, since=group.now // 1)
+    # With a later time, a copy on a deleted claim would pass for one on a new claim of the same name.
+    gone = [copy for copy in overdue if not group.may_return(copy)]
+    record = replace(record, in_sync=tuple(copy for copy in record.in_sync if copy not in gone)) if gone else record
+    record = _move_behind(record, [copy for copy in overdue if copy not in gone], since=group.now // 1)
     behind = tuple(copy for copy in record.behind if group.may_return(copy))
     return record if behind == record.behind else replace(record, behind=behind)
 
 
 def _move_behind(record: Record, copies: Sequence[Copy], *, since: float) -> Record:
-    """Return a record in which these copies are behind. One whose data is in doubt comes last."""
+    """Return a record in which these copies are behind. Without a time, one that has no claim comes last."""
     if not copies:
         return record
     moved = (replace(c, since=since) if since else c if c.claim else replace(c, since=0, epoch=0) for c in copies)

@@ -85,7 +85,7 @@ def _leading(group: Group, state: GroupState) -> GroupState:
 
 
 def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState) -> Prerequisite | None:
-    """Return what must happen before a handover begins, another member is appointed, or data is given up.
+    """Return what must happen before a handover begins, another member is appointed, or a failover gives data up.
 
     A quiet round probes only some members, and a watch can be stale, so both are confirmed. The record is stored before
     the members hear of it, so that the next controller knows every leader that may have accepted writes.

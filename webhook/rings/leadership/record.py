@@ -70,7 +70,7 @@ _EXPLANATIONS = {
     Obstacle.LEADER_TERMINATING: "the leader's pod is being deleted, and no follower is Ready to take over",
     Obstacle.NO_DATA: "no member that answers has the data",
     Obstacle.NO_MAJORITY: "no member that has the data reaches a majority of the group",
-    Obstacle.PODS_UNCONFIRMED: "the API server or the members have not confirmed that the leader is gone",
+    Obstacle.PODS_UNCONFIRMED: "the API server or the members have not confirmed a change of the leader",
     Obstacle.DATA_ELSEWHERE: "an edit has moved these pods, and the data is still in the workload's old pods",
     Obstacle.COMPARING: "the controller compares how much data the members have",
     Obstacle.LAST_WRITE_UNKNOWN: "a follower that may have the last acknowledged write does not report its position",

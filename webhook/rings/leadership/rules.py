@@ -53,6 +53,7 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
     """Rule 3, for the group. Return whether a member may be appointed, because no majority can run without it.
 
     One of two members is no majority, but neither is the other. That one leads once the first has been given up.
+    Pods that were deleted on a lost node no longer count, although they may still run behind a cut.
     """
     running = [
         m for m in group.members if (m.may_run or _may_have_restarted(group, m)) and not m.is_abandoned(group.now)

@@ -53,6 +53,7 @@ class ProgressJudge:
         if served_by is not None or not self._could_serve():
             self._could_serve_since = now
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
+        is_simple &= len(self.nodes.pods) > 1  # A single member has to wait for its restart delay.
         limit = PROMPT_SECONDS + self._copy_seconds() if is_simple else MAJORITY_SECONDS
         if now - self._could_serve_since > limit:
             self.verdict.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {limit:g} s.")

@@ -11,6 +11,9 @@ from testbed.rings.model.kubelet import Pod
 _TOGETHER_SECONDS = 13.0
 """Pods have started empty together if they are at most 10 s apart, in whole seconds."""
 
+_SLOW_SECONDS = 18.0
+"""A first copy is slow after 20 s. The controller counts from a time in whole seconds."""
+
 _SHORT_CUT_WRITES = 8
 """A cut that is too short for a suspicion still delays the kubelet's report that a pod is not Ready."""
 
@@ -49,10 +52,11 @@ class StatementJudge:
     def _check_standbys(self, leader: Pod) -> None:
         """Followers that copy count as standbys only if they have started empty with their leader, and are slow."""
         conditions, stored = self.conditions, leader.stored
-        if conditions.has_failed or conditions.has_taken("slow_copy"):
-            created = self.cluster.server.claims_created.get(stored.claim, stored.created)
-            followers = (pod.stored for pod in self.cluster.nodes.pods if pod is not leader and not pod.stored.ready)
-            self._may_have_standbys |= any(abs(pod.created - created) <= _TOGETHER_SECONDS for pod in followers)
+        is_hindered, now = conditions.has_failed or conditions.has_taken("slow_copy"), self.clock.now
+        created = self.cluster.server.claims_created.get(stored.claim, stored.created)
+        followers = (pod.stored for pod in self.cluster.nodes.pods if pod is not leader and not pod.stored.ready)
+        slow = (pod for pod in followers if is_hindered or now - (pod.running_since or now) >= _SLOW_SECONDS)
+        self._may_have_standbys |= any(abs(pod.created - created) <= _TOGETHER_SECONDS for pod in slow)
         if conditions.record_of(leader).followers == "Standbys" and not self._may_have_standbys:
             self.verdict.fail(Rule.RECORD, "The followers count as standbys, although they copy the leader.")
 
