@@ -8,8 +8,21 @@ import pytest
 
 from testbed.rings.model.client import GROUP
 from testbed.rings.model.pods import NOW
-from tests.rings.leadership.groups import ended, group, leader_of, member, new, on_claim, sent, silent, state, view
+from tests.rings.leadership.groups import (
+    ended,
+    group,
+    leader_of,
+    member,
+    names,
+    new,
+    on_claim,
+    sent,
+    silent,
+    state,
+    view,
+)
 from webhook.rings.gossip.reported import Election, Position, parse_position
+from webhook.rings.leadership import in_sync
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle
 from webhook.rings.leadership.terms import Term
@@ -59,6 +72,22 @@ def test_synchronous_group_waits_for_a_follower_that_may_have_the_last_write() -
     assert (decision.state.record.obstacle, notice.reason) == (Obstacle.LAST_WRITE_UNKNOWN, "WaitingForData")
     assert "pod web-2 on node n1" in notice.note
     assert "--force" in notice.note
+
+
+def test_synchronous_group_waits_for_its_last_leader_if_the_copy_of_a_follower_is_gone() -> None:
+    members = ended(1, **on_claim(1)), *(at(n, 5, **on_claim(n)) for n in (2, 3))
+    observed = group(*members, claims_created={("shop", "data-4"): None})
+    first = decide(observed, state(1, 2, 3, 4, claims=True, synchronous=True))
+    assert decide(replace(observed, now=NOW + 2), first.state).state.record.obstacle is Obstacle.LAST_WRITE_UNKNOWN
+
+
+@pytest.mark.parametrize(("position", "expected"), [(5, [1]), (9, [1, 2, 3])])
+def test_synchronous_members_that_have_elected_a_copy_behind_their_leader_fall_behind(position, expected) -> None:
+    elected = view(2, 3, dead=[1], leader=3, term=11)
+    others = (member(n, elected, position=Position(position, True)) for n in (2, 3))
+    leader = member(1, view(1, dead=[2, 3], leader=None, term=20), position=Position(9, True))
+    record = in_sync.without_overwritten(group(leader, *others), state(synchronous=True, term=20).record, None)
+    assert names(record.in_sync) == expected
 
 
 def test_forced_member_that_may_lack_the_last_write_is_reported() -> None:

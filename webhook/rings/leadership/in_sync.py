@@ -133,10 +133,19 @@ def without_overwritten(group: Group, record: Record, former: Member | None) -> 
     """
     holders = {copy: holder for copy in record.in_sync if (holder := group.holder(copy))}
     trusted = {each.member_id for each in (record.leader, former, *holders, *holders.values()) if each}
+    trusted -= {m.member_id for m in holders.values() if m is not former and _has_won_too_early(group, record, m)}
     copies = [copy for copy, holder in holders.items() if _follows_own_choice(group, record, holder, trusted)]
     if copies and not any(is_intact(group, copy) for copy in record.in_sync if copy not in copies):
         return _after_loss(group, record, (), ())
     return _move_behind(record, copies, since=0)
+
+
+def _has_won_too_early(group: Group, record: Record, member: Member) -> bool:
+    """Return whether a member of a synchronous group claims to lead, although the recorded leader is ahead of it."""
+    leader = group.running(record.leader)
+    if not record.synchronous or not member.claims_to_lead or leader is None:
+        return False
+    return bool(member.position and leader.position and member.position.value < leader.position.value)
 
 
 def _follows_own_choice(group: Group, record: Record, member: Member, trusted: Collection[str]) -> bool:

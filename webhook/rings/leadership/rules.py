@@ -29,12 +29,14 @@ def has_every_acknowledged_write(group: Group, record: Record, member: Member) -
     """Rule 1, for synchronous replication. Return whether no follower can have a write that a member lacks.
 
     The last leader has every write, and so has the most advanced follower. That one is known only if all followers
-    that may return report their position.
+    that may return report their position. If a follower's copy is gone, only the last leader may still have its writes.
     """
     last_leader = group.holder(record.leader) if record.leader else None
     if not record.synchronous or member is last_leader:
         return True
-    copies = [copy for copy in record.in_sync if is_intact(group, copy) and not copy.has_place_of(record.leader)]
+    intact = [copy for copy in record.in_sync if is_intact(group, copy)]
+    is_follower_gone = any(copy not in intact and not copy.has_place_of(record.leader) for copy in record.in_sync)
+    copies = [copy for copy in intact if is_follower_gone or not copy.has_place_of(record.leader)]
     followers = [holder for copy in copies if (holder := group.holder(copy)) is not member]
     position = member.position.value if member.position else 0
     return position >= record.min_position and all(f and f.position and f.position.value <= position for f in followers)
