@@ -278,6 +278,16 @@ def test_writes_can_be_repeated_and_leave_a_cost_of_the_user_alone() -> None:
 
 
 @pytest.mark.parametrize(
+    ("fields", "not_leading"),
+    [({"has_stray_label": True}, ()), ({"leader_label": LEADS}, [TWO.uid])],
+    ids=["fenced by the last controller", "former leader in a stale list"],
+)
+def test_leader_keeps_its_label_while_it_is_removed_from_a_pod_that_cannot_lead(fields, not_leading) -> None:
+    changes = labels_to_remove([as_leader(ONE), replace(TWO, **fields)], Leadership(not_leading=frozenset(not_leading)))
+    assert [change.uid for change in changes] == [TWO.uid]
+
+
+@pytest.mark.parametrize(
     ("manager", "label", "costs"), [("kubectl", "", []), ("kubectl", LEADS, [None]), (LEADER_MANAGER, "", [""])]
 )
 def test_cost_is_removed_only_if_the_controller_has_set_it(manager: str, label: str, costs: list[str | None]) -> None:

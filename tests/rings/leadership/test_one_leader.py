@@ -24,6 +24,7 @@ from tests.rings.leadership.groups import (
     state,
     view,
 )
+from webhook.rings.leadership.failover import doubted_leader
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle, Phase
 from webhook.rings.leadership.state import Prerequisite
@@ -111,6 +112,13 @@ def test_leader_that_notices_a_partition_before_its_followers_is_replaced() -> N
     assert (leader_of(first), leader_of(decide(group(*members, after=6.3), first.state))) == (1, 2)
 
 
+@pytest.mark.parametrize(("returned_at", "doubted"), [(0, "id1"), (NOW - 1, "")])
+def test_members_are_introduced_to_their_leader_at_once_if_they_are_back_from_a_cut(returned_at, doubted) -> None:
+    followers = (replace(member(n, view(2, 3, dead=[1], leader=None)), returned_at=returned_at) for n in (2, 3))
+    observed = group(leading(1, view(1, dead=[2, 3], leader=None)), *followers)
+    assert doubted_leader(observed, decide(observed, state()).state) == doubted
+
+
 def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:
     ring = view(2, 3, 1, dead=range(4, 12))
     report = replace(ring, groups={"web.default": frozenset({"id1", "id2", "id3"})})
@@ -135,6 +143,11 @@ def test_leader_whose_supervisor_alone_is_down_is_not_replaced_while_its_service
     for seconds, leader in ((59, 1), (60, 2)):
         down = replace(silent(1, seconds), is_down=True)
         assert leader_of(decide(group(down, member(2, WITHOUT_1), member(3, WITHOUT_1)), state())) == leader
+
+
+def test_crashed_leader_is_told_in_a_term_of_its_own_although_a_member_depends_on_gossip() -> None:
+    decision = decide(group(leading(crashed_at=NOW - 1, ready=False), member(2), silent(3, 1)), state())
+    assert (sent(decision), decision.messages[0].rumor.term) == (["1 follows 2"], 20)
 
 
 def test_successor_is_appointed_only_when_the_census_of_a_crashed_leader_has_followed() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
-from tests.rings.leadership.groups import ended, group, leading, member, names, new, sent, state, view
+from tests.rings.leadership.groups import ended, group, leading, member, names, new, sent, silent, state, view
 from webhook.rings.gossip.reported import Process
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle
@@ -118,6 +118,22 @@ def test_leader_that_cannot_serve_tries_another_handover_at_once() -> None:
 def test_leader_that_cannot_serve_hands_over_even_to_a_follower_that_has_kept_crashing() -> None:
     members = member(1, adoption=WRONG, ready=False), member(2, ready=False, crash_loop=CrashLoop("run", 5))
     assert decide(group(*members), state(1, 2)).state.handover
+
+
+def test_handover_to_a_member_that_would_miss_its_appointment_waits_for_the_repair() -> None:
+    def decision(before, adoption):
+        return decide(group(leading(), member(2, switchover="force:web-2", adoption=adoption), member(3)), before)
+
+    begun = decision(state(), None).state
+    assert begun.handover
+    assert [decision(before, Adoption(follows="id9")).state.handover for before in (state(), begun)] == [None, None]
+
+
+def test_appointment_is_in_a_higher_term_than_the_result_that_a_restarting_supervisor_will_spread() -> None:
+    restarting = replace(silent(3, 0, node="other"), is_down=True)
+    others = (member(number, view(1, 2, 3, 4)) for number in (2, 4))
+    decision = decide(group(ended(1), *others, restarting, ended={"id1"}), state())
+    assert {(message.rumor.candidate, message.rumor.term) for message in decision.messages} == {("id2", 20)}
 
 
 def test_role_that_an_appointment_leaves_wrong_is_stored_with_the_appointment() -> None:

@@ -35,6 +35,20 @@ def _failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
     return ChangeReason.QUORUM_LOST if is_cut_off or not has_data else None
 
 
+def doubted_leader(group: Group, state: GroupState) -> str:
+    """Return the id of a leader that has just lost contact with most members, if one of them could replace it.
+
+    Members that are just back from a cut have lost it long ago, and need only an introduction.
+    """
+    record, since = state.record, state.doubted_since
+    if record.leader is None or since is None or group.now - since >= timings.ISOLATION:
+        return ""
+    has_cut_ended = any(group.now - member.returned_at < timings.ISOLATION for member in group.members)
+    has_only_copy = len(record.in_sync) == 1 and in_sync.keeps_data(group, record)
+    has_one_follower = len(group.members) <= 2  # That is no majority.
+    return "" if has_cut_ended or has_only_copy or has_one_follower else record.leader.member_id
+
+
 def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[GroupState, Obstacle]:
     """Return the state with the best member that may lead, or else the obstacle."""
     former, forced, reason = group.running(state.record.leader), group.forced, failure.reason

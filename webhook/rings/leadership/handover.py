@@ -33,7 +33,8 @@ def advance(group: Group, state: GroupState, delay: float) -> GroupState:
     plan = succession.plan_handover(running)
     if plan is None or not isinstance(plan.choice, Member) or _has_just_failed(running):
         return state
-    if not rules.never_take_what_cannot_be_given_back(running.member, plan.choice):
+    can_be_completed = rules.never_take_what_cannot_be_given_back(running.member, plan.choice)
+    if not can_be_completed or running.waits_for_repair_of(plan.choice):
         return state
     handover = Handover(plan.choice.pod.uid, plan.reason, group.now, 0.0 if state.record.synchronous else delay)
     return replace(state, handover=_observing(running, handover), term=Term(), held_since=None)
@@ -78,8 +79,7 @@ def has_majority(group: Group, state: GroupState, member: Member) -> bool:
 
 def _has_just_failed(running: RunningLeader) -> bool:
     """Return whether the last handover has failed a moment ago. A leader that cannot serve does not wait."""
-    is_recent = running.group.now - running.state.handover_failed_at < timings.RETRY
-    return is_recent and not running.pod.terminating_or_finished and not running.is_stuck
+    return running.can_wait and running.group.now - running.state.handover_failed_at < timings.RETRY
 
 
 def refusals(group: Group, state: GroupState) -> dict[str, Refusal]:

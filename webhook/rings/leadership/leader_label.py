@@ -102,17 +102,13 @@ def set_operations(field: str, name: str, value: str | None) -> list[dict[str, A
 def labels_to_remove(pods: Sequence[RingPod], leadership: Leadership) -> list[LabelChange]:
     """Return the changes that remove the label from pods that must not have it. Pass terminating pods, too."""
     labeled = [pod for pod in pods if pod.leader_label or pod.has_stray_label or pod.owns_deletion_cost]
+    possible = {pod.uid for pod in labeled if pod.leader_label == LEADS and can_lead(pod)} - leadership.not_leading
+    kept = possible & {leadership.leader} if leadership.leader or len(possible) > 1 else possible
     return [
         LabelChange(pod.namespace, pod.name, pod.uid, "", cost="" if pod.owns_deletion_cost else None)
         for pod in labeled
-        if not _keeps_label(pod, leadership, is_only_one=len(labeled) == 1)
+        if pod.uid not in kept
     ]
-
-
-def _keeps_label(pod: RingPod, leadership: Leadership, *, is_only_one: bool) -> bool:
-    if pod.leader_label != LEADS or not can_lead(pod) or pod.uid in leadership.not_leading:
-        return False
-    return pod.uid == leadership.leader or (is_only_one and not leadership.leader)
 
 
 def can_lead(pod: RingPod) -> bool:

@@ -82,8 +82,11 @@ def refresh_census(member: Member, leader: Member, term: int = 0) -> Iterator[Re
 
 
 def all_get_messages(group: Group, leader: Member) -> bool:
-    """Return whether no live member depends on gossip, in which it would ignore another leader in a higher term."""
-    direct = {member.member_id for member in group.reporting}
+    """Return whether no live member depends on gossip, in which it would ignore another leader in a higher term.
+
+    A Supervisor that is down gets its message when it is back. It then spreads its last result, which must be lower.
+    """
+    direct = {member.member_id for member in group.members if member.election or member.is_down}
     alive = (member_id for member_id, health in leader.voters.items() if health is Health.ALIVE)
     return all(member_id in direct or member_id in group.ended for member_id in alive)
 

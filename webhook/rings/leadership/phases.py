@@ -24,6 +24,8 @@ def lead(group: Group, state: GroupState) -> Decision:
     rivals = rules.leaders_to_step_down(group, leader, former)
     kind = change.reason.kind if change and not leader.pod.leader_label else RepairKind.RESULT
     recipients = rivals if rivals and not leader.claims_to_lead else group.reporting
+    if recipients == [former] and leader.election:
+        term = state.term.number  # As in a handover, the others must ignore the result when it passes that on.
     sent = [m for member in recipients if member.sees(leader) for m in messages.result(member, leader, kind, term)]
     sent += (message for member in group.reporting for message in messages.refresh_census(member, leader, term))
     unled = (member for member in group.reporting if rules.members_never_finish_an_election(member, leader))

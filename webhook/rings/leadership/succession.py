@@ -44,6 +44,15 @@ class RunningLeader:
         return self.member.has_wrong_role and not self.pod.ready
 
     @property
+    def can_wait(self) -> bool:
+        """Whether it can keep leading until a better moment for a handover."""
+        return not self.pod.terminating_or_finished and not self.is_stuck
+
+    def waits_for_repair_of(self, successor: Member) -> bool:
+        """Return whether the service of a member would miss its appointment, and there is time to repair its role."""
+        return self.can_wait and successor.misses(successor)
+
+    @property
     def followers(self) -> list[Member]:
         """The members that could replace it. In a large group, more are Ready than the record can name."""
         is_full = len(self.record.in_sync) >= MAX_COPIES
@@ -210,7 +219,7 @@ def plan_handover(running: RunningLeader) -> HandoverPlan | None:
 
 def can_still_succeed(running: RunningLeader, successor: Member) -> bool:
     """Return whether a handover to a member may continue. A probe that fails does not end it."""
-    if not successor.may_run or successor.pod.terminating_or_finished:
+    if not successor.may_run or successor.pod.terminating_or_finished or running.waits_for_repair_of(successor):
         return False
     return successor.report is None or successor is running.group.forced or successor in running.followers
 

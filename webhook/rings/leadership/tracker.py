@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from webhook.annotations.rings import Ring
 from webhook.rings.gossip.message import Health
-from webhook.rings.leadership import edits, in_sync, standby, timings
+from webhook.rings.leadership import edits, failover, in_sync, standby, timings
 from webhook.rings.leadership import record as records
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.machine import decide
@@ -198,11 +198,7 @@ def _ids_by_address(supervisors: Sequence[LiveSupervisor]) -> dict[str, str]:
 
 def _leadership(group: Group, decision: Decision) -> Leadership:
     """Return a decision in the form that the labels and the Events need."""
-    state, leader, pace = decision.state, decision.state.record.leader, pace_after(group, decision)
-    is_doubted = state.doubted_since is not None and group.now - state.doubted_since < timings.ISOLATION
-    is_doubted &= len(group.members) > 2  # One follower is no majority that could replace the leader.
-    # No member can replace a leader that has the only copy either.
-    is_doubted &= len(state.record.in_sync) > 1 or not in_sync.keeps_data(group, state.record)
+    state, pace = decision.state, pace_after(group, decision)
     witnesses = [m for m in group.reporting if m.pod.uid == decision.leader] or group.reporting
 
     def is_dead(member: Member) -> bool:
@@ -221,7 +217,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
         is_changing=pace.is_changing,
         messages=decision.messages,
         followed=frozenset() if group.members_elect else group.followed,
-        doubted=leader.member_id if leader and is_doubted else "",
+        doubted=failover.doubted_leader(group, state),
         record=None if state.record is NO_RECORD else state.record,
         change=state.change,
         notices=decision.notices,

@@ -99,6 +99,8 @@ class ProgressJudge:
             copies = max([len(self._members), *(len(self.conditions.record_of(pod).in_sync) for pod in with_data)])
             has_followers = len(with_data) >= max(2, copies - 1) and not self.conditions.has_taken("lag", "slow_copy")
             with_data = with_data if has_followers and not any(map(_has_no_position, with_data)) else []
+        if self.conditions.unsupervised and not any(self.data.old <= p.running.service.entries for p in with_data):
+            with_data = []  # They have copied a winner that lacked data.
         groups = {(pod.ring, pod.stored.group, pod.stored.elects_leader) for pod in nodes.pods}
         is_stuck = all(pod.running.restarts or self.conditions.is_stuck(pod) for pod in with_data) or len(groups) > 1
         return not is_stuck and 2 * len(healthy) > len(nodes.pods) and not self._majority_may_run_elsewhere()
