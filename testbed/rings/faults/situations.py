@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from testbed.rings.faults.steps import FOLLOWER, LAST_FOLLOWER, LEADER, NEWEST, Moment, Step
+from testbed.rings.faults.steps import FOLLOWER, LEADER, NEWEST, Moment, Step
 from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import WORKERS, Setup
 
@@ -114,17 +114,20 @@ SITUATIONS = (
     Situation(_DATA, "0", (Step(15, "slow_copy", "", 320), Step(0, "scale", "", 2))),
     # Standbys on claims replace their leader.
     Situation(("standby",), "012", (_KILL,), _CLAIMS),
-    # Two followers fall behind one after the other, and then the only current copy ends.
+    # The follower that has caught up last falls behind first, and then the only current copy ends.
     Situation(
         _DATA,
         "012",
         (
-            Step(2, "slow_copy", "", 60),
-            Step(0, "cut_off", FOLLOWER, 3),
-            Step(15, "cut_off", LAST_FOLLOWER, 3),
-            replace(_KILL, wait=25),
+            Step(2, "switch_over", "web-2"),
+            Step(8, "kill_container", "web-0", 1),
+            Step(15, "slow_copy", "", 60),
+            Step(0, "cut_off", "web-0", 3),
+            Step(15, "cut_off", "web-1", 3),
+            Step(25, "delete_claim", "web-2"),
         ),
-        _NO_VOLUME,
+        _CLAIMS | _OWN_NODES,
+        _QUICK,
     ),
     # An edit follows another one, or one that was forced and then undone.
     Situation(

@@ -35,6 +35,8 @@ class Conditions:
         self.rested_at = self.unmanaged_at = self.lossy_at = self.hung_at = self.unreported_at = -math.inf
         self.slow_at = -math.inf
         self.ran_at: dict[Pod, float] = {}
+        self.ran_with_few: set[Pod] = set()
+        """The pods beside which at most one other has run, since the group was last at rest."""
         self.silent_at: dict[str, float] = defaultdict(lambda: -math.inf)
         self.blocked_at: dict[str, float] = {}
         self.gone_since: dict[str, float] = {}
@@ -60,6 +62,8 @@ class Conditions:
             self.gone_with[node] = {pod for pod, _ in self.running if pod.node == node and pod.stored.ready}
         self.running = [(pod, process) for pod in nodes.pods if (process := pod.running)]
         self.ran_at |= {pod: now for pod, _ in self.running}
+        staying = {pod for pod, process in self.running if process.listening and not pod.terminating}
+        self.ran_with_few |= staying if len(staying) <= 2 else set()
         self.writable = [(pod, process.service) for pod, process in self.running if process.service.accepts_writes]
         if active is None or not active.link.reaches_api() or active.watch_hangs:
             self.unmanaged_at = now
@@ -80,6 +84,7 @@ class Conditions:
 
     def forget_disturbances(self) -> None:
         self.steps, self.has_failed, self.rested_at = [], False, self.clock.now
+        self.ran_with_few = set()
 
     def has_taken(self, *actions: str) -> bool:
         return any(action in actions for action, _ in self.steps)

@@ -110,7 +110,7 @@ class ProgressJudge:
         unreachable = {pod for pod in self._members if pod.node in self.nodes.off | self.nodes.isolated}
         if any(pod.process and pod.process.restarts for pod in unreachable):  # It may have forgotten the others.
             return True
-        records = {pod.stored.uid: self.conditions.record_of(pod) for pod in unreachable}
+        records = {p.stored.uid: self.conditions.record_of(p) for p in unreachable & self.conditions.ran_with_few}
         if any(record.voters == 1 and record.leader.uid == uid for uid, record in records.items()):  # It ran alone.
             return True
         remaining = {pod for pod, process in self._members.items() if process and pod.running is process} - unreachable
