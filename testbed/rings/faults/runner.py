@@ -76,6 +76,7 @@ class Run:
         self.cluster.run(step.wait)
         if self.actions.faults_end_at < self.cluster.clock.now - AFTERMATH_SECONDS and self._is_at_rest():
             self.judge.recovered()
+        self.judge.conditions.observe()  # An earlier fault may have ended since the last write.
         is_taken, pod = self.actions.take(step)
         if is_taken:
             self.judge.conditions.steps.append((step.action, pod))

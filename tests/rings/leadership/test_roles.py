@@ -23,10 +23,10 @@ WRONG, HELD = Adoption(follows="id9", skipped="id1"), view(1, 2, 3, leader=None,
 def restarted(*, changed_at: float = 10, seen: Process = LOADED) -> RoleCheck:
     """Return the check of a service that has followed a and then b, and whose Supervisor has ended at the time 99."""
     check = RoleCheck()
-    check.record_process(UP, 0, has_served=False, is_ready=False)
+    check.record_process(UP, 0, has_served=False)
     check.record_census("a", 6)
     check.record_census("b", changed_at)
-    assert check.record_process(seen, 99, has_served=False, is_ready=False)
+    assert check.record_process(seen, 99, has_served=False)
     return check
 
 
@@ -44,29 +44,28 @@ def test_role_is_wrong_until_a_hook_has_run_for_the_current_leader(seen, changed
 
 def test_restart_is_noticed_even_if_the_process_was_never_seen() -> None:
     check = RoleCheck()
-    check.record_process(Process(None, 3, False), 0, has_served=False, is_ready=False)
+    check.record_process(Process(None, 3, False), 0, has_served=False)
     check.record_census("a", 6)
-    assert (check.record_process(LOADED, 99, has_served=False, is_ready=False), check.adoption) == (
+    assert (check.record_process(LOADED, 99, has_served=False), check.adoption) == (
         True,
         Adoption(follows="a"),
     )
 
 
-@pytest.mark.parametrize("is_ready", [True, False])
-def test_ready_pod_shows_that_a_service_ran_whose_process_and_census_were_never_seen(is_ready: bool) -> None:
+def test_role_is_unknown_after_a_restart_if_neither_the_process_nor_the_census_was_seen() -> None:
     check = RoleCheck()
-    check.record_process(Process(None, 3, False), 0, has_served=False, is_ready=False)
-    assert check.record_process(LOADED, 99, has_served=False, is_ready=is_ready) is is_ready
+    check.record_process(Process(None, 3, False), 0, has_served=False)
+    assert (check.record_process(LOADED, 99, has_served=False), check.adoption) == (True, Adoption())
 
 
 @pytest.mark.parametrize("doubted_at", [98, 105], ids=["before the restart", "after it"])
 def test_role_is_unknown_if_another_controller_may_have_changed_it(doubted_at: float) -> None:
     check = RoleCheck()
-    check.record_process(UP, 0, has_served=False, is_ready=False)
+    check.record_process(UP, 0, has_served=False)
     check.record_census("a", 6)
     steps = {
         doubted_at: lambda: check.doubt(doubted_at),
-        99: lambda: check.record_process(LOADED, 99, has_served=False, is_ready=False),
+        99: lambda: check.record_process(LOADED, 99, has_served=False),
     }
     for time in sorted(steps):
         steps[time]()
@@ -77,7 +76,7 @@ def test_role_is_unknown_if_another_controller_may_have_changed_it(doubted_at: f
 def test_service_that_its_supervisor_has_restarted_has_the_right_role() -> None:
     check = restarted()
     check.record_census("c", 110)
-    assert (check.record_process(Process(31, 120, True), 119, has_served=False, is_ready=False), check.adoption) == (
+    assert (check.record_process(Process(31, 120, True), 119, has_served=False), check.adoption) == (
         False,
         None,
     )
@@ -144,8 +143,8 @@ def test_role_that_an_appointment_leaves_wrong_is_stored_with_the_appointment() 
 
 def test_role_is_unknown_after_a_result_whose_effect_was_never_seen() -> None:
     check = RoleCheck()
-    check.record_process(UP, 0, has_served=False, is_ready=False)
+    check.record_process(UP, 0, has_served=False)
     check.record_census("a", 6)
     check.record_result("b")
-    check.record_process(LOADED, 99, has_served=False, is_ready=False)
+    check.record_process(LOADED, 99, has_served=False)
     assert check.adoption == Adoption(follows="")

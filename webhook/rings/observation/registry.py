@@ -99,7 +99,7 @@ class _Container:
         is_loaded_late = process.since - (self.pod.running_since or process.since) > _STARTUP_SECONDS
         has_served = self.pod.has_been_ready and is_loaded_late and not self.member_id
         ran_until = self.failing_since or self.crashes.checked_at
-        if self.role.record_process(process, ran_until, has_served=has_served, is_ready=self.pod.ready):
+        if self.role.record_process(process, ran_until, has_served=has_served):
             self.census = CensusCheck()
         if process.pid and self.pid not in (None, process.pid) and not process.has_ended_before:
             self.crashes.crashed_at = process.since  # The service has ended while its Supervisor was down.

@@ -40,7 +40,7 @@ class RoleCheck:
     _leader: str = ""
     _changed_at: float = 0.0
 
-    def record_process(self, process: Process, ran_until: float, *, has_served: bool, is_ready: bool) -> bool:
+    def record_process(self, process: Process, ran_until: float, *, has_served: bool) -> bool:
         """Store what a Supervisor reports about its service, and return whether that shows a restart.
 
         The Supervisor that made the last report ran at least until `ran_until`. `has_served` says that the service has
@@ -53,7 +53,7 @@ class RoleCheck:
         if before is None:
             has_restarted = has_served and process.pid is None
         elif before.pid is None and not before.has_ended_before:  # The service may have started since.
-            has_restarted = process != before and process.pid is None and (bool(self._leader) or is_ready)
+            has_restarted = process != before and process.pid is None
         else:
             has_restarted = process != before
         if has_restarted:

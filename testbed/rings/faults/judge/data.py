@@ -179,12 +179,20 @@ class DataJudge:
             self._expect_warning(pod, service, missing)
         elif self.was_reported(self._complete_at) and self._has_unknown_age(missing):
             self.verdict.excuse(Excuse.OLDER_COPY, missing)
-        elif self._most_were_unready and len(missing) <= NOTICE_WRITES and not service.package.synchronous:
+        elif self._has_lagged_unnoticed(pod, missing) and not service.package.synchronous:
             self.verdict.excuse(Excuse.LAGGING, missing)
         else:
             rule = Rule.EDIT if conditions.has_taken(*_EDITS) else Rule.DATA
             lacks = f"{len(missing)} of {len(self.old)} old entries. Copies: {', '.join(copies)}"
             self.verdict.fail(rule, f"{pod.stored.name} leads without {lacks}.")
+
+    def _has_lagged_unnoticed(self, pod: Pod, missing: set[Hashable]) -> bool:
+        """Return whether a follower has not been reported as not Ready for long enough to leave the record."""
+        hung = (target.node for action, target in self.conditions.steps if action == "hang_kubelet" and target)
+        is_reported_late = pod.node in hung and self._complete_at - self.conditions.hung_at < ASYNCHRONOUS_SECONDS
+        if is_reported_late and self._has_crashed(pod):
+            return True
+        return self._most_were_unready and len(missing) <= NOTICE_WRITES
 
     def _has_unknown_age(self, missing: set[Hashable]) -> bool:
         """Return whether two copies have fallen behind at almost the same time, or while no controller ran."""

@@ -99,6 +99,7 @@ class LeaderJudge:
         for pod, process in winners:
             if process not in self._winners and self._is_appointed(process):
                 self._check_no_majority_elsewhere(pod)
+                self._label_due_from = self.clock.now  # Each handover has its own time.
         self._winners = [process for _, process in winners]
         for pod, process in leaders:
             if process in self._leaders or not self._is_appointed(process):

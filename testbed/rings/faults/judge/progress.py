@@ -25,6 +25,8 @@ EXPLANATION_SECONDS = 50.0
 
 _STALE_SECONDS = 20.0
 """After a cut, members suspect each other for a few seconds, and a Ready status then counts only after 15 more."""
+_INTRODUCTION_SECONDS = 7.0
+"""A Supervisor that has restarted may have to be introduced to its group again."""
 _JOIN_SECONDS = 11.0
 """A controller cannot know whether the leader has heard of a container that is younger than this, and not Ready."""
 
@@ -54,14 +56,14 @@ class ProgressJudge:
             self._could_serve_since = now
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
         is_simple &= len(self.nodes.pods) > 1  # A single member has to wait for its restart delay.
-        limit = PROMPT_SECONDS + self._copy_seconds() if is_simple else MAJORITY_SECONDS
+        limit = PROMPT_SECONDS + self._extra_seconds() if is_simple else MAJORITY_SECONDS
         if now - self._could_serve_since > limit:
             self.verdict.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {limit:g} s.")
         self._check_explanation()
 
-    def _copy_seconds(self) -> float:
-        package = self.cluster.setup.package
-        return package.copy_seconds if package.synchronous else 0.0
+    def _extra_seconds(self) -> float:
+        package, has_restarted = self.cluster.setup.package, any(p.restarts for _, p in self.conditions.running)
+        return package.copy_seconds * package.synchronous + _INTRODUCTION_SECONDS * has_restarted
 
     # -- serving again ------------------------------------------------------------------------------------------------
     def _healthy_pods(self) -> list[Pod]:
@@ -93,14 +95,13 @@ class ProgressJudge:
         with_data = [p for p in healthy if self._in_sync.get(p.running.service) == p.running.service.crashes]
         if cluster.setup.stateless:
             with_data = healthy
-        elif self.conditions.has_taken("force"):  # The other copies may have been given up.
+        elif self.conditions.has_taken("force", *(["cut_off"] if cluster.setup.package.synchronous else [])):
+            # Copies may have been given up, or have fallen behind a leader that was Ready but acknowledged nothing.
             with_data = [p for p in with_data if p.stored.uid in {c.uid for c in self.conditions.record_of(p).in_sync}]
         if cluster.setup.package.synchronous:  # It needs a follower, and the position of each.
             copies = max([len(self._members), *(len(self.conditions.record_of(pod).in_sync) for pod in with_data)])
             has_followers = len(with_data) >= max(2, copies - 1) and not self.conditions.has_taken("lag", "slow_copy")
             with_data = with_data if has_followers and not any(map(_has_no_position, with_data)) else []
-        if self.conditions.unsupervised and not any(self.data.old <= p.running.service.entries for p in with_data):
-            with_data = []  # They have copied a winner that lacked data.
         groups = {(pod.ring, pod.stored.group, pod.stored.elects_leader) for pod in nodes.pods}
         is_stuck = all(pod.running.restarts or self.conditions.is_stuck(pod) for pod in with_data) or len(groups) > 1
         return not is_stuck and 2 * len(healthy) > len(nodes.pods) and not self._majority_may_run_elsewhere()

@@ -38,7 +38,7 @@ class Excuse(StrEnum):
     IN_MEMORY = "the last copy ended with a process, which a controller cannot tell"
     CRASHED = "the only copy had no volume, and its service had crashed"
     OLDER_COPY = "after a reported loss, another older copy was better, and no controller could tell from when it was"
-    LAGGING = "most followers had not been Ready for less time than a controller needs to notice that"
+    LAGGING = "followers had been reported as not Ready for less time than a controller needs to notice that"
     LAST_COPY_DELETED = "an operation deleted a pod while no other one was Ready and in sync"
     FORCED = "a person forced a leader"
     DELETED = "a leader was cut off with its quorum and then deleted, and could not notice either"
