@@ -80,6 +80,13 @@ def test_empty_member_can_be_forced_to_lead_while_the_standalone_pod_still_runs(
     assert "DataLost" in [event.reason for event in run.cluster.server.events]
 
 
+def test_pod_that_a_stale_list_has_shown_as_its_predecessor_is_not_taken_for_a_leader_that_still_runs() -> None:
+    """The new pod has the name and the address of the old one."""
+    steps = Step(5, "delete_pod", LEADER), Step(0.6, "list_stale_pods", "", 30, Moment.APPOINTMENT)
+    for seed in range(6):
+        assert Run(History(seed, Setup(("n0",), stateful_set=True), steps)).play().violations == {}
+
+
 def test_histories_have_every_kind_of_step() -> None:
     assert {step.action for seed in range(1000) for step in generate(seed).steps} == KINDS.keys()
 

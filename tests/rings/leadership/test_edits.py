@@ -8,7 +8,7 @@ import pytest
 
 from testbed.rings.model.client import GROUP, pod, reported
 from testbed.rings.model.pods import NOW, RING
-from tests.rings.leadership.groups import group, leader_of, member, names, new, on_claim, sent, state, view
+from tests.rings.leadership.groups import ended, group, leader_of, member, names, new, on_claim, sent, state, view
 from webhook.annotations.rings import Ring
 from webhook.rings.leadership import edits
 from webhook.rings.leadership.machine import decide
@@ -107,6 +107,13 @@ def test_standalone_pod_has_the_data_of_the_leader_group_that_its_workload_becom
     stalled = decided(moved(2, HELD), moved(3, HELD), others=[standalone], records={})
     assert "from standalone to leader" in stalled.notices[0].note
     assert leader_of(decided(*(moved(n, HELD) for n in (3, 2, 1)), others=[], records={}, before=stalled.state)) == 1
+
+
+def test_standalone_pod_is_held_before_the_first_moved_pod_can_win_with_its_vote() -> None:
+    standalone = member(1, None, has_leader_topology=False, **WEB, **on_claim(1))
+    fields = {"others": [standalone.pod], "records": {}, "standalone": [standalone.supervisor]}
+    assert sent(decided(ended(2, **WEB), **fields)) == ["1 is held"]
+    assert sent(decided(moved(3), **fields)) == ["3 is held"]
 
 
 def test_claim_that_is_older_than_its_pod_leads_before_new_ones() -> None:

@@ -90,6 +90,13 @@ def test_synchronous_members_that_have_elected_a_copy_behind_their_leader_fall_b
     assert names(record.in_sync) == expected
 
 
+def test_synchronous_group_reports_a_loss_instead_of_waiting_if_its_leader_has_copied_a_worse_winner() -> None:
+    elected = view(2, 3, 4, dead=[1], leader=4, term=11)
+    members = (member(number, elected, position=Position(17, synchronous=True)) for number in (2, 3, 4))
+    decision = decide(group(silent(1, 20), *members), state(leader=2, synchronous=True, min_position=18))
+    assert (decision.state.record.min_position, [notice.reason for notice in decision.notices]) == (0, ["DataLost"])
+
+
 def test_forced_member_that_may_lack_the_last_write_is_reported() -> None:
     members = ended(1), silent(2, 30, **on_claim(2)), at(3, 6, switchover="force:web-3")
     assert [notice.reason for notice in decide(group(*members), state(synchronous=True)).notices] == ["DataLost"]

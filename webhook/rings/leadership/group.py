@@ -172,6 +172,8 @@ class Group:
     """The number of running pods in the ring, of all groups."""
     has_key: bool = True
     """Whether the controller can send messages, because the ring has no key or the controller knows it."""
+    standalone: Sequence[LiveSupervisor] = ()
+    """The Supervisors that run this service group without the leader topology."""
     predecessor: Predecessor | None = None
     claims_created: Mapping[tuple[str, str], float | None] = field(default_factory=dict)
     """When each claim was created, by namespace and name. The value is None if it was deleted."""

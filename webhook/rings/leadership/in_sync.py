@@ -137,7 +137,8 @@ def without_overwritten(group: Group, record: Record, former: Member | None) -> 
     copies = [copy for copy, holder in holders.items() if _follows_own_choice(group, record, holder, trusted)]
     if copies and not any(is_intact(group, copy) for copy in record.in_sync if copy not in copies):
         return _after_loss(group, record, (), ())
-    return _move_behind(record, copies, since=0)
+    record = _move_behind(record, copies, since=0)
+    return _after_loss(group, record, record.in_sync, record.behind) if _had_last_write(record, copies) else record
 
 
 def _has_won_too_early(group: Group, record: Record, member: Member) -> bool:
@@ -179,9 +180,14 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
 def without_last_writes(group: Group, record: Record) -> Record:
     """Return the record of a synchronous group whose last write may have ended with its leader and one follower."""
     gone = [copy for copy in record.in_sync if not is_intact(group, copy)]
-    if not record.synchronous or len(gone) < 2 or not any(copy.has_place_of(record.leader) for copy in gone):
+    if not _had_last_write(record, gone):
         return record
     return _after_loss(group, record, tuple(copy for copy in record.in_sync if copy not in gone), record.behind)
+
+
+def _had_last_write(record: Record, copies: Sequence[Copy]) -> bool:
+    """Return whether these copies include the leader and a follower of a synchronous group."""
+    return record.synchronous and len(copies) > 1 and any(copy.has_place_of(record.leader) for copy in copies)
 
 
 def _after_loss(group: Group, record: Record, in_sync: tuple[Copy, ...], behind: tuple[Copy, ...]) -> Record:

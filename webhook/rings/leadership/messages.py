@@ -32,6 +32,16 @@ def hold(member: Member, term: int = 0) -> Iterator[Repair]:
     yield Repair(RepairKind.HOLD, supervisor, rumor, preceded_by=(first,) if first != rumor else ())
 
 
+def hold_standalone_pods(group: Group, term: int) -> Iterator[Repair]:
+    """Yield the holds for standalone pods whose workload becomes this group, until its members pass their own on.
+
+    A standalone pod votes, and its service follows the winner (testbed/supervisor.md#elections). With that vote, a new
+    pod would win before Kubernetes has reported its container.
+    """
+    for supervisor in () if group.reporting else group.standalone:
+        yield Repair(RepairKind.HOLD, supervisor, ElectionRumor(NO_CANDIDATE, group.name, term, finished=False))
+
+
 def hold_unled_members(group: Group, record: Record) -> Iterator[Repair]:
     """Yield the holds for members that have no leader, or may be about to lose it. They decide nothing."""
     for member in group.reporting:

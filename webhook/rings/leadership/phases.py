@@ -125,6 +125,8 @@ def hold(group: Group, state: GroupState) -> Decision:
     else:
         state = replace(state, term=state.term.for_hold(group, state.record, group.reporting))
         sent = list(_holds(group, state))
+    if obstacle is Obstacle.DATA_ELSEWHERE:
+        sent += messages.hold_standalone_pods(group, state.term.number)
     if obstacle is Obstacle.NO_MAJORITY and (leader := _leader_without_quorum(group, state)):
         reached = sum(map(leader.sees, group.by_id.values()))  # The others are about to depart.
         state = replace(state, record=replace(state.record, voters=reached))

@@ -139,6 +139,8 @@ class LeaderTracker:
         current = group.by_uid.get(last.pod.uid) if last else None
         if last is None or (current and current.pod.running_since is not None):
             return False
+        if last.member_id in group.by_id:  # A stale list has shown the next pod of the same name as the last one.
+            return False
         return still_runs(last.member_id, last.pod, self.registry.client.identify(last.pod))
 
     def _read_claims(self, group: Group, record: Record) -> dict[tuple[str, str], float | None]:
@@ -152,6 +154,7 @@ class LeaderTracker:
         answering = {s.pod.uid: s for s in (*observed.voters, *observed.terminating)}
         voters = by_group(self.votes.with_cached_votes(observed.voters, now)) if pods else {}
         ring_size = sum(pod.running_since is not None for pod in observed.pods)
+        standalone = by_group(observed.supervisors, has_leader_topology=False)
         for name, group_pods in sorted(pods.items()):
             reports = [s for pod in group_pods if (s := answering.get(pod.uid)) and s.reported]
             ids_by_address = _ids_by_address(reports) if any(pod.uid not in answering for pod in group_pods) else {}
@@ -164,6 +167,7 @@ class LeaderTracker:
                 votes=count_votes(voters.get(name, ()), group_pods, now, ended),
                 ended=observed.ended,
                 ring_size=ring_size,
+                standalone=standalone.get(name, ()),
                 has_key=all(map(self.registry.client.can_send, group_pods)),
             )
             if not group.members_elect and edits.may_have_predecessor(group, record := self._states[name].record):

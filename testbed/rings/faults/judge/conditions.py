@@ -71,6 +71,9 @@ class Conditions:
             self.lossy_at = now
         if any(_is_unreported(pod) and not nodes.kubelet_syncs(pod.node) for pod, _ in self.running):
             self.unreported_at = now
+        started = (pod.stored.running_since or now for pod, _ in self.running)
+        if active and active.watch_hangs and any(now - time < HOLD_SECONDS for time in started):
+            self.unreported_at = now
         if losses.max_write_seconds:
             self.slow_at = now
         if nodes.hanging:
@@ -129,7 +132,8 @@ class Conditions:
         It does just after a member has departed, because the others then finish an election in a second.
         """
         has_departed = any(not pod.running and self.clock.now - time < 3 for pod, time in self.ran_at.items())
-        return max([self.slow_at, *self.silent_at.values()]) if has_departed else -math.inf
+        timeout_at = self.clock.now if self.has_taken("lose_probe") else -math.inf
+        return max([self.slow_at, timeout_at, *self.silent_at.values()]) if has_departed else -math.inf
 
     def is_stuck(self, pod: Pod) -> bool:
         """Return whether the leader of a pod's group has the wrong role, and no other running member is in sync."""

@@ -31,7 +31,7 @@ class Excuse(StrEnum):
     LOSSES = "the members elected while many probes and messages were lost"
     BLOCKED = "the members elected with a member that no controller could reach"
     BUSY = "the members elected a new container while all controllers waited for a node that had just failed"
-    UNREPORTED = "the members elected with a container that its kubelet could not report"
+    UNREPORTED = "the members elected with a container that a kubelet or a stale watch had not reported"
     UNSUPERVISED = "the winner of such an election lacked data"
     NEVER_READY = "the only copy was in a pod that no controller had seen Ready"
     RESTARTED = "a leader without persistence restarted while no controller could replace it"
