@@ -37,6 +37,12 @@ def test_unreachable_leader_gets_the_time_to_step_down(ring_size: int, seconds: 
     assert leader_of(decide(replace(observed, ring_size=ring_size), state())) == leader
 
 
+@pytest.mark.parametrize(("seconds", "leader"), [(25, 1), (26, 3)])
+def test_leader_gets_more_time_if_it_may_still_probe_a_member_on_its_side(seconds: float, leader: int) -> None:
+    others = (member(number, view(3, 4, 5, dead=[1, 2], leader=None)) for number in (3, 4, 5))
+    assert leader_of(decide(group(silent(1, seconds), silent(2, seconds), *others), state(voters=5))) == leader
+
+
 @pytest.mark.parametrize(("silent_for", "seconds_left"), [(4, 9.4), (9, 7.2), (100, 11.85)])
 def test_time_to_step_down_begins_later_if_the_group_has_reached_the_leader_for_longer_than_the_controller(
     silent_for: float, seconds_left: float

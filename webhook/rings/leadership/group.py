@@ -217,7 +217,10 @@ class Group:
 
     @cached_property
     def step_down_seconds(self) -> float:
-        return timings.step_down_seconds(sum(member.may_run for member in self.members), self.ring_size)
+        """The time that an unreachable leader needs to step down. All other silent members may be on its side."""
+        unreachable = (m for m in self.members if m.member_id and m.unreachable_since is not None)
+        silent = sum(not member.is_down and not member.is_lost(self.now) for member in unreachable)
+        return timings.step_down_seconds(sum(m.may_run for m in self.members), self.ring_size, max(0, silent - 1))
 
     @cached_property
     def followed(self) -> frozenset[str]:

@@ -37,14 +37,15 @@ MAX_STEP_DOWN = 60.0
 """In a large ring, a leader needs minutes to notice that it is alone. Kubernetes has marked its pod by this time."""
 
 
-def step_down_seconds(group_size: int, ring_size: int) -> float:
+def step_down_seconds(group_size: int, ring_size: int, on_its_side: int = 0) -> float:
     """Return the time that a leader needs at most to notice that it is cut off from its group.
 
     It probes all members of its ring in a random order, and steps down when it suspects half of its group. At worst, it
-    first probes all others, and in a new order those of them that it has not confirmed as dead yet.
+    first probes all others, and in a new order those of them that it has not confirmed as dead yet. Members of
+    its group that are cut off with it are probed both times.
     """
     others = max(0, ring_size - group_size) + (group_size + 1) // 2 - 1
-    probes = 1 + others + min(others, SUSPECT_PROBES) + 1
+    probes = 1 + others + min(others, SUSPECT_PROBES) + 2 * on_its_side + 1
     return min(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS, MAX_STEP_DOWN)
 
 

@@ -25,6 +25,8 @@ EXPLANATION_SECONDS = 50.0
 
 _STALE_SECONDS = 20.0
 """After a cut, members suspect each other for a few seconds, and a Ready status then counts only after 15 more."""
+_SILENT_MEMBER_SECONDS = 6.2
+"""A leader gets this much more time to step down for each member that may be on its side."""
 _INTRODUCTION_SECONDS = 7.0
 """A Supervisor that has restarted may have to be introduced to its group again."""
 _JOIN_SECONDS = 11.0
@@ -56,10 +58,14 @@ class ProgressJudge:
             self._could_serve_since = now
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
         is_simple &= len(self.nodes.pods) > 1  # A single member has to wait for its restart delay.
-        limit = PROMPT_SECONDS + self._extra_seconds() if is_simple else MAJORITY_SECONDS
+        limit = PROMPT_SECONDS + self._extra_seconds() if is_simple else self._majority_seconds()
         if now - self._could_serve_since > limit:
             self.verdict.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {limit:g} s.")
         self._check_explanation()
+
+    def _majority_seconds(self) -> float:
+        silent = sum(pod.node in self.conditions.gone_since for pod in self.nodes.pods)
+        return MAJORITY_SECONDS + _SILENT_MEMBER_SECONDS * max(0, silent - 1)
 
     def _extra_seconds(self) -> float:
         package, has_restarted = self.cluster.setup.package, any(p.restarts for _, p in self.conditions.running)
