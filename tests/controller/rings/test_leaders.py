@@ -134,6 +134,13 @@ def test_event_says_why_the_leader_has_changed(harness: Harness, cause: ChangeRe
     assert (event.reason, f"after web-1, {cause.clause}." in event.note) == (reason, True)
 
 
+def test_event_says_that_a_leader_has_its_label_again_after_a_failed_handover(harness: Harness) -> None:
+    report(harness, as_leader(ONE), TWO, not_leading={ONE.uid})
+    report(harness, ONE, TWO, leader=ONE)
+    [event] = harness.service_events()
+    assert event.note == "web-1 leads web.default again. No pod had the leader label for 0.0 seconds."
+
+
 @pytest.mark.parametrize("returned", [ONE, replace(ONE, uid="recreated")], ids=["restarted", "recreated"])
 def test_event_says_that_the_same_pod_leads_again(harness: Harness, returned: RingPod) -> None:
     report(harness, as_leader(ONE), TWO, not_leading={ONE.uid})

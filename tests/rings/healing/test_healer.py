@@ -15,8 +15,10 @@ from testbed.supervisor.lab import STEP, A, B, C, D, Lab, elected, leader
 from webhook.rings.gossip.message import ElectionRumor, Health
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
 from webhook.rings.healing.healer import Healer, HealResult
+from webhook.rings.leadership.record import to_text
 from webhook.rings.leadership.state import ChangeReason
 from webhook.rings.leadership.timings import HANDOVER_DELAY
+from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.leadership.votes import MAX_VOTERS_PROBED
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.registry import MAX_ENTRIES_PER_ROUND
@@ -232,6 +234,30 @@ def test_repair_does_not_reveal_the_new_owner_of_an_address(ring: Ring, response
     identity = response if isinstance(response, ProbeError) else other
     ring.client.identify.side_effect = lambda target: identity if target.address == C else DEFAULT
     assert gone.identity in {repair.rumor.member for repair in ring.sent(3, RepairKind.DEPARTURE)}
+
+
+def test_pod_that_has_another_address_after_a_reboot_joins_while_its_former_member_departs(ring: Ring) -> None:
+    follower = next(address for address in ring.pods if address != ring.leader_address())
+    former = ring.processes[follower]
+    former.kill()
+    ring.lab.start(D)
+    ring.lab.wait(2)
+    ring.pods[follower] = with_fields(ring.pods[follower], address=D, running_since=NOW + ring.lab.clock.now)
+    result = ring.round()
+    sent = {(repair.kind, repair.rumor.member) for repair in result.sent if not isinstance(repair.rumor, ElectionRumor)}
+    assert {(RepairKind.JOIN, ring.processes[D].identity), (RepairKind.DEPARTURE, former.identity)} <= sent
+    assert not result.unreachable
+
+
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_follower_departs_only_when_the_stored_record_no_longer_counts_it(ring: Ring, is_stored: bool) -> None:
+    ring.healer = Healer(ring.client, cluster=Cluster(store_record=lambda *_: is_stored))
+    ring.sent(3)
+    stored = to_text({GROUP: ring.heal().leadership[GROUP].record})
+    follower = next(address for address in ring.pods if address != ring.leader_address())
+    ring.processes[follower].kill()
+    ring.change(follower, running_since=None)
+    assert any(repair.kind is RepairKind.DEPARTURE for repair in ring.heal(records=stored).sent) is is_stored
 
 
 def test_stale_repair_is_not_sent(ring: Ring) -> None:

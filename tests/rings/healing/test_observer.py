@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from unittest.mock import Mock
+
 import pytest
 
 from testbed.rings.model.client import ScriptedClient, pod, reported
 from testbed.rings.model.pods import NOW
+from webhook.rings.gossip.reported import Process, SupervisorIdentity
 from webhook.rings.healing.observer import SILENCE_SECONDS, Observer
 from webhook.rings.healing.schedule import ProbeSchedule
 from webhook.rings.leadership.votes import VoteCache
@@ -60,3 +63,20 @@ def test_silence_begins_again_when_a_member_is_back_that_was_lost_in_the_same_cu
     client.blocked = {pod(1).uid}
     registry.identify_new(pods, NOW + 60)
     assert registry.last_known(pod(1).uid).unreachable_since == NOW + since
+
+
+@pytest.mark.parametrize("was_cut_off", [False, True])
+def test_role_is_unknown_after_a_restart_that_follows_a_cut(was_cut_off: bool) -> None:
+    """Behind the cut, the members may have elected a leader that the service still follows."""
+    client, pods = Mock(wraps=ScriptedClient(reported(1, 2, leader=2))), [pod(1)]
+    registry = SupervisorRegistry(client, map)
+    observer = Observer(registry, ContainerHistory(), ProbeSchedule(VoteCache()))
+    client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=Process(30, NOW - 900, False))
+    observer.observe(pods, {}, NOW)
+    error = ProbeError.UNREACHABLE if was_cut_off else ProbeError.CLOSED
+    registry.mark_unreachable(pods[0].uid, error, NOW + 10)
+    client.identify.return_value = error
+    observer.observe(pods, {}, NOW + 30)
+    client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=Process(30, NOW + 39, False))
+    observer.observe(pods, {}, NOW + 40)
+    assert (registry.last_known(pods[0].uid).adoption is not None) is was_cut_off

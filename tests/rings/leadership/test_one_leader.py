@@ -28,6 +28,7 @@ from webhook.rings.leadership.failover import doubted_leader
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle, Phase
 from webhook.rings.leadership.state import Prerequisite
+from webhook.rings.leadership.terms import Term
 from webhook.rings.observation.census import Census
 
 
@@ -87,6 +88,15 @@ def test_member_that_a_leader_no_longer_misses_cannot_replace_it() -> None:
     decision = decide(group(silent(1, 70), member(2, view(2, dead=[1], leader=None))), state(1, 2))
     assert ("2 DEPARTURE 1" in sent(decision), decision.state.record.voters) == (True, 1)
     assert leader_of(decide(group(member(1, view(1, dead=[2])), silent(2, 70)), decision.state)) == 2
+
+
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_departure_lowers_a_quorum_only_once_the_next_controller_would_know(is_stored: bool) -> None:
+    members = member(1, view(1, dead=[2], leader=None, term=20)), silent(2, 70)
+    before = replace(state(1, 2, voters=2), term=Term(20))
+    decision = decide(group(*members, stored_voters=2, record_stored=is_stored), before)
+    expected = (["1 DEPARTURE 2"], None, 0) if is_stored else ([], Prerequisite.STORE_RECORD, 1)
+    assert (sent(decision), decision.prerequisite, decision.proposal.voters) == expected
 
 
 def test_leader_without_a_quorum_keeps_its_label_and_gets_a_term_that_the_others_cannot_reach() -> None:

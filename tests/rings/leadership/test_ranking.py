@@ -155,6 +155,11 @@ def test_worse_copy_does_not_lead_while_it_sees_a_better_one_that_does_not_see_i
     assert decide(group(*members), before).state.record.obstacle is Obstacle.NO_MAJORITY
 
 
+def test_suitability_hooks_are_compared_only_when_each_copy_that_is_seen_can_take_part() -> None:
+    members = ended(1), member(2, view(2, 3, leader=None), **HOOK), member(3, view(3, suspect=[2], leader=None), **HOOK)
+    assert decide(group(*members), state()).state.record.obstacle is Obstacle.NO_MAJORITY
+
+
 def test_positions_are_current_only_after_the_service_of_a_leader_without_a_supervisor_has_ended() -> None:
     followers = (member(n, view(2, 3, dead=[1], leader=None), position=Position(n)) for n in (2, 3))
     down, *followers = replace(silent(1, 20), is_down=True), *followers

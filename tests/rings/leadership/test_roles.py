@@ -119,6 +119,12 @@ def test_leader_that_cannot_serve_hands_over_even_to_a_follower_that_has_kept_cr
     assert decide(group(*members), state(1, 2)).state.handover
 
 
+def test_leader_whose_supervisor_has_restarted_gets_its_own_result_before_it_hands_over() -> None:
+    members = leading(1, HELD, adoption=Adoption()), member(2, HELD, switchover="force:web-2"), member(3, HELD)
+    decision = decide(group(*members), state())
+    assert (decision.state.handover, decision.may_keep_label, sent(decision)[0]) == (None, pod(1).uid, "1 follows 1")
+
+
 def test_handover_to_a_member_that_would_miss_its_appointment_waits_for_the_repair() -> None:
     def decision(before, adoption):
         return decide(group(leading(), member(2, switchover="force:web-2", adoption=adoption), member(3)), before)

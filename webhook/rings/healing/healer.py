@@ -108,9 +108,8 @@ class Healer:
         self._leaders.forget()
 
     def _plan_repairs(self, observed: Observation, leadership: Mapping[str, Leadership], now: float) -> list[Repair]:
-        # The departure of a leader opens an election among its followers, so they learn of the next one first.
-        followed = {member_id for group in leadership.values() for member_id in group.followed}
-        ended, departed = set(observed.ended) - followed, self._history.recently_departed(now)
+        ended = set(observed.ended).difference(*(group.not_departing for group in leadership.values()))
+        departed = self._history.recently_departed(now)
         repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
         if doubted := {group.doubted for group in leadership.values() if group.doubted}:
             repairs = [r for r in repairs if not (r.subject and {r.recipient.member_id, r.subject.member_id} & doubted)]

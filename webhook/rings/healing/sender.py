@@ -21,7 +21,7 @@ from webhook.rings.repairs import Repair, RepairHistory, RepairKind
 _MAX_MESSAGES_PER_ROUND = 64
 """A large ring whose pods all start at once takes several rounds."""
 
-_Identities = Mapping[str, SupervisorIdentity | ProbeError]
+_Identities = Mapping[RingPod, SupervisorIdentity | ProbeError]
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,10 +40,10 @@ class RepairSender:
         each other.
         """
         repairs = self.history.select_due(planned, now)[:_MAX_MESSAGES_PER_ROUND]
-        pods = {pod.uid: pod for repair in repairs for pod in self._pods_involved(repair)}
-        crashed_at = {uid: self.registry.last_known(uid).crashed_at for uid in pods}
-        identities = self.registry.verify(pods.values(), now)
-        just_crashed = {uid for uid in pods if self.registry.last_known(uid).crashed_at != crashed_at[uid]}
+        pods = list(dict.fromkeys(pod for repair in repairs for pod in self._pods_involved(repair)))
+        crashed_at = {pod.uid: self.registry.last_known(pod.uid).crashed_at for pod in pods}
+        identities = self.registry.verify(pods, now)
+        just_crashed = {uid for uid, time in crashed_at.items() if self.registry.last_known(uid).crashed_at != time}
         # After a crash that has only just been reported, the next round decides again.
         repairs = [r for r in repairs if not (_is_result(r) and r.subject and r.subject.pod.uid in just_crashed)]
         sent, errors = list[Repair](), dict[str, ProbeError]()
@@ -85,7 +85,7 @@ class RepairSender:
     def _still_applies(self, repair: Repair, identities: _Identities, now: float) -> bool:
         """Return whether the responses of a moment ago confirm what the repair assumes."""
         for supervisor in filter(None, (repair.recipient, repair.subject)):
-            identity = identities[supervisor.pod.uid]
+            identity = identities[supervisor.pod]
             if not isinstance(identity, SupervisorIdentity) or identity.member_id != supervisor.member_id:
                 error = identity if isinstance(identity, ProbeError) else ProbeError.CLOSED
                 self.registry.mark_unreachable(supervisor.pod.uid, error, now)
@@ -98,7 +98,7 @@ class RepairSender:
         pod = self.containers.pod_at(rumor.endpoint)
         if pod is None:
             return True  # The member was confirmed as dead before this controller started.
-        identity = identities[pod.uid]
+        identity = identities[pod]
         # Any pod can invent members. So the result must not reveal what answers at an address that the ring has lost.
         if isinstance(identity, ProbeError) and self.containers.is_in_use(rumor.endpoint):
             return identity in (ProbeError.CLOSED, ProbeError.UNREACHABLE)

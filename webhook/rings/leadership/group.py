@@ -174,6 +174,8 @@ class Group:
     """Whether the controller can send messages, because the ring has no key or the controller knows it."""
     standalone: Sequence[LiveSupervisor] = ()
     """The Supervisors that run this service group without the leader topology."""
+    stored_voters: int = 0
+    """The field `voters` of the record that the API server has."""
     predecessor: Predecessor | None = None
     claims_created: Mapping[tuple[str, str], float | None] = field(default_factory=dict)
     """When each claim was created, by namespace and name. The value is None if it was deleted."""

@@ -20,6 +20,7 @@ from webhook.rings.leadership.group import Group
 from webhook.rings.leadership.record import NO_RECORD, Obstacle, Phase
 from webhook.rings.leadership.state import Decision, GroupState, Prerequisite
 from webhook.rings.leadership.switchover import Refusal
+from webhook.rings.repairs import RepairKind
 
 _ACTIONS = {
     Phase.STARTING: self_election.follow_election,
@@ -36,6 +37,8 @@ def decide(group: Group, before: GroupState, handover_delay: float = timings.HAN
         decision = self_election.decide(group, before)
     else:
         decision = _control(group, failover.with_failure(group, updates.updated(group, before)), handover_delay)
+        if not rules.dead_members_may_depart(group, decision.state.record):
+            decision = _without_departures(decision)
     record = decision.state.record
     notices = (
         rules.nothing_is_lost_in_silence(group, before.record, record),
@@ -104,6 +107,15 @@ def _without_change(group: Group, state: GroupState) -> GroupState:
     if state.failure:
         return phases.held(group, state, Obstacle.PODS_UNCONFIRMED)
     return state if state.handover else _leading(group, state)
+
+
+def _without_departures(decision: Decision) -> Decision:
+    """Return a decision whose departures wait until its record is stored. Its other messages must not wait for that."""
+    messages = [message for message in decision.messages if message.kind is not RepairKind.DEPARTURE]
+    decision = replace(decision, messages=messages, delays_departures=True)
+    if decision.prerequisite or any(not message.grace_period for message in messages):
+        return decision
+    return replace(decision, prerequisite=Prerequisite.STORE_RECORD, proposal=decision.state.record)
 
 
 def _act(group: Group, state: GroupState) -> Decision:

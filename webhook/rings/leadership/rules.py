@@ -97,6 +97,14 @@ def _may_keep_its_quorum(group: Group, record: Record, leader: Member, apart: Se
     return leader in apart and 2 * len(its_side) > (record.voters or len(record.in_sync))
 
 
+def dead_members_may_depart(group: Group, record: Record) -> bool:
+    """Rule 3, for the next controller. Return whether it would know that the leader needs fewer members for a quorum.
+
+    Each departure lowers that quorum. A controller that is cut off with the leader can send one, but not store it.
+    """
+    return record.voters >= group.stored_voters or group.record_stored
+
+
 def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     """Rule 3, for an unreachable leader. Return the seconds until it has noticed that it has no quorum.
 
@@ -142,8 +150,11 @@ def leaders_to_step_down(group: Group, successor: Member, former: Member | None)
 
 
 def never_take_what_cannot_be_given_back(leader: Member, successor: Member) -> bool:
-    """Rule 4. Return whether a handover may begin by removing the label, because it can also be completed."""
-    return leader.sees(successor) and successor.sees(leader) and successor.has_quorum
+    """Rule 4. Return whether a handover may begin by removing the label, because it can also be completed.
+
+    A leader whose Supervisor has restarted would skip the hook that makes its service step down.
+    """
+    return leader.sees(successor) and successor.sees(leader) and successor.has_quorum and not leader.misses(successor)
 
 
 def label_must_return(group: Group, handover: Handover, leader: Member) -> bool:

@@ -142,7 +142,7 @@ class Notice:
 
 
 class Prerequisite(Enum):
-    """What must happen before the leader may change."""
+    """What must happen before the leader may change, or a member may depart."""
 
     PROBE_MEMBERS = auto()
     CONFIRM_PODS = auto()
@@ -164,6 +164,8 @@ class Decision:
     notices: Sequence[Notice] = ()
     refusals: Mapping[str, Refusal] = field(default_factory=dict)
     """The requests for a switchover that are refused."""
+    delays_departures: bool = False
+    """Whether the members must not yet hear that others have departed."""
     prerequisite: Prerequisite | None = None
     """If the caller meets this, it decides again, and the group may get the `proposal` as its record."""
     proposal: Record = NO_RECORD
@@ -186,8 +188,8 @@ class Leadership:
     is_changing: bool = False
     """Whether the leader is changing or is about to, so that a probe that times out would delay clients."""
     messages: Sequence[Repair] = ()
-    followed: frozenset[str] = frozenset()
-    """The ids of the leaders that members follow. The departure of one would open an election."""
+    not_departing: frozenset[str] = frozenset()
+    """The ids of the members whose departure would open an election, or lower a quorum without a record."""
     doubted: str = ""
     """The id of a leader that has just lost contact with most members. Introducing them across a broken network would
     give it a false quorum, and delay its replacement."""

@@ -233,11 +233,17 @@ def last_leader_is_starting(group: Group, record: Record, with_data: Iterable[Me
 
 
 def better_copy_is_joining(group: Group, state: GroupState, best: Member, others: Iterable[Member]) -> bool:
-    """Return whether a member sees one of these others, which has better data, but does not see its group again yet."""
+    """Return whether a member sees one of these others, which may have better data, but does not see its group yet.
+
+    The result of a `suitability` hook is unknown until the member has taken part in a comparison.
+    """
     rank = _rank_of_data(group, state, best)
-    return keeps_data(group, state.record) and any(
-        best.sees(m) and _rank_of_data(group, state, m) < rank for m in others
-    )
+
+    def may_be_better(member: Member) -> bool:
+        its_rank = _rank_of_data(group, state, member)
+        return its_rank < rank or (its_rank == rank and member.has_suitability_hook)
+
+    return keeps_data(group, state.record) and any(best.sees(member) and may_be_better(member) for member in others)
 
 
 def after_failure(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:

@@ -63,7 +63,7 @@ class LeaderTracker:
         pods = leader_groups(observed.pods)
         self._states = {name: self._states.get(name) or self._take_over(stored, pods[name], now) for name in pods}
         self._claims = {key: entry for key, entry in self._claims.items() if now - entry[0] < timings.CLAIM_CACHE}
-        decided = {group.name: self._decide(group) for group in self._groups(observed, pods, now)}
+        decided = {group.name: self._decide(group) for group in self._groups(observed, pods, stored, now)}
         self._reasons = {name: self._reasons[name] for name in pods}
         self._answering_leaders = {name: m for name, m in self._answering_leaders.items() if name in pods}
         return decided
@@ -76,7 +76,8 @@ class LeaderTracker:
             has_leader = any(pod.leader_label and pod.switchover is None for pod in pods[name])
             if state.record.phase is not Phase.LEADING or not has_leader:
                 self.registry.doubt_roles((pod.uid for pod in pods[name]), now)
-        result = {g.name: standby.stand_by(g, self._states[g.name].record) for g in self._groups(observed, pods, now)}
+        groups = self._groups(observed, pods, stored, now)
+        result = {group.name: standby.stand_by(group, self._states[group.name].record) for group in groups}
         self.forget()
         return result
 
@@ -150,7 +151,9 @@ class LeaderTracker:
                 self._claims[key] = group.now, self.cluster.claim_created(*key)
         return {key: self._claims[key][1] for key in keys}
 
-    def _groups(self, observed: Observation, pods: Mapping[str, Sequence[RingPod]], now: float) -> Iterable[Group]:
+    def _groups(
+        self, observed: Observation, pods: Mapping[str, Sequence[RingPod]], stored: str, now: float
+    ) -> Iterable[Group]:
         answering = {s.pod.uid: s for s in (*observed.voters, *observed.terminating)}
         voters = by_group(self.votes.with_cached_votes(observed.voters, now)) if pods else {}
         ring_size = sum(pod.running_since is not None for pod in observed.pods)
@@ -168,6 +171,7 @@ class LeaderTracker:
                 ended=observed.ended,
                 ring_size=ring_size,
                 standalone=standalone.get(name, ()),
+                stored_voters=self._stored_record(stored, name).voters,
                 has_key=all(map(self.registry.client.can_send, group_pods)),
             )
             if not group.members_elect and edits.may_have_predecessor(group, record := self._states[name].record):
@@ -204,6 +208,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
     """Return a decision in the form that the labels and the Events need."""
     state, pace = decision.state, pace_after(group, decision)
     witnesses = [m for m in group.reporting if m.pod.uid == decision.leader] or group.reporting
+    voters = (member.voters for member in group.reporting if decision.delays_departures)
 
     def is_dead(member: Member) -> bool:
         # A suspicion is enough if the controller does not reach the member either.
@@ -220,7 +225,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
         recheck_after=pace.recheck_after,
         is_changing=pace.is_changing,
         messages=decision.messages,
-        followed=frozenset() if group.members_elect else group.followed,
+        not_departing=frozenset() if group.members_elect else group.followed.union(*voters),
         doubted=failover.doubted_leader(group, state),
         record=None if state.record is NO_RECORD else state.record,
         change=state.change,

@@ -109,6 +109,8 @@ class _Container:
         if self.failing_since is None:
             self.failing_since = now
         self.identity, self.error = None, error
+        if self.keeps_timing_out(now):  # The members on its side of a cut may elect another leader.
+            self.role.doubt(now)
         if self.has_ended and error is not ProbeError.CLOSED:  # Its kubelet may have started the next container.
             self.has_ended, self.member_id = False, f"next in {self.pod.uid}" if self.member_id else ""
         delay = (now - self.last_contact) * _RETRY_FRACTION
@@ -249,7 +251,7 @@ class SupervisorRegistry:
         }
         due = [self._containers[uid].pod for uid, e in elections.items() if self._containers[uid].census.is_due(e, now)]
         # A Supervisor that has restarted skips the hook for the first result in its census.
-        due = [pod for pod, r in zip(due, self.verify(due, now).values(), strict=True) if not isinstance(r, ProbeError)]
+        due = [pod for pod, response in self.verify(due, now).items() if not isinstance(response, ProbeError)]
         leaders = self.map_pods(lambda pod: self.client.fetch_census_leader(pod, elections[pod.uid].group), due)
         for pod, leader in zip(due, leaders, strict=True):
             if not isinstance(leader, ProbeError):
@@ -284,14 +286,14 @@ class SupervisorRegistry:
         list(self.map_pods(fetch, pods))
         return {uid: responses[uid] for uid in groups}
 
-    def verify(self, pods: Collection[RingPod], now: float) -> dict[str, SupervisorIdentity | ProbeError]:
-        """Identify Supervisors again, and return their responses.
+    def verify(self, pods: Collection[RingPod], now: float) -> dict[RingPod, SupervisorIdentity | ProbeError]:
+        """Identify Supervisors again, and return their responses. One pod may be given with its former address, too.
 
         Store what they report about their services, and forget those whose member id has changed.
         """
-        responses = dict(zip((pod.uid for pod in pods), self.map_pods(self.client.identify, pods), strict=True))
-        for pod in pods:
-            container, response = self._containers.get(pod.uid), responses[pod.uid]
+        responses = dict(zip(pods, self.map_pods(self.client.identify, pods), strict=True))
+        for pod, response in responses.items():
+            container = self._containers.get(pod.uid)
             if container is None or container.identity is None or container.pod.address != pod.address:
                 continue  # The response is from an address that the pod no longer has.
             if isinstance(response, ProbeError):

@@ -89,6 +89,11 @@ class Conditions:
         self.steps, self.has_failed, self.rested_at = [], False, self.clock.now
         self.ran_with_few = set()
 
+    def followers_of_unsupervised(self) -> set[Service]:
+        """Return the winners of elections that no controller could hold, and the services that follow them."""
+        winners = {process.identity for _, process in self.running if process.service in self.unsupervised}
+        return {process.service for _, process in self.running if process.service.leader in winners}
+
     def has_taken(self, *actions: str) -> bool:
         return any(action in actions for action, _ in self.steps)
 
@@ -147,7 +152,8 @@ class Conditions:
         """Return whether a service has the wrong role, and its Supervisor was down while no controller reached it."""
         process = pod.running
         is_wrong = process is not None and process.service.leader != process.census_leader
-        return is_wrong and self.rested_at < self.down_at[process] <= self.silent_at[pod.node]
+        watched_from = max(self.silent_at[pod.node], self._started_at.get(self.cluster.active, 0.0) + HOLD_SECONDS)
+        return is_wrong and self.rested_at < self.down_at[process] <= watched_from
 
     def record_of(self, pod: Pod) -> Record:
         """Return the stored record of a pod's group, which is what `status` shows."""

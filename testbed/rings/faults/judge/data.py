@@ -74,8 +74,7 @@ class DataJudge:
         for _, process in self.conditions.running:
             self._followed[process] |= {e.leader for e in process.elections.values() if e.finished}
         if self.conditions.unsupervised and self.conditions.has_taken("block_messages"):
-            winners = {p.identity for _, p in self.conditions.running if p.service in self.conditions.unsupervised}
-            self._overwritten |= {p.service for _, p in self.conditions.running if p.service.leader in winners}
+            self._overwritten |= self.conditions.followers_of_unsupervised()
         for pod, service in self.conditions.writable:
             self.check_new_leader(pod, service)
         self._writable = [service for _, service in self.conditions.writable]
@@ -238,6 +237,8 @@ class DataJudge:
             self.verdict.excuse(Excuse.UNSUPERVISED, missing)
         elif not service.package.persists and self._may_hide_a_crash():
             self.verdict.excuse(Excuse.IN_MEMORY, missing)
+        elif self._has_lagged_unnoticed(pod, missing) and not service.package.synchronous:
+            self.verdict.excuse(Excuse.LAGGING, missing)
         elif self._unreported_loss is None:
             text = f"{pod.stored.name} serves without {len(missing)} old entries, and there is no Warning DataLost."
             # After an edit, the old pods still serve for a while when the loss has been reported.

@@ -39,6 +39,7 @@ class LeaderJudge:
         self._followers: list[Supervisor] = []
         self._one_writable_at = self._label_due_from = 0.0
         self._last_labeled: tuple[Pod, Supervisor] | None = None
+        self._had_label = False  # Whether a pod had the label at the last check.
 
     def observe(self, served_by: Pod | None) -> None:
         self._check_appointments()
@@ -204,7 +205,7 @@ class LeaderJudge:
         if self._last_labeled is not None and labeled is not self._last_labeled[0]:
             pod, process = self._last_labeled
             is_healthy = process.running and process.service.runs and not pod.terminating
-            if is_healthy and not self._has_reason_to_move(pod):
+            if is_healthy and self._had_label and not self._has_reason_to_move(pod):
                 self.verdict.fail(
                     Rule.STAYS, f"{pod.stored.name} has lost the label, although nothing is wrong with it."
                 )
@@ -220,6 +221,7 @@ class LeaderJudge:
                 self.verdict.fail(
                     Rule.LABEL, f"{pod.stored.name} is healthy, but has lost the label, and no pod has it."
                 )
+        self._had_label = labeled is not None
         if labeled is not None:
             leader = labeled, labeled.running  # The label may be that of an earlier container.
             has_led = labeled.running and (leader == self._last_labeled or _has_won(labeled.running))

@@ -54,6 +54,8 @@ class ProgressJudge:
         conditions, now = self.conditions, self.clock.now
         if served_by is not None:
             self._remember_members(served_by)
+        for service in conditions.followers_of_unsupervised() if conditions.unsupervised else ():
+            self._in_sync.pop(service, None)
         if served_by is not None or not self._could_serve():
             self._could_serve_since = now
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
@@ -119,6 +121,10 @@ class ProgressJudge:
             return True
         records = {p.stored.uid: self.conditions.record_of(p) for p in unreachable & self.conditions.ran_with_few}
         if any(record.voters == 1 and record.leader.uid == uid for uid, record in records.items()):  # It ran alone.
+            return True
+        gone = {pod for pod in self.nodes.pods if pod.node in self.conditions.gone_since}
+        joined = {pod for pod, process in self._members.items() if process}
+        if gone - joined and 2 * len(gone) > len(joined):  # The leader may have heard of a new pod on its side.
             return True
         remaining = {pod for pod, process in self._members.items() if process and pod.running is process} - unreachable
         return len(unreachable) > max(1, len(remaining))

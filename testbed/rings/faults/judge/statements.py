@@ -45,7 +45,7 @@ class StatementJudge:
         events, steps = self.cluster.server.events, self.conditions.steps
         expected = _REASONS.get(steps[0][0], "") if len(steps) == 1 else ""
         for event in events[self._events_seen :]:
-            if event.reason == "LeaderElected" and expected not in event.note:
+            if event.reason == "LeaderElected" and expected not in event.note and " again. No pod " not in event.note:
                 self.verdict.fail(Rule.EVENT, f"An Event gives the wrong reason: {event.note}")
         self._events_seen = len(events)
 
@@ -73,9 +73,12 @@ class StatementJudge:
     def _check_in_sync(self, leader: Pod) -> None:
         """A member that the record names as in sync has all old entries."""
         conditions = self.conditions
-        in_sync = {(copy.uid, copy.since) for copy in conditions.record_of(leader).in_sync}
+        copies = conditions.record_of(leader).in_sync
+        in_sync = {(copy.uid, copy.since) for copy in copies}
         is_settled = min(self.client.served_seconds, conditions.reached_seconds(leader)) > ASYNCHRONOUS_SECONDS + 5
-        added, self._recorded = in_sync - self._recorded, in_sync
+        running = {process.identity for _, process in conditions.running}
+        ended = {(copy.uid, copy.since) for copy in copies if not copy.on_volume and copy.member_id not in running}
+        added, self._recorded = in_sync - self._recorded - ended, in_sync
         if added and self.data.was_reported(conditions.rested_at):  # Older copies take the place of the lost ones.
             added = set()
         checked = in_sync if is_settled else added

@@ -179,6 +179,8 @@ class LeaderReconciler:
             or change.former is None
             or (vacancy.former and vacancy.former.uid != change.former.uid)
         ):
+            if vacancy and vacancy.former and vacancy.former.uid == leader.uid:  # A handover may have failed.
+                note += f" again. No pod had the leader label for {time.monotonic() - vacancy.since:.1f} seconds"
             self.services.event(ring, [leader], "Normal", "LeaderElected", f"{note}.")
             return
         former = (
