@@ -9,6 +9,7 @@ from testbed.rings.faults.judge.conditions import Conditions
 from testbed.rings.faults.judge.data import ASYNCHRONOUS_SECONDS, READY_SECONDS, DataJudge
 from testbed.rings.faults.judge.verdict import Rule, Verdict
 from testbed.rings.model.kubelet import Pod
+from testbed.supervisor.running.gossip import ALIVE
 from testbed.supervisor.running.service import Service
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.keys import SWITCHOVER
@@ -27,6 +28,8 @@ _STALE_SECONDS = 20.0
 """After a cut, members suspect each other for a few seconds, and a Ready status then counts only after 15 more."""
 _SILENT_MEMBER_SECONDS = 6.2
 """A leader gets this much more time to step down for each member that may be on its side."""
+_SUSPICION_SECONDS = 6.2
+"""The time to step down begins at most this long before most members suspect the leader."""
 _INTRODUCTION_SECONDS = 7.0
 """A Supervisor that has restarted may have to be introduced to its group again."""
 _JOIN_SECONDS = 11.0
@@ -44,6 +47,7 @@ class ProgressJudge:
         self.cluster, self.clock, self.nodes = conditions.cluster, conditions.clock, conditions.nodes
         self._in_sync: dict[Service, int] = {}  # The members that had the last write, and their number of crashes.
         self._members: dict[Pod, Supervisor | None] = {}  # The pods at the last write, and their processes.
+        self._leader: tuple[str, str] | None = None  # The node and the member id that had the last write.
         self._could_serve_since = self._explained_at = 0.0
 
     def restart(self) -> None:
@@ -58,12 +62,21 @@ class ProgressJudge:
             self._in_sync.pop(service, None)
         if served_by is not None or not self._could_serve():
             self._could_serve_since = now
+        elif self._is_loss_of_leader_unnoticed():
+            self._could_serve_since = max(self._could_serve_since, now - _SUSPICION_SECONDS)
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
         is_simple &= len(self.nodes.pods) > 1  # A single member has to wait for its restart delay.
         limit = PROMPT_SECONDS + self._extra_seconds() if is_simple else self._majority_seconds()
         if now - self._could_serve_since > limit:
             self.verdict.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {limit:g} s.")
         self._check_explanation()
+
+    def _is_loss_of_leader_unnoticed(self) -> bool:
+        """Return whether the node of the last leader is gone, and half or more of the others do not suspect it yet."""
+        if self._leader is None or self._leader[0] not in self.conditions.gone_since:
+            return False
+        entries = [pod.running.members.get(self._leader[1]) for pod in self._healthy_pods()]
+        return 2 * sum(entry is not None and entry.health == ALIVE for entry in entries) >= len(entries)
 
     def _majority_seconds(self) -> float:
         silent = sum(pod.node in self.conditions.gone_since for pod in self.nodes.pods)
@@ -81,6 +94,7 @@ class ProgressJudge:
 
     def _remember_members(self, leader: Pod) -> None:
         now, blocked = self.clock.now, self.conditions.blocked_within(ASYNCHRONOUS_SECONDS)
+        self._leader = leader.node, leader.running.identity
         self._members = {pod: pod.running if self._has_joined(pod) else None for pod in self.cluster.workload.pods}
         ready = (p for p in self._healthy_pods() if p.stored.ready and now - p.stored.ready_changed_at >= READY_SECONDS)
         services = [pod.running.service for pod in ready if pod.node not in blocked and pod.running.service.caught_up]
