@@ -6,7 +6,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import replace
 
-from webhook.rings.leadership import handover, messages, ranking, roles, rules, timings
+from webhook.rings.leadership import handover, messages, ranking, roles, rules, timings, updates
 from webhook.rings.leadership.group import Group, Member
 from webhook.rings.leadership.record import Copy, Obstacle, Phase
 from webhook.rings.leadership.state import Decision, GroupState
@@ -20,7 +20,7 @@ def lead(group: Group, state: GroupState) -> Decision:
     """Make the members follow the recorded leader, and hold the elections of those that cannot."""
     leader, change = group.running_leader(state.record), state.change
     state, term = _with_term(group, state, leader)
-    former = group.running(change.former) if change and state.is_changing(group.now) else None
+    former = updates.former_leader(group, state)
     rivals = rules.leaders_to_step_down(group, leader, former)
     kind = change.reason.kind if change and not leader.pod.leader_label else RepairKind.RESULT
     recipients = rivals if rivals and not leader.claims_to_lead else group.reporting
@@ -131,7 +131,15 @@ def hold(group: Group, state: GroupState) -> Decision:
         reached = sum(map(leader.sees, group.by_id.values()))  # The others are about to depart.
         state = replace(state, record=replace(state.record, voters=reached))
         sent += messages.restore_quorum(group, leader)
-    return Decision(state=state, reason=obstacle.explanation, messages=sent, may_keep_label=keeper)
+    labeled = _leader_during_repair(group, state) if obstacle is Obstacle.WRONG_ROLE else ""
+    return Decision(state=state, reason=obstacle.explanation, messages=sent, leader=labeled, may_keep_label=keeper)
+
+
+def _leader_during_repair(group: Group, state: GroupState) -> str:
+    """Return the uid of the leader if it may get the label, which must not wait for the repair of another member."""
+    leader = group.running_leader(state.record)
+    rivals = rules.leaders_to_step_down(group, leader, updates.former_leader(group, state))
+    return leader.pod.uid if _gets_label(leader, has_rivals=bool(rivals)) else ""
 
 
 def _may_be_stale(group: Group, leader: Copy, obstacle: Obstacle) -> bool:

@@ -33,6 +33,11 @@ def updated(group: Group, state: GroupState) -> GroupState:
     return replace(state, record=_with_reports(group, state, leader), change=change, replaced_at=replaced_at)
 
 
+def former_leader(group: Group, state: GroupState) -> Member | None:
+    """Return the member that has just been replaced, while the reports may be older than that."""
+    return group.running(state.change.former) if state.change and state.is_changing(group.now) else None
+
+
 def _with_result_of_members(group: Group, state: GroupState) -> GroupState:
     """Record a leader that the controller has not appointed, if the members were free to elect it."""
     record, elected = state.record, group.by_uid.get(group.votes.leader)
@@ -53,8 +58,7 @@ def _without_lost_copies(group: Group, state: GroupState, leader: Member | None)
     """Return the record without the copies that a crash or a wrong leader may have erased."""
     record = in_sync.without_crashed(group, state.record)
     if not state.handover and in_sync.keeps_data(group, record):
-        former = group.running(state.change.former) if state.change and state.is_changing(group.now) else None
-        record = in_sync.without_overwritten(group, record, former)
+        record = in_sync.without_overwritten(group, record, former_leader(group, state))
     has_crashed = leader and record.leader and leader.has_crashed_since(record.leader)
     if leader and has_crashed and not in_sync.has_crashed(group, record, leader):
         record = in_sync.after_unnoticed_crash(group, record, leader)
