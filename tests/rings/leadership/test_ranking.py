@@ -25,6 +25,7 @@ from webhook.rings.gossip.reported import Election, Position, parse_position
 from webhook.rings.leadership import in_sync
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle
+from webhook.rings.leadership.state import ChangeReason, Failure
 from webhook.rings.leadership.terms import Term
 
 HELD = view(2, 3, 4, 5, leader=None, term=20)
@@ -153,6 +154,15 @@ def test_worse_copy_does_not_lead_while_it_sees_a_better_one_that_does_not_see_i
     )
     members = ended(1), member(2, view(2, 3, leader=None)), member(3, view(3, dead=[2], leader=None))
     assert decide(group(*members), before).state.record.obstacle is Obstacle.NO_MAJORITY
+
+
+@pytest.mark.parametrize(("seconds", "leader"), [(1, 1), (20, 2)])
+def test_members_that_are_back_from_a_cut_get_time_to_meet_a_better_copy(seconds: float, leader: int) -> None:
+    apart = view(2, 3, dead=[4], leader=None)
+    back = (replace(member(n, apart, position=Position(5)), returned_at=NOW + 15 - seconds) for n in (2, 3))
+    members = ended(1), *back, member(4, view(4, dead=[2, 3], leader=None), position=Position(9))
+    before = replace(state(1, 2, 3, 4), failure=Failure(ChangeReason.CONTAINER_ENDED, NOW))
+    assert leader_of(decide(group(*members, after=15), before)) == leader
 
 
 def test_suitability_hooks_are_compared_only_when_each_copy_that_is_seen_can_take_part() -> None:

@@ -43,7 +43,7 @@ def doubted_leader(group: Group, state: GroupState) -> str:
     record, since = state.record, state.doubted_since
     if record.leader is None or since is None or group.now - since >= timings.ISOLATION:
         return ""
-    has_cut_ended = any(group.now - member.returned_at < timings.ISOLATION for member in group.members)
+    has_cut_ended = any(member.is_back_from_cut(group.now) for member in group.members)
     has_only_copy = len(record.in_sync) == 1 and in_sync.keeps_data(group, record)
     has_one_follower = len(group.members) <= 2  # That is no majority.
     return "" if has_cut_ended or has_only_copy or has_one_follower else record.leader.member_id

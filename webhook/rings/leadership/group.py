@@ -134,6 +134,10 @@ class Member:
         """Return whether it was deleted on a lost node. Its kubelet stops it as soon as the node is back."""
         return self.pod.terminating_or_finished and self.is_lost(now)
 
+    def is_back_from_cut(self, now: float) -> bool:
+        """Return whether it has only just answered again, so that it may not have met the other members yet."""
+        return now - self.returned_at < timings.ISOLATION
+
     def is_starting(self, now: float) -> bool:
         """Return whether its pod or its container is so new that it will probably join in a moment."""
         pod = self.pod

@@ -233,7 +233,7 @@ def last_leader_is_starting(group: Group, record: Record, with_data: Iterable[Me
 
 
 def better_copy_is_joining(group: Group, state: GroupState, best: Member, others: Iterable[Member]) -> bool:
-    """Return whether a member sees one of these others, which may have better data, but does not see its group yet.
+    """Return whether one of these others may have better data than a member, and is about to see its group again.
 
     The result of a `suitability` hook is unknown until the member has taken part in a comparison.
     """
@@ -243,7 +243,10 @@ def better_copy_is_joining(group: Group, state: GroupState, best: Member, others
         its_rank = _rank_of_data(group, state, member)
         return its_rank < rank or (its_rank == rank and member.has_suitability_hook)
 
-    return keeps_data(group, state.record) and any(best.sees(member) and may_be_better(member) for member in others)
+    def is_joining(member: Member) -> bool:
+        return best.sees(member) or best.is_back_from_cut(group.now) or member.is_back_from_cut(group.now)
+
+    return keeps_data(group, state.record) and any(is_joining(member) and may_be_better(member) for member in others)
 
 
 def after_failure(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:
