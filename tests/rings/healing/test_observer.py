@@ -15,6 +15,7 @@ from webhook.rings.leadership.votes import VoteCache
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import SupervisorRegistry
+from webhook.rings.observation.roles import Adoption
 
 
 @pytest.mark.parametrize("probe_fails_first", [False, True])
@@ -66,7 +67,8 @@ def test_silence_begins_again_when_a_member_is_back_that_was_lost_in_the_same_cu
 
 
 @pytest.mark.parametrize("was_cut_off", [False, True])
-def test_role_is_unknown_after_a_restart_that_follows_a_cut(was_cut_off: bool) -> None:
+@pytest.mark.parametrize("answers_first", [False, True])
+def test_role_is_unknown_after_a_restart_that_follows_a_cut(was_cut_off: bool, answers_first: bool) -> None:
     """Behind the cut, the members may have elected a leader that the service still follows."""
     client, pods = Mock(wraps=ScriptedClient(reported(1, 2, leader=2))), [pod(1)]
     registry = SupervisorRegistry(client, map)
@@ -77,6 +79,10 @@ def test_role_is_unknown_after_a_restart_that_follows_a_cut(was_cut_off: bool) -
     registry.mark_unreachable(pods[0].uid, error, NOW + 10)
     client.identify.return_value = error
     observer.observe(pods, {}, NOW + 30)
-    client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=Process(30, NOW + 39, False))
-    observer.observe(pods, {}, NOW + 40)
-    assert (registry.last_known(pods[0].uid).adoption is not None) is was_cut_off
+    client.fetch_state.return_value = reported(1, 2, term=2)
+    for seconds, since in ((40, -900), (45, 44))[not answers_first :]:
+        process = Process(30, NOW + since, False)
+        client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=process)
+        observer.observe(pods, {}, NOW + seconds)
+        registry.verify(pods, NOW + seconds)
+    assert registry.last_known(pods[0].uid).adoption == Adoption(follows="" if was_cut_off else "id2")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
@@ -110,7 +111,8 @@ class _Container:
             self.failing_since = now
         self.identity, self.error = None, error
         if self.keeps_timing_out(now):  # The members on its side of a cut may elect another leader.
-            self.role.doubt(now)
+            self.role.doubt(math.inf)
+            self.census = CensusCheck()
         if self.has_ended and error is not ProbeError.CLOSED:  # Its kubelet may have started the next container.
             self.has_ended, self.member_id = False, f"next in {self.pod.uid}" if self.member_id else ""
         delay = (now - self.last_contact) * _RETRY_FRACTION

@@ -68,10 +68,10 @@ class RoleCheck:
         elif self._leader not in ("", leader_id):
             self._changed_at = math.inf  # The role is unknown until the census is read.
 
-    def doubt(self, now: float) -> None:
-        """Store that the Supervisor may have got results of which this controller knows nothing."""
+    def doubt(self, until: float) -> None:
+        """Store that the Supervisor may have got results that this controller has missed. Its next census ends that."""
         self.adoption = self.adoption and replace(self.adoption, follows="")
-        self._changed_at = max(self._changed_at, now)
+        self._changed_at = max(self._changed_at, until)
 
     def record_census(self, leader_id: str, now: float) -> None:
         """Store the leader of a finished election in the Supervisor's census."""
