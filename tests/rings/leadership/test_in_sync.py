@@ -206,3 +206,12 @@ def test_member_that_becomes_ready_just_after_a_cut_is_not_in_sync_yet() -> None
         back = replace(member(3, ready=ready), returned_at=NOW)
         before = decide(group(leading(), member(2), back, after=seconds), before).state
     assert names(before.record.in_sync) == [1, 2]
+
+
+def test_container_whose_service_has_crashed_stays_the_last_resort_while_the_group_waits_for_an_older_copy() -> None:
+    crashed = leading(1, view(1, 3, dead=[2], leader=None), crashed_at=NOW - 2, ready=False)
+    empty = new(3, view(1, 3, dead=[2], leader=None))
+    waiting = decide(group(crashed, silent(2, 20), empty), state(1, behind=[2])).state
+    assert names(waiting.record.in_sync) == [2]
+    decision = decide(group(crashed, ended(2), empty), waiting)
+    assert (names([decision.state.record.leader]), names(decision.state.record.in_sync)) == ([1], [1])

@@ -173,7 +173,8 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     newest = tuple(copy for copy in older if copy.epoch == older[0].epoch and copy.since >= older[0].since - 1)
     in_sync = newest or _current_copies(group, record.in_sync) or _current_copies(group, record.behind)
     holders = {group.holder(copy) for copy in in_sync} - {None}
-    behind = tuple(copy for copy in record.behind if copy not in newest and group.holder(copy) not in holders)
+    others = _move_behind(record, [copy for copy in record.in_sync if group.may_return(copy)], since=0).behind
+    behind = tuple(copy for copy in others if copy not in newest and group.holder(copy) not in holders)
     return _after_loss(group, record, in_sync, behind)
 
 
