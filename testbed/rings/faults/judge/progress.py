@@ -47,7 +47,6 @@ class ProgressJudge:
         self.cluster, self.clock, self.nodes = conditions.cluster, conditions.clock, conditions.nodes
         self._in_sync: dict[Service, int] = {}  # The members that had the last write, and their number of crashes.
         self._members: dict[Pod, Supervisor | None] = {}  # The pods at the last write, and their processes.
-        self._leader: tuple[str, str] | None = None  # The node and the member id that had the last write.
         self._could_serve_since = self._explained_at = 0.0
 
     def restart(self) -> None:
@@ -72,11 +71,12 @@ class ProgressJudge:
         self._check_explanation()
 
     def _is_loss_of_leader_unnoticed(self) -> bool:
-        """Return whether the node of the last leader is gone, and half or more of the others do not suspect it yet."""
-        if self._leader is None or self._leader[0] not in self.conditions.gone_since:
-            return False
-        entries = [pod.running.members.get(self._leader[1]) for pod in self._healthy_pods()]
-        return 2 * sum(entry is not None and entry.health == ALIVE for entry in entries) >= len(entries)
+        """Return whether half or more of the members do not yet suspect their leader, although its node is gone."""
+        gone = {pod.stored.address for pod in self.nodes.pods if pod.node in self.conditions.gone_since}
+        members = [pod.running for pod in self._healthy_pods()]
+        leaders = [member.members.get(member.census_leader) for member in members]
+        unaware = sum(known is not None and known.address in gone and known.health == ALIVE for known in leaders)
+        return 2 * unaware >= len(members)
 
     def _majority_seconds(self) -> float:
         silent = sum(pod.node in self.conditions.gone_since for pod in self.nodes.pods)
@@ -94,7 +94,6 @@ class ProgressJudge:
 
     def _remember_members(self, leader: Pod) -> None:
         now, blocked = self.clock.now, self.conditions.blocked_within(ASYNCHRONOUS_SECONDS)
-        self._leader = leader.node, leader.running.identity
         self._members = {pod: pod.running if self._has_joined(pod) else None for pod in self.cluster.workload.pods}
         ready = (p for p in self._healthy_pods() if p.stored.ready and now - p.stored.ready_changed_at >= READY_SECONDS)
         services = [pod.running.service for pod in ready if pod.node not in blocked and pod.running.service.caught_up]
