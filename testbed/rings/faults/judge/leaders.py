@@ -54,7 +54,8 @@ class LeaderJudge:
         self.verdict.note(f"the members elect {pod.stored.name} in term {winner.elections[winner.group].term}")
         self._self_elected.add(winner)
         term = winner.elections[winner.group].term
-        if "suitability" in winner.service.package.hooks and term and not is_raised_by_members(term):
+        is_comparison = "suitability" in winner.service.package.hooks and term and not is_raised_by_members(term)
+        if is_comparison and pod.node not in conditions.gone_since:
             return  # The controller has let them. The winner must have the data, as any leader.
         record = conditions.record_of(pod)
         if record.phase == "Leading" and record.leader.member_id == winner.identity and pod.stored.is_labeled:
