@@ -196,7 +196,10 @@ class LeaderJudge:
         pod, process = self._last_labeled or (promoted, promoted.running)
         is_down = pod is not promoted and not process.listening and process.service.accepts_writes
         is_down &= process.service.uptime > CUT_SECONDS  # One that is starting looks as if it had ended.
-        if is_down and self.conditions.calm_seconds > self.clock.now - self.conditions.rested_at - CUT_SECONDS:
+        election = process.elections.get(process.group)
+        if is_down and process.service.crashes and election and election.leader == promoted.running.identity:
+            self.verdict.excuse(Excuse.ADOPTED)  # It was replaced after a crash, and has restarted only since.
+        elif is_down and self.conditions.calm_seconds > self.clock.now - self.conditions.rested_at - CUT_SECONDS:
             self.verdict.fail(Rule.ONE_LEADER, f"{promoted.stored.name} is promoted while {pod.stored.name} serves.")
 
     # -- rule 4 -------------------------------------------------------------------------------------------------------
