@@ -66,6 +66,8 @@ class ProgressJudge:
         is_simple = len(conditions.steps) == 1 and conditions.calm_seconds > now - self._could_serve_since + 1
         is_simple &= len(self.nodes.pods) > 1  # A single member has to wait for its restart delay.
         limit = PROMPT_SECONDS + self._extra_seconds() if is_simple else self._majority_seconds()
+        package = self.cluster.setup.package
+        limit += package.copy_seconds if package.synchronous else 0.0  # A new leader waits for its first follower.
         if now - self._could_serve_since > limit:
             self.verdict.fail(Rule.RECOVERY, f"A healthy majority has the data, but has not served for {limit:g} s.")
         self._check_explanation()
@@ -83,8 +85,7 @@ class ProgressJudge:
         return MAJORITY_SECONDS + _SILENT_MEMBER_SECONDS * max(0, silent - 1)
 
     def _extra_seconds(self) -> float:
-        package, has_restarted = self.cluster.setup.package, any(p.restarts for _, p in self.conditions.running)
-        return package.copy_seconds * package.synchronous + _INTRODUCTION_SECONDS * has_restarted
+        return _INTRODUCTION_SECONDS * any(process.restarts for _, process in self.conditions.running)
 
     # -- serving again ------------------------------------------------------------------------------------------------
     def _healthy_pods(self) -> list[Pod]:
