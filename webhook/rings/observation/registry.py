@@ -2,38 +2,21 @@
 
 from __future__ import annotations
 
-import math
 import threading
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 
-from webhook.rings.gossip.reported import HEALTH_HOOK, Position, Process, ReportedState, SupervisorIdentity
-from webhook.rings.observation.census import Census, CensusCheck
+from webhook.rings.gossip.reported import HEALTH_HOOK, Position, ReportedState, SupervisorIdentity
+from webhook.rings.observation.census import Census
 from webhook.rings.observation.client import MapPods, ProbeError, SupervisorClient
-from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
-from webhook.rings.observation.roles import Adoption, RoleCheck
+from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS, STARTUP_SECONDS, ContainerState
+from webhook.rings.observation.crash_loops import CrashCounter
+from webhook.rings.observation.roles import Adoption
 from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
 from webhook.rings.pods import RingPod
 
-_MIN_RETRY_SECONDS, _MAX_RETRY_SECONDS = 0.25, 60.0
-_RETRY_FRACTION = 1 / 8
-"""An unreachable Supervisor is probed again after this fraction of the time since its last response. A starting
-Supervisor is then found within a second, and one behind a NetworkPolicy costs one probe a minute."""
-
-_STARTUP_SECONDS = 5.0
-"""A Supervisor that refuses connections for less than this time is assumed to be starting."""
-
-_FREQUENT_CHECK_SECONDS = 2.0
-"""A service that has crashed, or is not Ready, is checked this often at first, and less often later."""
-
-_LEADER_CHECK_SECONDS = 1.0
-"""A leader that has just stopped being Ready may have crashed, and must be replaced before its service restarts."""
-
 _LEADER_ROUTINE_SECONDS = 4.0
 """A leader is checked in each sweep, in case its readiness probe is slow. A sweep of many rings is too slow, too."""
-
-_ROUTINE_CHECK_SECONDS = 15.0
-"""One other service of a ring is checked in this interval, because a user's readiness probe may hide a crash loop."""
 
 _MAX_CHECKS_PER_ROUND = 8
 
@@ -57,105 +40,13 @@ class LastKnown:
     returned_at: float = 0.0
 
 
-@dataclass(slots=True, eq=False)
-class _Container:
-    """What is known about the Supervisor in one container."""
-
-    pod: RingPod
-    last_contact: float
-    """When the Supervisor last answered, or else when the container started."""
-    crashes: CrashCounter
-    identity: SupervisorIdentity | None = None
-    """This is None while the Supervisor does not answer. `error` then says why, and `retry_at` when to probe it."""
-    error: ProbeError = ProbeError.CLOSED
-    retry_at: float = 0.0
-    member_id: str = ""
-    """The id with which the Supervisor answered last, or a placeholder if another one may have replaced it."""
-    failing_since: float | None = None
-    """When the first probe failed after the last response."""
-    returned_at: float = 0.0
-    """When a Supervisor in this pod first answered after a long silence."""
-    has_ended: bool = False
-    """Whether the Supervisor that answered last and its service have both ended, before Kubernetes reports it."""
-    census: CensusCheck = field(default_factory=CensusCheck)
-    role: RoleCheck = field(default_factory=RoleCheck)
-    pid: int | None = None
-    """The last known process of the service, unless the Supervisor has stopped it for a new configuration."""
-
-    def record(self, identity: SupervisorIdentity, now: float) -> None:
-        """Store a response. Ignore one that has no service, because a restart unloads the service for a moment."""
-        if identity.hooks is None and self.identity is not None:
-            self.crashes.checked_at = now
-            return
-        if self.keeps_timing_out(now):
-            self.returned_at = now
-        if self.member_id not in ("", identity.member_id):
-            self.role, self.pid = RoleCheck(), None
-        if identity.process:
-            self._record_process(identity.process)
-        self.identity, self.member_id, self.failing_since, self.has_ended = identity, identity.member_id, None, False
-        self.crashes.record(identity.crashes, now)
-
-    def _record_process(self, process: Process) -> None:
-        is_loaded_late = process.since - (self.pod.running_since or process.since) > _STARTUP_SECONDS
-        has_served = self.pod.has_been_ready and is_loaded_late and not self.member_id
-        ran_until = self.failing_since or self.crashes.checked_at
-        if self.role.record_process(process, ran_until, has_served=has_served):
-            self.census = CensusCheck()
-        if process.pid and self.pid not in (None, process.pid) and not process.has_ended_before:
-            self.crashes.crashed_at = process.since  # The service has ended while its Supervisor was down.
-        self.pid = process.pid or (None if process.has_ended_before and not self.crashes.in_a_row else self.pid)
-
-    def record_failure(self, error: ProbeError, now: float) -> None:
-        if self.failing_since is None:
-            self.failing_since = now
-        self.identity, self.error = None, error
-        if self.keeps_timing_out(now):  # The members on its side of a cut may elect another leader.
-            self.role.doubt(math.inf)
-            self.census = CensusCheck()
-        if self.has_ended and error is not ProbeError.CLOSED:  # Its kubelet may have started the next container.
-            self.has_ended, self.member_id = False, f"next in {self.pod.uid}" if self.member_id else ""
-        delay = (now - self.last_contact) * _RETRY_FRACTION
-        self.retry_at = now + min(_MAX_RETRY_SECONDS, max(_MIN_RETRY_SECONDS, delay))
-
-    @property
-    def is_down(self) -> bool:
-        """Whether the Supervisor has answered and now refuses connections, but its service may still run."""
-        return self.identity is None and self.error is ProbeError.CLOSED and bool(self.member_id) and not self.has_ended
-
-    def keeps_timing_out(self, now: float) -> bool:
-        has_timed_out = self.identity is None and self.error is ProbeError.UNREACHABLE
-        return has_timed_out and now - self.last_contact > _STARTUP_SECONDS
-
-    def next_service_check(self) -> float | None:
-        """Return when to check the service for crashes, or None if nothing suggests any."""
-        identity, crashes = self.identity, self.crashes
-        if identity is None:
-            return None
-        if self.pod.ready and identity.hooks is not None and not crashes.in_a_row:
-            # Only its process shows later whether the Supervisor of a leader group has restarted.
-            lacks_process = self.pod.has_leader_topology and identity.process and identity.process.pid is None
-            return crashes.checked_at + _LEADER_CHECK_SECONDS if lacks_process and not self.role.adoption else None
-        if (
-            self.pod.leader_label
-            and not self.pod.ready
-            and crashes.checked_at - (self.pod.unready_since or 0) < _ROUTINE_CHECK_SECONDS
-        ):
-            return crashes.checked_at + _LEADER_CHECK_SECONDS
-        last_crash_at = identity.crashes.last_at if identity.crashes else 0.0
-        if 0 < crashes.in_a_row < MIN_CRASHES and crashes.checked_at - last_crash_at < _ROUTINE_CHECK_SECONDS:
-            return crashes.checked_at + _FREQUENT_CHECK_SECONDS
-        waited = crashes.checked_at - max(self.pod.unready_since or 0.0, self.pod.running_since or 0.0)
-        return crashes.checked_at + min(_ROUTINE_CHECK_SECONDS, max(_FREQUENT_CHECK_SECONDS, waited * _RETRY_FRACTION))
-
-
 @dataclass(slots=True)
 class SupervisorRegistry:
     """Probes the Supervisors of one ring, and remembers who they are. Dictionaries use pod uids as keys."""
 
     client: SupervisorClient
     map_pods: MapPods
-    _containers: dict[str, _Container] = field(default_factory=dict)
+    _containers: dict[str, ContainerState] = field(default_factory=dict)
     _routine_check_at: float | None = None
     _checked_at: float = 0.0
 
@@ -169,7 +60,7 @@ class SupervisorRegistry:
             self._after_cut([container for container in silent if container.identity is None], min(back), now)
         return any(container.identity is not None for container in due)
 
-    def _after_cut(self, silent: Sequence[_Container], cut_at: float, now: float) -> None:
+    def _after_cut(self, silent: Sequence[ContainerState], cut_at: float, now: float) -> None:
         """Probe the Supervisors that are still silent when another is back, so that one round sees all that return.
 
         The silence of one that was lost in the same cut begins again. It may have reached the other until now, or only
@@ -177,10 +68,10 @@ class SupervisorRegistry:
         """
         self._identify(silent, now)
         for container in silent:
-            if container.identity is None and container.last_contact >= cut_at - _STARTUP_SECONDS:
+            if container.identity is None and container.last_contact >= cut_at - STARTUP_SECONDS:
                 container.failing_since = now
 
-    def _identify(self, containers: Sequence[_Container], now: float) -> None:
+    def _identify(self, containers: Sequence[ContainerState], now: float) -> None:
         responses = self.map_pods(self.client.identify, [container.pod for container in containers])
         for container, response in zip(containers, responses, strict=True):
             if isinstance(response, ProbeError):
@@ -191,18 +82,18 @@ class SupervisorRegistry:
                 container.record_failure(ProbeError.CLOSED, now)
                 container.has_ended = True
 
-    def _worth_probing(self, now: float, *, hurried: bool) -> list[_Container]:
+    def _worth_probing(self, now: float, *, hurried: bool) -> list[ContainerState]:
         """Return the containers. A `hurried` round leaves out those that keep timing out, which takes a second."""
         return [c for c in self._containers.values() if not (hurried and c.keeps_timing_out(now))]
 
-    def _container_of(self, pod: RingPod, now: float) -> _Container:
+    def _container_of(self, pod: RingPod, now: float) -> ContainerState:
         container = self._containers.get(pod.uid)
         if container is None or container.pod.running_since != pod.running_since:
             started = min(now, pod.running_since or now)
             returned_at = (
                 0.0 if container is None else now if container.keeps_timing_out(now) else container.returned_at
             )
-            return _Container(pod, started, CrashCounter(started), returned_at=returned_at)
+            return ContainerState(pod, started, CrashCounter(started), returned_at=returned_at)
         container.pod = pod
         return container
 
@@ -311,14 +202,14 @@ class SupervisorRegistry:
         """Read the restart counts that are due."""
         identified = sorted((c for c in self._containers.values() if c.identity), key=lambda c: c.crashes.checked_at)
         due = [c for c in identified if (due_at := c.next_service_check()) is not None and due_at <= now]
-        if now - self._checked_at < _ROUTINE_CHECK_SECONDS:
+        if now - self._checked_at < ROUTINE_CHECK_SECONDS:
             leaders = (c for c in identified if c.pod.leader_label and c not in due)
             due += [c for c in leaders if now - c.crashes.checked_at >= _LEADER_ROUTINE_SECONDS]
         self._checked_at = now
         if self._routine_check_at is None or self._routine_check_at <= now:
             if self._routine_check_at is not None and identified and identified[0] not in due:
                 due.append(identified[0])
-            self._routine_check_at = now + _ROUTINE_CHECK_SECONDS
+            self._routine_check_at = now + ROUTINE_CHECK_SECONDS
         self.verify([container.pod for container in due[:_MAX_CHECKS_PER_ROUND]], now)
 
     def last_known(self, uid: str) -> LastKnown:
@@ -362,7 +253,7 @@ class SupervisorRegistry:
         return {
             container.pod.address
             for container in unreachable
-            if container.error is not ProbeError.CLOSED or now - container.last_contact > _STARTUP_SECONDS
+            if container.error is not ProbeError.CLOSED or now - container.last_contact > STARTUP_SECONDS
         }
 
     def next_due(self, now: float, *, hurried: bool = False) -> float | None:

@@ -69,7 +69,10 @@ class RoleCheck:
             self._changed_at = math.inf  # The role is unknown until the census is read.
 
     def doubt(self, until: float) -> None:
-        """Store that the Supervisor may have got results that this controller has missed. Its next census ends that."""
+        """Store that the Supervisor may have got results that this controller has missed.
+
+        If `until` is in the future, the doubt lasts until the next census is recorded.
+        """
         self.adoption = self.adoption and replace(self.adoption, follows="")
         self._changed_at = max(self._changed_at, until)
 
