@@ -215,3 +215,9 @@ def test_container_whose_service_has_crashed_stays_the_last_resort_while_the_gro
     assert names(waiting.record.in_sync) == [2]
     decision = decide(group(crashed, ended(2), empty), waiting)
     assert (names([decision.state.record.leader]), names(decision.state.record.in_sync)) == ([1], [1])
+
+
+def test_member_that_has_become_ready_too_late_for_the_record_leads_before_the_group_starts_empty() -> None:
+    members = ended(1), member(2, view(2, dead=[3], leader=None)), new(3, view(2, 3, leader=None), age=5)
+    decision = decide(group(*members), state(1))
+    assert (names(decision.state.record.in_sync), [notice.reason for notice in decision.notices]) == ([2], ["DataLost"])

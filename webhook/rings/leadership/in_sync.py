@@ -165,13 +165,15 @@ def _follows_own_choice(group: Group, record: Record, member: Member, trusted: C
 def with_next_best_copies(group: Group, record: Record) -> Record:
     """Return the record with which a group continues. If all copies in sync are gone, the most recent others count.
 
-    The last resort is a container whose service has crashed, because the service may have saved its data there.
+    Then comes a container whose service has crashed, because the service may have saved its data there. The last
+    resort is a member that has become Ready too late for the record.
     """
     if not keeps_data(group, record) or not group.candidates or any(is_intact(group, c) for c in record.in_sync):
         return record
     older = [copy for copy in record.behind if is_intact(group, copy)]
     newest = tuple(copy for copy in older if copy.epoch == older[0].epoch and copy.since >= older[0].since - 1)
     in_sync = newest or _current_copies(group, record.in_sync) or _current_copies(group, record.behind)
+    in_sync = in_sync or tuple(member.copy(group.now) for member in group.candidates if member.pod.ready)[:MAX_COPIES]
     holders = {group.holder(copy) for copy in in_sync} - {None}
     others = _move_behind(record, [copy for copy in record.in_sync if group.may_return(copy)], since=0).behind
     behind = tuple(copy for copy in others if copy not in newest and group.holder(copy) not in holders)
