@@ -35,6 +35,13 @@ def test_follower_falls_behind_only_while_the_leader_serves(report, away) -> Non
         assert in_sync_after(600, not_serving, member(2), away) == [1, 2, 3]
 
 
+def test_pause_of_the_leader_does_not_restart_the_time_of_a_follower_that_misses_writes() -> None:
+    away = member(2), member(3, ready=False)
+    first = updated(group(leading(), *away), state())
+    paused = updated(group(member(1), *away, after=4), first)
+    assert names(updated(group(leading(), *away, after=6), paused).record.in_sync) == [1, 2]
+
+
 def test_ready_follower_that_only_the_controller_does_not_reach_stays_in_sync() -> None:
     assert in_sync_after(600, leading(), member(2), silent(3, 0)) == [1, 2, 3]
 

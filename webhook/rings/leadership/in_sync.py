@@ -311,11 +311,14 @@ def _data_created(group: Group, member: Member) -> float:
 
 
 def lagging(group: Group, record: Record, leader: Member, before: Mapping[str, float]) -> dict[str, float]:
-    """Return since when each copy in sync has missed writes, by pod uid. `before` is the result of the last round."""
+    """Return since when each copy in sync has missed writes, by pod uid. `before` is the result of the last round.
+
+    A copy begins to miss writes only while the leader serves. A pause of the leader does not make up for them.
+    """
     result = {}
-    for copy in record.in_sync if serves(leader) else ():
+    for copy in record.in_sync:
         member = group.holder(copy)
-        if member is leader:
+        if member is leader or not (serves(leader) or copy.uid in before):
             continue
         if member is None or member is not group.running(copy) or member.has_wrong_role:
             # A synchronous group waits until the leader's position includes the writes that only this copy had.

@@ -35,7 +35,7 @@ def pace_after(group: Group, decision: Decision) -> Pace:
     state, record = decision.state, decision.state.record
     leader = group.running(record.leader)
     if group.members_elect or record.phase is Phase.STARTING:
-        is_recorded = not state.lagging_since and not in_sync.has_unrecorded_followers(group, record)
+        is_recorded = not _is_falling_behind(state, leader) and not in_sync.has_unrecorded_followers(group, record)
         return Pace(settled=group.votes.settled and not decision.messages and is_recorded)
     if state.handover:
         return _hurried(leader, group.by_uid.get(state.handover.successor_uid))
@@ -55,11 +55,16 @@ def _while_leading(group: Group, decision: Decision, leader: Member) -> Pace:
         return _hurried(leader)
     plan = succession.plan_handover(RunningLeader(group, state, leader))
     has_request = plan is not None and bool(plan.requested_on) and plan.requested_on not in decision.refusals
-    if has_request or state.lagging_since or state.doubted_since is not None:
+    if has_request or _is_falling_behind(state, leader) or state.doubted_since is not None:
         return Pace(recheck_after=timings.WATCH if has_request or leader.report else None)
     needs_all_reports = group.is_partly_probed and (plan is not None or _is_unconfirmed(group, state, leader))
     is_recorded = not in_sync.has_unrecorded_followers(group, state.record)
     return Pace(settled=bool(decision.leader) and not decision.messages and not needs_all_reports and is_recorded)
+
+
+def _is_falling_behind(state: GroupState, leader: Member | None) -> bool:
+    """Return whether time alone can take a follower out of the record."""
+    return bool(state.lagging_since) and (leader is None or in_sync.serves(leader))
 
 
 def _is_unconfirmed(group: Group, state: GroupState, leader: Member) -> bool:
