@@ -43,6 +43,14 @@ def test_all_silent_members_are_probed_in_the_round_in_which_one_is_back() -> No
     assert len(registry.supervisors) == 2
 
 
+@pytest.mark.parametrize(("started", "returned_at"), [(2, NOW + 30), (19, 0)], ids=["late", "in time"])
+def test_container_that_kubernetes_reports_late_is_back_from_a_cut(started: int, returned_at: float) -> None:
+    registry, pods = SupervisorRegistry(ScriptedClient(reported(1, 2)), map), [pod(1, running_since=NOW - 900)]
+    registry.identify_new(pods, NOW + 20)
+    registry.identify_new([*pods, pod(2, running_since=NOW + started)], NOW + 30)
+    assert [registry.last_known(pod(n).uid).returned_at for n in (1, 2)] == [0, returned_at]
+
+
 def test_lost_probe_does_not_bring_back_a_member_that_has_ended() -> None:
     client, target = ScriptedClient(reported(1)), pod(1, service_ports=(6379,))
     registry, client.refusing = SupervisorRegistry(client, map), {target.uid}

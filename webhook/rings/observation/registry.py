@@ -49,10 +49,11 @@ class SupervisorRegistry:
     _containers: dict[str, ContainerState] = field(default_factory=dict)
     _routine_check_at: float | None = None
     _checked_at: float = 0.0
+    _listed_at: float = 0.0
 
     def identify_new(self, running: Sequence[RingPod], now: float, *, hurried: bool = False) -> bool:
         """Identify the Supervisors that are not known yet, and return whether one of them has answered."""
-        self._containers = {pod.uid: self._container_of(pod, now) for pod in running}
+        self._containers, self._listed_at = {pod.uid: self._container_of(pod, now) for pod in running}, now
         due = [c for c in self._worth_probing(now, hurried=hurried) if c.identity is None and c.retry_at <= now]
         silent = [container for container in self._containers.values() if container.keeps_timing_out(now)]
         self._identify(due, now)
@@ -90,9 +91,9 @@ class SupervisorRegistry:
         container = self._containers.get(pod.uid)
         if container is None or container.pod.running_since != pod.running_since:
             started = min(now, pod.running_since or now)
-            returned_at = (
-                0.0 if container is None else now if container.keeps_timing_out(now) else container.returned_at
-            )
+            is_reported_late = started < self._listed_at - STARTUP_SECONDS  # Its kubelet may have been cut off, too.
+            was_cut_off = is_reported_late or (container is not None and container.keeps_timing_out(now))
+            returned_at = now if was_cut_off else container.returned_at if container else 0.0
             return ContainerState(pod, started, CrashCounter(started), returned_at=returned_at)
         container.pod = pod
         return container
