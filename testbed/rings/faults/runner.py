@@ -153,11 +153,19 @@ class Run:
             excuse, step = Excuse.ONLY_COPY_STUCK, Step(0, "kill_process", record.leader.pod)
         elif unwatched := next((pod for pod in pods if self.judge.conditions.has_restarted_unwatched(pod)), None):
             excuse, step = Excuse.UNWATCHED, Step(0, "kill_process", unwatched.stored.name)
+        elif kept := self._kept_after_rollback():
+            excuse, step = Excuse.ROLLBACK, Step(0, "delete_pod", kept.stored.name)
         else:
             return False
         self.judge.verdict.excuse(excuse)
         self._take(step)
         return True
+
+    def _kept_after_rollback(self) -> Pod | None:
+        """Return a pod of a StatefulSet that is not Ready, and whose revision was undone."""
+        workload = self.cluster.workload
+        undone = (pod for pod in workload.pods if int(pod.stored.template) > workload.revision)
+        return next((pod for pod in undone if workload.is_stateful_set and not pod.stored.ready), None)
 
     def _is_at_rest(self) -> bool:
         return not any(self.judge.progress.unfinished())

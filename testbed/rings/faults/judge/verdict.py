@@ -47,6 +47,7 @@ class Excuse(StrEnum):
     ADOPTED = "a service accepted writes in the wrong role, until its restarted Supervisor was repaired"
     UNWATCHED = "a Supervisor restarted where no controller reached it, and a person stopped its service"
     UNUSED_CLAIM = "the group served only after it was scaled up to a claim that had no pod"
+    ROLLBACK = "a StatefulSet kept a pod that was not Ready after a rollback, until a person deleted it"
     ONLY_COPY_STUCK = "the only copy kept the wrong role, until a person stopped its process"
     LAST_WRITE = "a synchronous group waited for its last write, until a person forced a leader"
 
