@@ -55,7 +55,7 @@ test-mutations: venv ## small mistakes in the controller, which those histories 
 test-go: venv ## the tests that compile Go programs, promtool among them (fetches Go where it is missing)
 	@$(TESTS) -n 2 -m go $(PYTEST)
 
-test-all: test test-cluster test-go test-node ## test, test-cluster, test-go, and test-node
+test-all: test test-cluster test-go test-node test-faults ## test, test-cluster, test-go, test-node, and test-faults
 
 lint: venv docs-check ## ruff, mypy --strict, the layers of the code, workflows, stale documentation
 	@echo "  ruff check" && $(BIN)/ruff check -q .

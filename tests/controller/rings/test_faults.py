@@ -1,6 +1,6 @@
 """Check the rules of leadership in random histories, and that the model's failures are like real ones.
 
-`make test-faults HISTORIES=20000` makes a long run.
+The long runs are in `make test-faults`.
 """
 
 from __future__ import annotations
@@ -25,8 +25,6 @@ from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Li
 from testbed.supervisor.running.service import Package
 from webhook.rings.pods import ring_pod
 
-HISTORIES = 200
-
 
 def check(*options: str) -> subprocess.CompletedProcess[str]:
     """Run the checker in its own process, because a seed decides a run only if the hashes of strings are fixed."""
@@ -34,9 +32,8 @@ def check(*options: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=Path(__file__).parents[3], capture_output=True, text=True, check=False)
 
 
-@pytest.mark.parametrize("seed", range(0, HISTORIES, 50))
-def test_no_history_breaks_a_rule(seed: int) -> None:
-    result = check("--histories=50", f"--seed={seed}")
+def test_no_history_breaks_a_rule() -> None:
+    result = check("--histories=50")
     assert result.returncode == 0, result.stdout + result.stderr
 
 
