@@ -1,19 +1,21 @@
-"""Accept the controller's idle connections to the gossip ports of thousands of pods, and keep them open."""
+"""Accept the controller's messages and idle connections on the gossip ports of thousands of pods."""
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import resource
-import selectors
 import socket
-import threading
 from typing import Self
 
-_STOP_SECONDS = 0.2
+from testbed.kubelet.loop import Loop
+from testbed.simulation.ports import read_frames
+
+_BACKLOG = 4096
 
 
 class GossipPort:
-    """One listener on every loopback address. It notes the addresses that get a message, and reads none."""
+    """One listener on every loopback address. It notes the addresses that get a message, and decodes none."""
 
     def __init__(self) -> None:
         _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -21,34 +23,23 @@ class GossipPort:
         self._listener = socket.socket()
         self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"lo")
         self._listener.bind(("0.0.0.0", 0))
-        self._listener.listen(4096)
         self.port: int = self._listener.getsockname()[1]
         self.recipients: set[str] = set()
-        self._connections: dict[int, socket.socket] = {}
-        self._stopping = threading.Event()
-        self._thread = threading.Thread(target=self._serve, name="gossip-port", daemon=True)
+        self._running = contextlib.ExitStack()
 
     def __enter__(self) -> Self:
-        self._thread.start()
+        loop = self._running.enter_context(Loop())
+        server = loop.run(
+            asyncio.start_server(lambda *ends: loop.start(self._serve(*ends)), sock=self._listener, backlog=_BACKLOG)
+        )
+        self._running.callback(loop.call, server.close)
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._stopping.set()
-        self._thread.join()
-        for connection in (self._listener, *self._connections.values()):
-            connection.close()
+        self._running.close()
 
-    def _serve(self) -> None:
-        with selectors.DefaultSelector() as selector:
-            selector.register(self._listener, selectors.EVENT_READ)
-            while not self._stopping.is_set():
-                for key, _ in selector.select(_STOP_SECONDS):
-                    if key.fileobj is self._listener:
-                        connection, _address = self._listener.accept()
-                        self._connections[connection.fileno()] = connection
-                        selector.register(connection, selectors.EVENT_READ)
-                    else:
-                        selector.unregister(key.fd)
-                        with self._connections.pop(key.fd) as connection, contextlib.suppress(ConnectionError):
-                            if connection.recv(1):
-                                self.recipients.add(connection.getsockname()[0])
+    async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        address, _ = writer.get_extra_info("sockname")
+        with contextlib.closing(writer), contextlib.suppress(asyncio.IncompleteReadError, ConnectionError):
+            async for _ in read_frames(reader, writer):
+                self.recipients.add(address)

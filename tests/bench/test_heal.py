@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import select
 import urllib.request
 
 import orjson
 
 from bench.heal import pods, trials
 from bench.heal.gateway import Gateway, butterfly, member_id_at
+from bench.heal.gossip_port import GossipPort
 from bench.rings.scale import Scale
 from testbed.rings.trials import Outcome
+from webhook.controller.rings.gossip.client import connect, push
 from webhook.rings.gossip.reported import parse_identity, parse_reported_state
 
 
@@ -28,6 +31,14 @@ def test_gateway_responds_as_the_address_that_was_called() -> None:
         assert [member.address for member in state.members.values()] == ["127.0.0.1", "127.0.0.2"]
         assert state.elections["web.default"].leader == member_id_at("127.0.0.1")
         assert gateway.requests_by_path == {"/services": 1, "/butterfly": 1}
+
+
+def test_gossip_port_keeps_an_idle_connection_open_and_notes_only_messages() -> None:
+    with GossipPort() as gossip_port, connect(("127.0.0.2", gossip_port.port), timeout=5) as idle:
+        push(("127.0.0.3", gossip_port.port), b"a message", timeout=5)
+        assert gossip_port.recipients == {"127.0.0.3"}
+        closed, _, _ = select.select([idle], [], [], 0)
+        assert not closed
 
 
 def test_responses_are_as_large_as_those_of_a_real_ring() -> None:
