@@ -41,4 +41,4 @@ def test_ci_runs_each_suite_once_and_fails_if_one_has_failed(tmp_path: Path) -> 
     environment = {"PATH": f"{tmp_path}:{os.defpath}"}
     run = subprocess.run([ROOT / ".ci" / "run"], env=environment, capture_output=True, text=True)
     assert (run.returncode, run.stderr) == (1, "These suites failed: test\n")
-    assert (tmp_path / "calls").read_text().split() == ["test", "test-cluster", "test-go", "test-node"]
+    assert (tmp_path / "calls").read_text().split() == ["test", "test-cluster", "test-go", "test-node", "test-faults"]
