@@ -35,14 +35,21 @@ WEB = {name: f"acme/web/1.{minor}.0/{RELEASE}" for minor, name in enumerate(_WEB
 REDIS = f"acme/redis/7.0.0/{RELEASE}"
 RECONFIGURING_REDIS = f"acme/redis/7.0.1/{RELEASE}"
 """The same with a `reconfigure` hook, so that a new leader restarts no member."""
+PUBLIC_REDIS = f"core/redis/7.0.0/{RELEASE}"
+PLANS = Path(__file__).with_name("plans")
+"""Stand-ins for the files of public plans, with the same names of settings."""
 REDIS_DEFAULTS = f"port = {REDIS_PORT}\nsnapshots = true\nfenced = false\n"
 NO_SNAPSHOTS, FENCED = "snapshots = false", "fenced = true"
 """Settings for `--config`. A fenced Redis accepts writes only while it leads and the election is finished."""
 REDIS_SNAPSHOT = "/hab/svc/redis/data/dump.rdb"
 POSTGRESQL = f"core/postgresql15/15.0/{RELEASE}"
 """It has the name of a public plan, so `new` replaces its hooks."""
+BINDING_WEB = f"acme/shop/1.0.0/{RELEASE}"
+"""It binds to PostgreSQL, and serves the password that it has received."""
 POSTGRESQL_FOLDER = Path("/usr/lib/postgresql/15")
 _POSTGRESQL_PROGRAMS = ("postgres", "initdb", "pg_ctl", "psql", "pg_basebackup", "pg_rewind")
+_POSTGRESQL_PROGRAMS += ("pg_controldata", "pg_waldump")
+_POSTGRESQL_EXPORTS = "port=port\nsuperuser_name=superuser.name\nsuperuser_password=superuser.password"
 _POSTGRESQL_MODULES = ("plpgsql", "dict_snowball", "libpqwalreceiver")
 
 # The Supervisor renders templates during an open election, but runs no hook (sup/src/manager/service.rs, `tick`). So
@@ -108,9 +115,8 @@ def packages(supervisor: Path) -> Packages:
     programs = {name: supervisor / name for name in SUPERVISOR_PROGRAMS.values()}
     programs |= {name: Path(shutil.which(name) or name) for name in ("redis-server", "redis-cli", "busybox")}
     version = _output(programs["hab-sup"], "--version").split()[1].partition("/")[0]
-    key = content_key(
-        [], [*programs.values(), POSTGRESQL_FOLDER / "bin/postgres", Path(__file__), Path(harts.__file__)]
-    )
+    sources = [Path(__file__), Path(harts.__file__), *sorted(file for file in PLANS.rglob("*") if file.is_file())]
+    key = content_key([], [*programs.values(), POSTGRESQL_FOLDER / "bin/postgres", *sources])
     folder = make_once(f"services-{key}", lambda new: _build(new, programs, version), label="building packages")
     return Packages(folder, version)
 
@@ -136,7 +142,19 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     redis |= {"config/min-replicas": _MIN_REPLICAS, "default.toml": REDIS_DEFAULTS}
     _service(origins, REDIS, REDIS_PORT, _REDIS_RUN, redis)
     _service(origins, RECONFIGURING_REDIS, REDIS_PORT, _REDIS_RUN, redis | {"hooks/reconfigure": _RECONFIGURE})
-    _service(origins, POSTGRESQL, POSTGRESQL_PORT, "exit 1", _postgresql_files(folder))
+    run = "exec redis-server {{pkg.svc_config_path}}/redis.config"
+    _service(origins, PUBLIC_REDIS, REDIS_PORT, run, {**relocated("redis-server", "redis-cli"), **_plan_files("redis")})
+    postgresql = _postgresql_files(folder) | _plan_files("postgresql")
+    _service(origins, POSTGRESQL, POSTGRESQL_PORT, "exit 1", postgresql, EXPORTS=_POSTGRESQL_EXPORTS)
+    page = {"config/index.html": "{{bind.database.first.cfg.superuser_password}}"}
+    run = "exec /bin/httpd -f -p {{cfg.port}} -h {{pkg.svc_config_path}}"
+    _service(origins, BINDING_WEB, HTTP_PORT, run, page, BINDS="database=port superuser_name superuser_password")
+
+
+def _plan_files(name: str) -> dict[str, str]:
+    return {
+        str(file.relative_to(PLANS / name)): file.read_text() for file in (PLANS / name).rglob("*") if file.is_file()
+    }
 
 
 def _postgresql_files(scratch: Path) -> dict[str, str | bytes]:
@@ -153,9 +171,11 @@ def _postgresql_files(scratch: Path) -> dict[str, str | bytes]:
     return files
 
 
-def _service(origins: Origins, ident: str, port: int, run: str, files: Mapping[str, str | bytes]) -> None:
+def _service(
+    origins: Origins, ident: str, port: int, run: str, files: Mapping[str, str | bytes], **metadata: str
+) -> None:
     content = {"hooks/run": f"#!/bin/sh\nexec 2>&1\n{run}\n", "default.toml": f"port = {port}\n", **files}
-    origins.package(ident, content, GLIBC, BUSYBOX, EXPOSES=str(port), EXPORTS="port=port")
+    origins.package(ident, content, GLIBC, BUSYBOX, **{"EXPOSES": str(port), "EXPORTS": "port=port", **metadata})
 
 
 def _libraries(program: Path) -> list[Path]:
