@@ -11,6 +11,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -18,6 +19,7 @@ from testbed.services.packages import REDIS_PORT
 
 TIMEOUT_SECONDS, BULK_TIMEOUT_SECONDS = 2.0, 30.0
 MAX_DURATION_SECONDS = 30 * 60
+REDIS_PASSWORD = "a-password-of-the-test"
 
 
 class ResponseError(Exception):
@@ -50,10 +52,15 @@ class Traffic:
         return max(later - earlier for earlier, later in itertools.pairwise(times))
 
 
+STARTED: ContextVar[list[Traffic]] = ContextVar("started clients")
+"""Each client adds itself to this list of its thread's scenario, for the check in `silence`."""
+
+
 @contextlib.contextmanager
 def client(request: Callable[[int], object], per_second: float, *, serial: bool = False) -> Iterator[Traffic]:
     """Call `request` with increasing numbers during the block. Unless `serial`, a slow request delays no other."""
     traffic, stop = Traffic(), threading.Event()
+    STARTED.get([]).append(traffic)
 
     def send(number: int) -> None:
         sent = time.time()
@@ -85,10 +92,10 @@ def client(request: Callable[[int], object], per_second: float, *, serial: bool 
         thread.join()
 
 
-def http_get(address: str, port: int, path: str = "/") -> bytes:
+def http_get(address: str, port: int, path: str = "/", token: str = "") -> bytes:
     """Return the body of a response with status 200, over a new connection."""
     with contextlib.closing(http.client.HTTPConnection(address, port, timeout=TIMEOUT_SECONDS)) as connection:
-        connection.request("GET", path)
+        connection.request("GET", path, headers={"Authorization": f"Bearer {token}"} if token else {})
         response = connection.getresponse()
         if response.status != 200:
             raise ResponseError(f"status {response.status}")
@@ -110,6 +117,10 @@ class Redis:
             arguments = "".join(f"${len(str(word))}\r\n{word}\r\n" for word in words)
             self._stream.write(f"*{len(words)}\r\n{arguments}".encode())
             self._stream.flush()
+            if self._stream.peek(1).startswith(b"-NOAUTH"):
+                self._stream.readline()
+                self("AUTH", REDIS_PASSWORD)
+                return self(*words)
             return self._reply()
         except FAILURES:
             self.close()

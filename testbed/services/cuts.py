@@ -7,9 +7,9 @@ import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from testbed.services.clients import FAILURES, http_get
+from testbed.services.clients import FAILURES
 from testbed.services.containers import cut_off
-from testbed.services.evidence import GATEWAY_PORT
+from testbed.services.evidence import query_gateway
 from testbed.services.packages import WEB
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
@@ -24,7 +24,7 @@ STABLE_SECONDS = 3
 def agreed_leader(pods: Sequence[Pod]) -> Pod | None:
     """Query every Supervisor. Return the leader if all name the same one, and all know that all are alive."""
     try:
-        censuses = [json.loads(http_get(pod.address, GATEWAY_PORT, "/census")) for pod in pods]
+        censuses = [json.loads(query_gateway(pod, "/census")) for pod in pods]
     except (*FAILURES, ValueError):
         return None
     members = {census["local_member_id"]: pod for census, pod in zip(censuses, pods, strict=True)}

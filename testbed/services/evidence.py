@@ -8,12 +8,30 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from testbed.installation.chart import NAMESPACE
+from testbed.services import containers
 from testbed.services.clients import FAILURES, http_get
 from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.workload import Pod
+from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 
 GATEWAY_PORT = 9631
+
+
+def gateway_token(pod: Pod) -> str:
+    """Return the token in the environment of a pod's Supervisor, or "" if it has none. Raises OSError."""
+    if all(variable["name"] != GATEWAY_TOKEN_VARIABLE for variable in pod.raw["spec"]["containers"][0].get("env", ())):
+        return ""
+    try:
+        entries = containers.path(pod, "/").with_name("environ").read_text().split("\0")
+    except (AssertionError, KeyError):
+        raise ConnectionRefusedError(f"the container of {pod.name} does not run") from None
+    return dict(entry.partition("=")[::2] for entry in entries).get(GATEWAY_TOKEN_VARIABLE, "")
+
+
+def query_gateway(pod: Pod, path: str) -> bytes:
+    """Return the response of a pod's gateway, whether it is open or closed."""
+    return http_get(pod.address, GATEWAY_PORT, path, gateway_token(pod))
 
 
 def save(product: Product, namespace: str, result: Result, folder: Path) -> None:
@@ -32,7 +50,7 @@ def save(product: Product, namespace: str, result: Result, folder: Path) -> None
                 (folder / f"{pod.name}.previous.log").write_text(str(cluster.request("GET", f"{log}&previous=true")[1]))
             for path in ("butterfly", "census", "services") if pod_namespace == namespace and pod.address else ():
                 with contextlib.suppress(*FAILURES):
-                    (folder / f"{pod.name}.{path}.json").write_bytes(http_get(pod.address, GATEWAY_PORT, f"/{path}"))
+                    (folder / f"{pod.name}.{path}.json").write_bytes(query_gateway(pod, f"/{path}"))
     events = [
         f"{event.get('lastTimestamp') or event.get('eventTime')} {event['involvedObject'].get('name')} "
         f"{event.get('reason')}: {event.get('message')}\n"

@@ -137,7 +137,7 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     for name, program in SUPERVISOR_PROGRAMS.items():
         origins.package(f"{origin}/{name}/{version}/{RELEASE}", relocated(program), GLIBC, BUSYBOX)
     for name, hook in _WEB_HOOKS.items():
-        _service(origins, WEB[name], HTTP_PORT, hook, {"www/index.html": f"{name}\n"})
+        _service(origins, WEB[name], HTTP_PORT, hook, {"www/index.html": f"{name}\n"}, BINDS_OPTIONAL="cache=port")
     redis: dict[str, str | bytes] = {**relocated("redis-server", "redis-cli"), "config/redis.conf": _REDIS_CONFIG}
     redis |= {"config/min-replicas": _MIN_REPLICAS, "default.toml": REDIS_DEFAULTS}
     _service(origins, REDIS, REDIS_PORT, _REDIS_RUN, redis)

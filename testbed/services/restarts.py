@@ -18,7 +18,7 @@ from pathlib import Path
 
 from testbed.services import containers, nodes
 from testbed.services.clients import FAILURES, http_get
-from testbed.services.evidence import GATEWAY_PORT
+from testbed.services.evidence import GATEWAY_PORT, gateway_token
 from testbed.services.group import POLL_SECONDS, SWITCHOVER, Group, Setup, with_failure, without_failure
 from testbed.services.nodes import CUT, FAILING, SECOND, THIRD
 from testbed.services.packages import RECONFIGURING_REDIS, REDIS
@@ -47,9 +47,9 @@ def _cut_off(run: Run, *_: object) -> None:
         nodes.sleep_until(began + CUT_SECONDS)
 
 
-def _election() -> tuple[str, bool]:
+def _election(token: str) -> tuple[str, bool]:
     """Return the local Supervisor's candidate, and whether it has won."""
-    (entry,) = json.loads(http_get("127.0.0.1", GATEWAY_PORT, "/butterfly"))["election"]["list"].values()
+    (entry,) = json.loads(http_get("127.0.0.1", GATEWAY_PORT, "/butterfly", token))["election"]["list"].values()
     return entry["election"]["member_id"], entry["election"]["status"] == "Finished"
 
 
@@ -65,11 +65,12 @@ def _restart(pod: Pod, number: signal.Signals) -> float:
 @contextlib.contextmanager
 def _restart_in_election(pod: Pod, number: signal.Signals, *, at_result: bool) -> Iterator[Future[float]]:
     """Restart the Supervisor as soon as it knows of a new election, or of its result."""
+    token = gateway_token(pod)
 
     def watch(before: tuple[str, bool]) -> float:
         def is_due() -> bool:
             with contextlib.suppress(*FAILURES, ValueError):  # A member briefly has no election when the term rises.
-                return (election := _election()) != before and (election[1] or not at_result)
+                return (election := _election(token)) != before and (election[1] or not at_result)
             return False
 
         until("the election to change", is_due, LIMIT_SECONDS, 0.1)
@@ -77,7 +78,7 @@ def _restart_in_election(pod: Pod, number: signal.Signals, *, at_result: bool) -
 
     with ThreadPoolExecutor(1) as pool:
         with containers.inside(pod):  # No cut separates this thread from the pod.
-            restarted = pool.submit(watch, _election())
+            restarted = pool.submit(watch, _election(token))
         yield restarted
 
 

@@ -26,6 +26,7 @@ PROBED: list[tuple[dict[str, Any], dict[str, str]]] = [
     ({}, {"http-port": "7002"}),
     ({}, {"group": "blue", "org": "acme"}),
     ({}, {"gateway-auth-secret": "gate"}),
+    ({}, {"gateway-auth": "managed", "http-port": "7002", "org": "acme"}),
     ({}, {"gateway-auth-secret": "gate", "http-port": "7002", "org": "acme"}),
     (args("--org", "acme", "--group=blue"), {}),
     (args("--listen-http", "0.0.0.0:8080"), {}),

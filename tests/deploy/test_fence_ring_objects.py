@@ -102,9 +102,15 @@ def test_key_of_a_ring_is_created_and_asked_for_by_a_dry_run(fenced: Fenced, nam
     assert fenced.refused(*dry_run[:2], secret(name, stringData={})).endswith(OPAQUE)
 
 
-KEY = f"may create only Secrets of ring keys: named habitat-ring-*-key and labeled {MANAGER}=habitat-webhook"
+def test_gateway_token_is_created(fenced: Fenced, namespace_path: str) -> None:
+    body = secret(GATEWAY, stringData={"token": "x"})
+    assert fenced.request("POST", f"{namespace_path}/secrets", body) == CREATED
+
+
+GATEWAY = "habitat-ring-default-gateway-token"
+KEY = f"named habitat-ring-*-key or habitat-ring-*-gateway-token, and labeled {MANAGER}=habitat-webhook"
 IMMUTABLE = "may create only immutable Secrets: immutable must be true"
-OPAQUE = "may create only Secrets of type Opaque whose only key is ring-key"
+OPAQUE = "of type Opaque whose only key is ring-key or, for a gateway token, a token that is not empty"
 TOKEN = secret("habitat-ring-shared-key", type="kubernetes.io/service-account-token")
 TOKEN["metadata"]["annotations"] = {"kubernetes.io/service-account.name": "default"}
 REFUSED_SECRETS = {
@@ -118,6 +124,15 @@ REFUSED_SECRETS = {
     "other manager": (secret(labels={MANAGER: "Helm"}), KEY),
     "mutable": (secret(immutable=False), IMMUTABLE),
     "mutable by default": (secret(immutable=None), IMMUTABLE),
+    "a token under the name of a key": (secret(stringData={"token": "x"}), OPAQUE),
+    "a key under the name of a token": (secret(GATEWAY), OPAQUE),
+    "an empty token": (secret(GATEWAY, stringData={"token": ""}), OPAQUE),
+    "a token and more": (secret(GATEWAY, stringData={"token": "x", "x": "y"}), OPAQUE),
+    "a mutable token": (secret(GATEWAY, stringData={"token": "x"}, immutable=False), IMMUTABLE),
+    "the token of a ServiceAccount": (
+        TOKEN | {"metadata": TOKEN["metadata"] | {"name": GATEWAY}, "stringData": {"token": "x"}},
+        OPAQUE,
+    ),
     "no data": (secret(stringData={}), OPAQUE),
     "another key": (secret(stringData={"x": "y"}), OPAQUE),
     "one more key": (secret(stringData={"ring-key": "x", "x": "y"}), OPAQUE),

@@ -92,6 +92,7 @@ def test_reinjection_into_another_target_restores_the_first() -> None:
         {"service": "web"},
         {"probes": "none"},
         {"gateway-auth-secret": "gw"},
+        {"gateway-auth": "managed"},
         {"package": "core/redis"},
     ],
     ids=str,

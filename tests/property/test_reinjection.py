@@ -54,6 +54,7 @@ _ANNOTATIONS = (
     ("config-map", "settings"),
     ("files-secret", "files"),
     ("gateway-auth-secret", "gateway"),
+    ("gateway-auth", "managed"),
 )
 CONTEXTS = (
     InjectionContext(),

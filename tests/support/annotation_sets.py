@@ -23,7 +23,6 @@ GOOD: dict[str, tuple[str, ...]] = {
     "http-port": ("9631", "19631"),
     "ctl-port": ("9632", "19632"),
     "probes": ("none", "readiness", "readiness,startup,liveness"),
-    "gateway-auth-secret": ("gateway-token",),
     "leader-appointment": ("managed", "none"),
     "leader-unhealthy-after": ("60",),
     "stateless": ("true", "false"),
@@ -52,6 +51,7 @@ GROUPS: dict[str, tuple[dict[str, str], ...]] = {
         {"discovery": "none"},
     ),
     "configuration": ({"config-secret": "web-config"}, {"config-map": "web.config"}),
+    "gateway": ({"gateway-auth-secret": "gateway-token"}, {"gateway-auth": "managed"}, {"gateway-auth": "none"}),
     "files": ({"files-secret": "web-files"},),
     "update": ({"update-strategy": "rolling", "update-condition": "track-channel"}, {"update-strategy": "none"}),
     "events": (
@@ -92,6 +92,7 @@ BAD: dict[str, tuple[str, ...]] = {
     "http-port": ("0", "99999", "http"),
     "ctl-port": ("0", "ctl"),
     "probes": ("ready", "none,readiness", "readiness;liveness"),
+    "gateway-auth": ("true", "Managed", "gateway-token"),
     "gateway-auth-secret": ("A",),
     "license": ("yes", "deny", "Accept"),
     "leader-appointment": ("None", "ring"),
@@ -145,6 +146,8 @@ def annotations_for(
         chosen.pop("topology", None)  # a Supervisor alone never elects a leader (testbed/supervisor.md#elections)
     if (alone or "peer" in chosen) and chosen.get("ring-key") == "managed":
         del chosen["ring-key"]  # only a managed ring gets a key
+    if alone or "peer" in chosen or "HAB_SUP_GATEWAY_AUTH_TOKEN" in str(pod):
+        chosen.pop("gateway-auth", None)  # only a managed ring gets a token, and it never replaces the user's
     if draw(st.integers(0, 3)) == 0:
         chosen |= _data(draw, pod)
     # A name that is no well-known sidecar's would make the choice ambiguous.

@@ -76,6 +76,8 @@ class ComplianceChecker:
         self.env_from_variables: dict[str, list[str]] = {}
         """The variables that only `envFrom` could set, by option."""
         variables = dict(_VARIABLES)
+        if options.gateway_auth == "managed":  # The managed token occupies the variable.
+            del variables["gateway-auth-secret"]
         if service is not None:
             variables["config"] = (config_variable(service),)
         for option, names in variables.items():

@@ -20,6 +20,8 @@ _ALTERNATIVES = {
     "data-volume": "data-claim",
     "discovery": "peer",
     "peer": "discovery",
+    "gateway-auth": "gateway-auth-secret",
+    "gateway-auth-secret": "gateway-auth",
 }
 """Pairs of options that replace each other. The layer with the higher precedence decides which one is used."""
 
@@ -83,6 +85,8 @@ def warn_about_unknown_annotations(annotations: Mapping[str, Any], collector: Pr
 def _source_of_alternative(name: str, values: Mapping[str, Any], stronger: Mapping[str, str]) -> str | None:
     """Return the source of a stronger layer that sets the alternative to an option, if there is one."""
     if name == "peer" and values.get("discovery") == "external":
+        return None
+    if name == "gateway-auth-secret" and values.get("gateway_auth") == "none":
         return None
     return stronger.get(BY_NAME[_ALTERNATIVES[name]].field)
 

@@ -180,7 +180,7 @@ class Options:
         kinds.CONFIG,
         "The configuration as TOML, less than 128 KiB. Values in `config-secret` or `config-map` take precedence.",
         becomes="env HAB_<PACKAGE>",
-        example="maxclients = 100",
+        example="timeout = 300",
         scope=POD_OR_POLICY,
         heading="Configuration and data",
     )
@@ -298,9 +298,20 @@ class Options:
         example="10",
         since="0.2",
     )
+    gateway_auth: str = option(
+        kinds.choice("managed", "none"),
+        "managed: the HTTP gateway, which shows the configuration with its passwords, requires a token that the "
+        "controller creates and uses. The probes send it, so the image needs `/bin/sh` and `wget`.",
+        becomes="env HAB_SUP_GATEWAY_AUTH_TOKEN, probes",
+        example="managed",
+        default="none",
+        off_value="none",
+        since="0.2",
+    )
     gateway_auth_secret: str | None = option(
         kinds.OBJECT,
-        "A Secret whose key `token` protects the HTTP gateway. The probes send it.",
+        "A Secret whose key `token` protects the HTTP gateway. The probes send it. The controller cannot, so prefer "
+        "`gateway-auth`.",
         example="gateway-token",
         secret=SecretEnv("HAB_SUP_GATEWAY_AUTH_TOKEN", "token"),
     )

@@ -1,4 +1,4 @@
-"""The names of a ring, its Service and its key, within its namespace and in others.
+"""The names of a ring, its Service and its Secrets, within its namespace and in others.
 
 A ring is identified by its namespace and its name. Pods in its namespace call it `shared`, pods in others
 `shared.infra`; both are valid in the annotation and the label habitat.sh/ring. The webhook writes these labels, and the
@@ -15,6 +15,7 @@ from webhook.text import quote_value
 
 _SERVICE = "habitat-ring-{}"
 _KEY_SECRET = "habitat-ring-{}-key"  # noqa: S105 -- the name of a Secret
+_TOKEN_SECRET = "habitat-ring-{}-gateway-token"  # noqa: S105 -- the name of a Secret
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -50,6 +51,10 @@ class Ring:
     def key_secret_in(self, namespace: str) -> str:
         """Return the name of the Secret with the managed key for pods in a namespace. Each namespace needs its own."""
         return _KEY_SECRET.format(self.label_in(namespace))
+
+    def token_secret_in(self, namespace: str) -> str:
+        """Return the name of the Secret with the managed gateway token for pods in a namespace."""
+        return _TOKEN_SECRET.format(self.label_in(namespace))
 
 
 def shared_rings(text: str) -> frozenset[str]:

@@ -49,6 +49,11 @@ class SupervisorSpec(NamedTuple):
         return self.options.discovery in RING_DISCOVERY
 
     @property
+    def has_managed_token(self) -> bool:
+        """Whether the gateway requires the token that the controller creates."""
+        return self.options.gateway_auth == "managed"
+
+    @property
     def group_path(self) -> str:
         """`<service>/<group>[/<org>]`, as in the gateway's paths (testbed/supervisor.md#gateway)."""
         org = f"/{self.options.org}" if self.options.org else ""

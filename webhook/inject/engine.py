@@ -25,6 +25,7 @@ from webhook.inject import (
     eviction,
     files,
     filesystem,
+    gateway,
     lifecycle,
     membership,
     ports,
@@ -300,7 +301,8 @@ class _Injection:
             args.write(patch, target.path, container, merged_args)
             if command or user_args:
                 self.command_line = command_line_sums(command, merged_args)
-        variables = env.desired_variables(spec, ring_service, key_secret, home)
+        token = self._managed_token(spec, target, own_settings, ring) if spec.has_managed_token else ()
+        variables = env.desired_variables(spec, ring_service, key_secret, home, token)
         env.write(patch, target, own_settings.env, variables, collector)
 
         # Add what Kubernetes needs to run it.
@@ -314,6 +316,19 @@ class _Injection:
         files.write_copier(patch, self.pod, target, identity, spec, collector)
         check_pod(self.spec, spec.options.discovery, collector)
         return eviction.desired_annotations(self.annotations, spec, storage, collector)
+
+    def _managed_token(
+        self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings, ring: Ring
+    ) -> list[env.Variable]:
+        """Check that the pod can use the managed gateway token, and return the variables for it."""
+        secret = ring.token_secret_in(self.context.namespace)
+        is_forced = any("gateway-auth" in layer.values for layer in self.context.rules.forced)
+        is_default = not is_forced and gateway.GATEWAY_AUTH not in self.annotations
+        gateway.check(self.pod, spec, own_settings, secret, self.collector)
+        gateway.check_log_level(own_settings, self.collector, is_default=is_default)
+        if is_default:
+            gateway.check_default(target, spec, self.collector)
+        return gateway.desired_variables(spec, own_settings, secret)
 
     def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> Record:
         """Record in the pod what was written into it."""

@@ -5,7 +5,7 @@ See testbed/supervisor.md#environment.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from ipaddress import ip_address
 from typing import Any
 
@@ -25,11 +25,13 @@ _START_TIMEOUT = ("HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS", "60")
 Variable = dict[str, Any]
 
 
-def desired_variables(spec: SupervisorSpec, ring_service: str, key_secret: str, home: str | None) -> list[Variable]:
+def desired_variables(
+    spec: SupervisorSpec, ring_service: str, key_secret: str, home: str | None, token: Sequence[Variable]
+) -> list[Variable]:
     """Return the variables that configure the Supervisor.
 
     `ring_service` is the DNS name of the ring's headless Service, and `key_secret` is the Secret with the ring's
-    managed key. HOME is left unchanged if `home` is None.
+    managed key. HOME is left unchanged if `home` is None. `token` has the variables of the managed gateway token.
     """
     options, flags = spec.options, spec.command.flags
     desired = [_from_field(*_POD_IP), _from_field("POD_NAME", "metadata.name")]
@@ -53,14 +55,16 @@ def desired_variables(spec: SupervisorSpec, ring_service: str, key_secret: str, 
         desired.append(_literal(config_variable(spec.service), escape_references(options.config)))
     if options.ring_key != "none" and "--ring-key" not in flags:
         secret = key_secret if options.ring_key == "managed" else options.ring_key
-        desired.append(_from_secret(*RING_KEY, secret))
+        desired.append(from_secret(*RING_KEY, secret))
     for option, env in SECRET_OPTIONS:
         secret = getattr(options, option.field)
         if secret:
-            desired.append(_from_secret(env.name, env.key, secret))
+            desired.append(from_secret(env.name, env.key, secret))
+    desired += token
     if home:
         desired.append(_literal("HOME", home))
-    return desired + [{"name": name} for name in spec.masked_variables]  # no value means empty, which overrides envFrom
+    # No value means empty, which overrides envFrom. It must never override the token.
+    return desired + [{"name": name} for name in spec.masked_variables if all(name != entry["name"] for entry in token)]
 
 
 def has_pod_ip(container: Mapping[str, Any], collector: ProblemCollector) -> bool:
@@ -107,5 +111,6 @@ def _from_field(name: str, path: str) -> Variable:
     return {"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}}
 
 
-def _from_secret(name: str, key: str, secret: str) -> Variable:
+def from_secret(name: str, key: str, secret: str) -> Variable:
+    """Return a variable without whose Secret the container does not start."""
     return {"name": name, "valueFrom": {"secretKeyRef": {"name": secret, "key": key}}}

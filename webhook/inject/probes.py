@@ -29,6 +29,17 @@ Fields = Mapping[str, Any]
 
 GATEWAY_TOKEN_VARIABLE = "HAB_SUP_GATEWAY_AUTH_TOKEN"  # noqa: S105 -- the name of a variable
 
+UNPROBED_FLAGS = {"--http-disable": "turns off the gateway", "--ca-certs": "requires client certificates"}
+"""The flags with which no probe can query the gateway, and why."""
+
+# The probe fails if the token is empty. BusyBox would send the token to a proxy, because its wget ignores no_proxy.
+# The Supervisor's package depends on BusyBox, so an image has its wget even if that is not on the PATH.
+_MANAGED_TOKEN_SETUP = f"""\
+: "${{{GATEWAY_TOKEN_VARIABLE}:?is empty}}"
+unset http_proxy https_proxy
+for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+"""
+
 _VARIABLE = re.compile(r"\$\(([A-Za-z_]\w*)\)", re.ASCII)
 _HOST = re.compile(rf"(?:[\w.:\[\]-]|{_VARIABLE.pattern})+", re.ASCII)
 """An address, possibly with variables. Kubernetes allows names that a shell does not, such as `my.ip`."""
@@ -45,7 +56,8 @@ _TIMING: Mapping[str, dict[str, Any]] = {
 _EXEC_READINESS = {"periodSeconds": 3, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 3}
 """The timing of a readiness probe that runs a command. Starting a process costs far more than an HTTP request.
 
-A pod with `restart-delay` keeps the faster timing, because its crash must be noticed well within that delay.
+A pod with `restart-delay` keeps the faster timing, because its crash must be noticed well within that delay. So does
+one with the managed token: closing a gateway must not keep a sick pod in its Service.
 """
 
 
@@ -64,7 +76,7 @@ def write(
     `env` has the names of the container's own variables.
     """
     names, container = spec.options.probes, target.container
-    for flag, effect in (("--http-disable", "turns off the gateway"), ("--ca-certs", "requires client certificates")):
+    for flag, effect in UNPROBED_FLAGS.items():
         if names and flag in spec.command.flags:
             collector.warn(f"{flag} in args {effect}: no probes are injected")
             return
@@ -79,6 +91,8 @@ def write(
         if present is None:
             if name == "startup" and (action := startup.action(pod, target, spec, collector, earlier)):
                 timing = startup.TIMING
+            elif spec.has_managed_token:
+                action, timing = _managed_token_action(name, container, spec), _TIMING[name]
             else:
                 action = _gateway_action(spec, _health_path(spec) if name == "readiness" else "/", has_token=has_token)
                 saves_cpu = name == "readiness" and "exec" in action and not spec.options.restart_delay
@@ -102,17 +116,23 @@ def _http_path(probe: Any) -> Any:
     return mapping(probe, "httpGet").get("path") if isinstance(probe, dict) else None
 
 
-def _describe_failure(probe: Any, container: Fields, spec: SupervisorSpec, *, has_token: bool) -> str:
-    """Return why the user's own probe fails on the gateway, or "" if it works or does not use the gateway."""
-    http = mapping(probe, "httpGet") if isinstance(probe, dict) else {}
-    port, path = http.get("port"), str(http.get("path") or "")
-    checks_health = path.startswith(f"/services/{spec.service}/") and path.endswith("/health")
+def uses_gateway_port(request: Fields, container: Fields, spec: SupervisorSpec) -> bool:
+    """Return whether an httpGet of a container names the port of the gateway."""
+    port = request.get("port")
     numbers = (
         declared.get("containerPort")
         for declared in sequence(container, "ports")
         if port and declared.get("name") == port
     )
-    if port != "hab-http" and next(numbers, port) != spec.options.http_port:
+    return port == "hab-http" or next(numbers, port) == spec.options.http_port
+
+
+def _describe_failure(probe: Any, container: Fields, spec: SupervisorSpec, *, has_token: bool) -> str:
+    """Return why the user's own probe fails on the gateway, or "" if it works or does not use the gateway."""
+    http = mapping(probe, "httpGet") if isinstance(probe, dict) else {}
+    port, path = http.get("port"), str(http.get("path") or "")
+    checks_health = path.startswith(f"/services/{spec.service}/") and path.endswith("/health")
+    if not uses_gateway_port(http, container, spec):
         return (
             f"uses port {quote_value(port)}, but the gateway listens on {spec.options.http_port}"
             if checks_health
@@ -139,6 +159,13 @@ def _gateway_action(spec: SupervisorSpec, route: str, *, has_token: bool) -> dic
     if has_token or _gateway_address(spec)[1]:
         return {"exec": {"command": ["/bin/sh", "-c", _wget_command(spec, route, has_token=has_token)]}}
     return {"httpGet": {"path": route, "port": spec.options.http_port, "scheme": _scheme(spec).upper()}}
+
+
+def _managed_token_action(name: str, container: Fields, spec: SupervisorSpec) -> dict[str, Any]:
+    """Return a command that sends the token. An httpGet could only send one that is written in the pod."""
+    request = _wget_command(spec, _health_path(spec) if name == "readiness" else "/", has_token=True)
+    shell = startup.expected_shell(container) or "/bin/sh"
+    return {"exec": {"command": [shell, "-c", _MANAGED_TOKEN_SETUP + request]}}
 
 
 def _wget_command(spec: SupervisorSpec, route: str, *, has_token: bool) -> str:

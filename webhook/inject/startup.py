@@ -92,7 +92,7 @@ def action(
     if target.native_sidecar:
         return None  # its startup probe holds back the other containers, which the service may need
     ports = service_ports(container, spec)
-    shell = "/bin/sh" if keeps_entrypoint(container) else _shell_of_command(container)
+    shell = expected_shell(container)
     if shell is None:
         if ports:
             collector.warn(f"the image may have no shell, so Ready does not wait for a port: set {PREFIX}ready-port")
@@ -130,6 +130,11 @@ def _port_action(
             f"{PREFIX}ready-port may only check a mesh's proxy: in an exported image, set command: [{ENTRYPOINT}]"
         )
     return {"tcpSocket": {"port": port}}
+
+
+def expected_shell(container: Mapping[str, Any]) -> str | None:
+    """Return the shell that the image presumably has: that of an exported image, or that of the container's command."""
+    return "/bin/sh" if keeps_entrypoint(container) else _shell_of_command(container)
 
 
 def _shell_of_command(container: Mapping[str, Any]) -> str | None:

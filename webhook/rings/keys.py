@@ -128,17 +128,18 @@ def dry_run_secret(ring: Ring, namespace: str) -> Object:
     The Secret is like the real one in everything that a policy may check, but its value is empty. Never create it
     without dryRun: an empty key ends a Supervisor with exit code 86 (testbed/supervisor.md#ring-keys).
     """
+    return immutable_secret(ring, namespace, ring.key_secret_in(namespace), {DATA_KEY: ""})
+
+
+def immutable_secret(ring: Ring, namespace: str, name: str, data: dict[str, str]) -> Object:
+    """Return a Secret of a ring, in the form that the controller's admission policy allows."""
     return {
         "apiVersion": "v1",
         "kind": "Secret",
-        "metadata": {
-            "name": ring.key_secret_in(namespace),
-            "namespace": namespace,
-            "labels": managed_labels(ring.label_in(namespace)),
-        },
+        "metadata": {"name": name, "namespace": namespace, "labels": managed_labels(ring.label_in(namespace))},
         "type": "Opaque",
         "immutable": True,
-        "data": {DATA_KEY: ""},
+        "data": data,
     }
 
 

@@ -27,6 +27,7 @@ from webhook.inject.membership import (
     PEERS_VOLUME,
     UNHEALTHY_AFTER_LABEL,
 )
+from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.startup import checked_ports
 from webhook.objects.raw import containers_of, controller_of, mapping, sequence
 from webhook.plans.protection import read_protection
@@ -120,6 +121,10 @@ class Gateway:
     """The host name that the Supervisor reports. It is "" on the node's network, where pods share one name."""
     port: int = HTTP_PORT
     tls: bool = False
+    has_token: bool = False
+    """Whether the container's variables give it a token, either the managed one or the user's own."""
+    managed_token: bool = False
+    """Whether that token comes from the Secret that the controller creates for the pod's ring and namespace."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -150,6 +155,8 @@ class RingPod:
     ready: bool
     ready_since: float | None = None
     unready_since: float | None = None
+    accepted_at: float | None = None
+    """When the kubelet first reported on the pod."""
     node_lost: bool = False
     """Whether Kubernetes has marked it as not Ready because its kubelet no longer reports. It may still run."""
     terminating_or_finished: bool
@@ -254,11 +261,16 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     has_leader_topology = labels.get(PREFIX + "topology") == "leader"
     ready, transition = condition.get("status") == "True", _parse_time(condition.get("lastTransitionTime"))
     key = mapping(mapping(_find_by_name(sequence(target, "env"), RING_KEY[0]), "valueFrom"), "secretKeyRef")
+    ring, token = (
+        _parse_ring(label, namespace),
+        _find_by_name(reversed(sequence(target, "env")), GATEWAY_TOKEN_VARIABLE),
+    )
+    token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
     return RingPod(
         namespace=namespace,
         name=str(metadata.get("name") or ""),
         uid=str(metadata.get("uid") or ""),
-        ring=_parse_ring(label, namespace),
+        ring=ring,
         ring_label=sys.intern(label),
         has_peers_file=PEERS_VOLUME in volumes,
         injected=injection is not None,
@@ -297,6 +309,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
             hostname=_hostname(metadata, spec),
             port=_port("http_port", injection, target),
             tls=any(str(word).startswith("--certs") for word in sequence(target, "args")),
+            has_token=bool(token.get("value") or token.get("valueFrom")),
+            managed_token=ring is not None and token_secret == ring.token_secret_in(namespace),
         ),
         leader_label=LEADS if labels.get(LEADER_LABEL) == LEADS else "",
         has_stray_label=(labels.get(LEADER_LABEL) or LEADS) != LEADS,
@@ -306,6 +320,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         template_hash=sys.intern(next((labels[name] for name in _TEMPLATE_LABELS if name in labels), "")),
         image=sys.intern(_bounded_name(target.get("image"))),
         unready_since=None if ready else transition,
+        accepted_at=_parse_time(status.get("startTime")),
         ready_since=transition if ready else None,
         follower_label=sys.intern(labels.get(FOLLOWER_LABEL) or ""),
         switchover=_bounded_annotation(annotations.get(SWITCHOVER)),

@@ -35,7 +35,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch]
-  # To create ring keys. A create with dryRun=All tells whether a key exists, without permission to read it.
+  # To create ring keys and gateway tokens. A create with dryRun=All tells whether one exists, without permission to read it.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]

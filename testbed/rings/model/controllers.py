@@ -161,7 +161,7 @@ class Controller:
             informer=self._new_informer,
             queue=partial(self.new_queue, MAX_RECONCILE_SECONDS, self._reconcile),
             recorder=lambda _context, _name: self._events,
-            gossip_client=lambda key_of, _on_probe: LinkClient(link, self.log, key_of),
+            gossip_client=lambda key_of, *_: LinkClient(link, self.log, key_of),
             healing_workers=partial(_HealingWorkers, self),
         )
         self.rings = RingController(context, metrics, runtime)

@@ -117,7 +117,8 @@ def _http_passes(
 def _exec_passes(command: list[str], supervisor: Running, state: State) -> bool | None:
     """Evaluate a BusyBox wget command, run directly or through `/bin/sh -c`, which expands variables."""
     if command[:2] in (["/bin/sh", "-c"], ["sh", "-c"]) and len(command) == 3:
-        words = [_shell_expand(word, supervisor.env) for word in shlex.split(command[2].removeprefix("exec "))]
+        request = command[2].rpartition("\n")[2].removeprefix("exec ")  # Earlier lines only prepare its environment.
+        words = [_shell_expand(word, supervisor.env) for word in shlex.split(request)]
     else:
         words = list(command)
     if not words or words[0].rpartition("/")[2] != "wget":

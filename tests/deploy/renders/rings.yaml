@@ -246,7 +246,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch]
-  # To create ring keys. A create with dryRun=All tells whether a key exists, without permission to read it.
+  # To create ring keys and gateway tokens. A create with dryRun=All tells whether one exists, without permission to read it.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
@@ -1049,9 +1049,9 @@ spec:
 #   pods       change its own annotations and labels of injected pods, to values that are safe for a Supervisor. No other
 #              change, no create or delete, and no subresource
 #   services   create, change and delete headless Services named habitat-ring-* with our label
-#   secrets    create ring keys named habitat-ring-*-key and, in its own namespace, the master key from which they are
-#              derived. Never change or delete one. Also write the CA and the webhook's certificate in its own
-#              namespace, unless another program created them
+#   secrets    create ring keys named habitat-ring-*-key, gateway tokens named habitat-ring-*-gateway-token and, in its own
+#              namespace, the master key from which they are derived. Never change or delete one. Also write the CA and the
+#              webhook's certificate in its own namespace, unless another program created them
 #   webhooks   change caBundle of configurations with our label, and nothing else
 #
 # fence-events.yaml limits Events.
@@ -1352,22 +1352,26 @@ spec:
         request.operation
     - expression: >-
         variables.master || variables.certificate || request.operation != 'CREATE' ||
-        object.metadata.name.matches('^habitat-ring-.+-key$') && has(object.metadata.labels) &&
+        object.metadata.name.matches('^habitat-ring-.+-(key|gateway-token)$') && has(object.metadata.labels) &&
         'app.kubernetes.io/managed-by' in object.metadata.labels &&
         object.metadata.labels['app.kubernetes.io/managed-by'] == 'habitat-webhook'
       reason: Forbidden
       message: >-
-        the controller of habitat-webhook may create only Secrets of ring keys: named habitat-ring-*-key and labeled
-        app.kubernetes.io/managed-by=habitat-webhook
+        the controller of habitat-webhook may create only Secrets of ring keys and gateway tokens: named
+        habitat-ring-*-key or habitat-ring-*-gateway-token, and labeled app.kubernetes.io/managed-by=habitat-webhook
     - expression: "variables.master || variables.certificate || request.operation != 'CREATE' || has(object.immutable) && object.immutable"
       reason: Forbidden
       message: "the controller of habitat-webhook may create only immutable Secrets: immutable must be true"
     # Kubernetes writes the token of any named ServiceAccount into a Secret of type kubernetes.io/service-account-token.
     - expression: >-
         variables.master || variables.certificate || request.operation != 'CREATE' ||
-        object.type == 'Opaque' && has(object.data) && size(object.data) == 1 && 'ring-key' in object.data
+        object.type == 'Opaque' && has(object.data) && size(object.data) == 1 &&
+        (object.metadata.name.endsWith('-key') ? 'ring-key' in object.data :
+        'token' in object.data && size(object.data['token']) > 0)
       reason: Forbidden
-      message: "the controller of habitat-webhook may create only Secrets of type Opaque whose only key is ring-key"
+      message: >-
+        the controller of habitat-webhook may create only Secrets of type Opaque whose only key is ring-key or, for a
+        gateway token, a token that is not empty
 
 ---
 # Source: habitat-webhook/templates/fence.yaml

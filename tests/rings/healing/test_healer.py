@@ -212,6 +212,20 @@ def test_leader_that_still_responds_remains_leader_although_its_pod_seems_gone(r
     assert not ring.sent(4)
 
 
+def test_leader_behind_a_closed_gateway_at_a_lost_address_is_replaced_only_when_it_is_dead(ring: Ring) -> None:
+    """The address gets no token, so the former pod and a closed pod of another ring respond alike."""
+    address = ring.leader_address()
+    former = ring.processes[address]
+    ring.change(address, gateway_managed_token=True)
+    ring.round()
+    del ring.pods[address]
+    ring.client.identify.side_effect = lambda target: ProbeError.TOKEN if target.address == address else DEFAULT
+    assert not ring.sent(4)
+    former.kill()
+    assert former.identity in {repair.rumor.member for repair in ring.sent(30, RepairKind.DEPARTURE)}
+    assert any(target.leader_label for target in ring.pods.values())
+
+
 @pytest.mark.parametrize("hostname", ["another-pod", ""], ids=["another host", "no host in its first second"])
 def test_address_that_has_moved_to_another_ring_is_not_joined(ring: Ring, hostname: str) -> None:
     """The controller does not know yet that pod 4 has a new address, and that a pod of another ring has its old one."""

@@ -6,6 +6,7 @@ level-triggered: an event only names the ring to reconcile, so the next event ma
 
 from __future__ import annotations
 
+import contextlib
 import threading
 import time
 from collections.abc import Callable, Mapping
@@ -49,6 +50,7 @@ each peer list is then written once. The delay does no harm, because a Superviso
 list."""
 
 _DRAIN_SECONDS = 2.0
+_SYNC_CHECK_SECONDS = 0.5
 _GAUGE_INTERVAL_SECONDS = 5.0
 
 
@@ -94,7 +96,7 @@ class RingController:
         name, check = settings.keyless_rings, settings.key_check
         self._keyless = KeylessRings(client, own_namespace, name, check=check, allowed=allowed, log=log)
         self._healing = HealingLoop(
-            runtime.gossip_client(self._reconciler.keys.material, metrics.probed),
+            runtime.gossip_client(self._reconciler.keys.material, metrics.probed, self._reconciler.tokens.of),
             self._index.pods,
             allowed=allowed,
             cluster=Cluster(
@@ -105,6 +107,7 @@ class RingController:
                 shared_rings=settings.shared(),
             ),
             read_records=self._reconciler.records.stored,
+            can_probe=self._reconciler.tokens.are_loaded,
             lease_is_vacant=context.lease_is_vacant,
             on_healed=self._on_healed,
             log=log,
@@ -258,7 +261,7 @@ class RingController:
             self._queue.done(ring)
 
     def _stand_by(self, ring: Ring) -> None:
-        """Have the key of a ring with leaders at hand, in order to hold its elections without the API server."""
+        """Have the key and the tokens of a ring with leaders at hand, to hold its elections without the API server."""
         pods = [pod for pod in self._index.pods(ring) if pod.has_leader_topology]
         steps = Steps()
 
@@ -266,8 +269,18 @@ class RingController:
             if self._reconciler.keys.load(ring, pods):
                 self._enqueue_healing(ring)
 
+        def load_tokens() -> float | None:
+            members = self._index.pods(ring)
+            # The ring's Service names the key from which the tokens are derived.
+            if any(pod.gateway.managed_token for pod in members) and "services" in self.unsynced_watches():
+                return _SYNC_CHECK_SECONDS
+            with contextlib.suppress(NotLeadingError):  # The master key is missing, so no Secret has a token yet.
+                self._reconciler.tokens.load(ring, members)
+            return None
+
         if ring.name:
             steps.run("key", load_managed_key)
+            steps.run("gateway tokens", load_tokens)
             self._reconciler.keys.own.load(ring, pods, steps)
         if steps.errors:
             self._log("debug", "ring key not loaded", ring=str(ring), error=str(steps.errors[0]))

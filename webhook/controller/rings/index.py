@@ -99,6 +99,14 @@ class PodIndex:
         with self._lock:
             return list(self._rings[ring].values()) if ring in self._rings else []
 
+    def runs_at_address(self, pod: RingPod) -> bool:
+        """Return whether the latest version of a pod still has this address, and a running Supervisor's container."""
+        with self._lock:
+            latest = self._pods.get(pod.uid)
+        if latest is None or latest.finished:
+            return False
+        return latest.address == pod.address and latest.running_since is not None
+
     def electing_separately(self, pod: RingPod) -> list[RingPod]:
         """Return the pods of the same workload that elect another leader."""
         return [p for p in self.in_other_groups(pod) if p.elects_separately_from(pod) and self.ring_of(p).name]

@@ -15,6 +15,7 @@ from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import SupervisorRegistry, still_runs
+from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import Repair, RepairHistory, RepairKind
 
@@ -91,10 +92,10 @@ class RepairSender:
                 self.registry.mark_unreachable(supervisor.pod.uid, error, now)
                 return False
         if repair.kind is RepairKind.DEPARTURE and isinstance(repair.rumor, MemberRumor):
-            return self._has_departed(repair.rumor, identities)
+            return self._has_departed(repair.rumor, repair.recipient, identities)
         return True
 
-    def _has_departed(self, rumor: MemberRumor, identities: _Identities) -> bool:
+    def _has_departed(self, rumor: MemberRumor, recipient: LiveSupervisor, identities: _Identities) -> bool:
         pod = self.containers.pod_at(rumor.endpoint)
         if pod is None:
             return True  # The member was confirmed as dead before this controller started.
@@ -102,7 +103,7 @@ class RepairSender:
         # Any pod can invent members. So the result must not reveal what answers at an address that the ring has lost.
         if isinstance(identity, ProbeError) and self.containers.is_in_use(rumor.endpoint):
             return identity in (ProbeError.CLOSED, ProbeError.UNREACHABLE)
-        return not still_runs(rumor.member, pod, identity)
+        return not still_runs(rumor.member, pod, identity, [recipient.reported])
 
 
 def _is_result(repair: Repair) -> bool:

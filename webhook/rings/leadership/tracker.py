@@ -142,7 +142,8 @@ class LeaderTracker:
             return False
         if last.member_id in group.by_id:  # A stale list has shown the next pod of the same name as the last one.
             return False
-        return still_runs(last.member_id, last.pod, self.registry.client.identify(last.pod))
+        reports = (member.supervisor.reported for member in group.reporting if member.supervisor)
+        return still_runs(last.member_id, last.pod, self.registry.client.identify(last.pod), reports)
 
     def _read_claims(self, group: Group, record: Record) -> dict[tuple[str, str], float | None]:
         keys = in_sync.claims_to_read(group, record)[:_MAX_CLAIMS_PER_ROUND]

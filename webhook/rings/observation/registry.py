@@ -274,8 +274,16 @@ def hostname_matches(pod: RingPod, hostname: str) -> bool:
     return not pod.gateway.hostname or f"{hostname}.".startswith(f"{pod.gateway.hostname}.")
 
 
-def still_runs(member_id: str, pod: RingPod, identity: SupervisorIdentity | ProbeError) -> bool:
-    """Return whether a member answers in its own pod, and not in another pod that has its address now."""
+def still_runs(
+    member_id: str, pod: RingPod, identity: SupervisorIdentity | ProbeError, reports: Iterable[ReportedState | None]
+) -> bool:
+    """Return whether a member answers in its own pod, and not in another pod that has its address now.
+
+    A pod that seems gone gets no token, so all closed gateways respond alike. The `reports` of others decide then.
+    """
+    if identity is ProbeError.TOKEN and pod.gateway.managed_token:
+        known = [report for report in reports if report]
+        return not known or any(report.is_alive(member_id) for report in known)
     if isinstance(identity, ProbeError):
         return False
     return identity.member_id == member_id and hostname_matches(pod, identity.hostname)

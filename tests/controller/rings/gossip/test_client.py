@@ -109,6 +109,22 @@ def test_client_classifies_an_unusable_response(name: str) -> None:
         assert CLIENT.fetch_state(target) is (ProbeError.INVALID_RESPONSE if name in INVALID else ProbeError.TOKEN)
 
 
+@pytest.mark.parametrize(
+    ("tokens", "sent"), [((), [""]), (("right", "b"), ["right"]), (("a", "right"), ["a", "right"]), (("a",), ["a"])]
+)
+def test_client_tries_its_tokens_until_one_is_accepted(tokens: tuple[str, ...], sent: list[str]) -> None:
+    received = []
+
+    def handler(connection: socket.socket) -> None:
+        received.append(connection.recv(4096).decode().partition("\r\nAuthorization: Bearer ")[2].strip())
+        connection.sendall(HEAD + json.dumps(SERVICES).encode() if "right" in received else b"HTTP/1.1 401 \r\n\r\n")
+
+    with serving(handler) as target:
+        response = HttpGossipClient(lambda _: None, tokens_of=lambda _: tokens).identify(target)
+        assert received == sent
+    assert response.member_id == "id1" if "right" in tokens else response is ProbeError.TOKEN
+
+
 @pytest.mark.parametrize("head", [HEAD, HEAD[:-2]])
 def test_slow_response_times_out(monkeypatch: pytest.MonkeyPatch, head: bytes) -> None:
     monkeypatch.setattr(client, "RESPONSE_SECONDS", 0.1)

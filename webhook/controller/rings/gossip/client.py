@@ -12,7 +12,7 @@ import socket
 import ssl
 import threading
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from typing import Any, TypeVar
 from urllib.parse import quote
 from weakref import WeakValueDictionary
@@ -79,13 +79,18 @@ class HttpGossipClient:
     """Implements `SupervisorClient` over the network.
 
     `key_of` returns a pod's ring key, or None if it is unknown. `on_probe` receives the result of each probe.
+    `tokens_of` returns the tokens that may be sent to a pod's gateway, in the order in which to try them.
     """
 
     def __init__(
-        self, key_of: Callable[[RingPod], bytes | None], on_probe: Callable[[object], None] = lambda _: None
+        self,
+        key_of: Callable[[RingPod], bytes | None],
+        on_probe: Callable[[object], None] = lambda _: None,
+        tokens_of: Callable[[RingPod], Sequence[str]] = lambda _: (),
     ) -> None:
         self._key_of = key_of
         self._on_probe = on_probe
+        self._tokens_of = tokens_of
         self._large_responses = threading.BoundedSemaphore(_MAX_LARGE_RESPONSES)
         self._large_responses_by_namespace = NamespaceLimiter(_MAX_LARGE_RESPONSES_PER_NAMESPACE)
         self._decoding = threading.Lock()  # A decoded response takes ten times as much memory.
@@ -135,9 +140,17 @@ class HttpGossipClient:
         self, pod: RingPod, path: str, parse: Callable[[Any], T], statuses: Collection[bytes] = (b"200",)
     ) -> T | ProbeError:
         """Return the parsed response to a GET request, or the reason why there is none."""
+        for token in self._tokens_of(pod) or ("",):
+            if (response := self._query_with(token, pod, path, parse, statuses)) is not ProbeError.TOKEN:
+                return response
+        return ProbeError.TOKEN
+
+    def _query_with(
+        self, token: str, pod: RingPod, path: str, parse: Callable[[Any], T], statuses: Collection[bytes]
+    ) -> T | ProbeError:
         try:
             with contextlib.ExitStack() as held:
-                head, _, body = self._get(pod, path, held).partition(b"\r\n\r\n")
+                head, _, body = self._get(pod, path, token, held).partition(b"\r\n\r\n")
                 status = bytes(head).split(b" ", 2)[1:2]
                 if status and status[0] in statuses:
                     if sum(map(body.count, (b",", b":", b"[", b"{"))) > MAX_RESPONSE_VALUES:
@@ -154,7 +167,7 @@ class HttpGossipClient:
             return ProbeError.UNREACHABLE
         return ProbeError.TOKEN if status == [b"401"] else ProbeError.INVALID_RESPONSE
 
-    def _get(self, pod: RingPod, path: str, held: contextlib.ExitStack) -> bytearray:
+    def _get(self, pod: RingPod, path: str, token: str, held: contextlib.ExitStack) -> bytearray:
         """Return the head and the body of a response. Raise OSError, or ValueError if the response is too large.
 
         A large response adds its semaphores to `held`, so that they are held until it is decoded. The request uses
@@ -167,7 +180,8 @@ class HttpGossipClient:
             deadline = time.monotonic() + RESPONSE_SECONDS
             if pod.gateway.tls:
                 connection = stack.enter_context(self._tls.wrap_socket(connection))
-            connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {address}\r\n\r\n".encode())
+            authorization = f"Authorization: Bearer {token}\r\n" if token else ""
+            connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {address}\r\n{authorization}\r\n".encode())
             is_large = False
             while chunk := connection.recv(_CHUNK_BYTES):
                 received += chunk

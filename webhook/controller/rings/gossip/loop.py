@@ -41,7 +41,7 @@ class HealingLoop:
 
     `allowed` returns whether this controller has the Lease, and `lease_is_vacant` whether no controller seems to have
     it. `read_records` returns the annotation with the records of a ring's leader groups. `new_workers` provides
-    all threads and sockets.
+    all threads and sockets. While `can_probe` returns False, a ring is skipped until it is enqueued again.
     """
 
     client: SupervisorClient
@@ -51,6 +51,7 @@ class HealingLoop:
     log: Log
     cluster: Cluster = field(default_factory=Cluster)
     read_records: Callable[[Ring], str] = lambda _: ""
+    can_probe: Callable[[Ring, Sequence[RingPod]], bool] = lambda _ring, _pods: True
     lease_is_vacant: Callable[[], bool] = lambda: False
     handover_delay: float = HANDOVER_DELAY
     new_workers: Callable[..., HealingWorkers] = HealingWorkers
@@ -99,6 +100,8 @@ class HealingLoop:
 
     def _heal(self, ring: Ring) -> None:
         pods, standby = self.list_pods(ring), not self.allowed()
+        if not self.can_probe(ring, pods):
+            return
         has_leaders = any(pod.has_leader_topology for pod in pods)
         requeue_after = None
         if not standby or (has_leaders and (ring not in self._quiet or self.lease_is_vacant())):

@@ -1,8 +1,8 @@
 """Reconcile one ring with the API server.
 
-`Reconciler` calls one part for each thing that it writes: `records`, `leaders`, `peers`, `keys`, `services`,
-`states`, and `configs`. `own_keys` reads the keys of users. `steps` retries each of them on its own, and `writes`
-patches pods in parallel.
+`Reconciler` calls one part for each thing that it writes: `records`, `leaders`, `peers`, `keys`, `tokens`,
+`services`, `states`, and `configs`. `own_keys` reads the keys of users. `steps` retries each of them on its own,
+`writes` patches pods in parallel, and `secrets` creates Secrets.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from webhook.controller.rings.reconcile.records import RecordReconciler
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.states import StateReconciler
 from webhook.controller.rings.reconcile.steps import Failure, Steps, namespace_unavailable
+from webhook.controller.rings.reconcile.tokens import TokenReconciler
 from webhook.controller.rings.reconcile.writes import PodWriter
 from webhook.kube.client import ApiError
 from webhook.rings.pods import RingPod, stranded_pods
@@ -64,14 +65,16 @@ class Reconciler:
         self.leaders = LeaderReconciler(context, self.services, self.writer, probe)
         self.peers = PeerReconciler(context, self.writer)
         self.keys = KeyReconciler(context, self.services, OwnKeys(context, probe))
+        self.tokens = TokenReconciler(context, self.keys, probe)
         self.states = StateReconciler(context, self.services, self.keys, probe)
         self.configs = ConfigReconciler(self.services, self.writer, versions)
         self._failed: dict[Ring, dict[str, Failure]] = {}  # Only one worker has a ring at a time.
 
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
-        for part in (self.configs, self.keys, self.leaders, self.records, self.services, self.states, self._failed):
+        for part in (self.configs, self.keys, self.tokens, self.leaders, self.records, self.services, self.states):
             part.clear()
+        self._failed.clear()
 
     def reconcile(self, ring: Ring) -> ReconcileResult:
         """Reconcile a ring. The ring "" has the pods of a namespace that are in no ring."""
@@ -96,6 +99,7 @@ class Reconciler:
             if batch.should_continue or followers.should_continue:
                 steps.requeue_delays.append(0.0)
             self.keys.reconcile(ring, active, steps)
+            self.tokens.reconcile(ring, pods, steps)
             steps.run("state", lambda: self.states.reconcile(ring, active))
             self._report_stranded_pods(ring, active)
             # Pods without an address are left out of the waves, because they get their generation with their peers.
@@ -108,6 +112,7 @@ class Reconciler:
         else:
             if not pods:  # Terminating members still get messages.
                 self.keys.forget(ring)
+            self.tokens.reconcile(ring, pods, steps)
             self.states.forget(ring)
             steps.run("empty", lambda: self.services.delete_if_unused(ring))
         if generations_known:  # Otherwise a wave that waits for its pods would be forgotten.

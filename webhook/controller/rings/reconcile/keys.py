@@ -12,13 +12,13 @@ import math
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.metrics import Result
+from webhook.controller.rings.reconcile import secrets
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.own_keys import OwnKeys
 from webhook.controller.rings.reconcile.services import ServiceReconciler
@@ -30,9 +30,6 @@ from webhook.kube.paths import path_to
 from webhook.rings import keys
 from webhook.rings.keys import MasterKey, RingKey
 from webhook.rings.pods import RingPod
-
-_RINGS_PER_CHECK_INTERVAL = 100
-"""Each check is a request to the API server, so with more rings than this they are checked less often."""
 
 _SKEW_SECONDS = 300.0
 """The start of a container is by the node's clock, and the creation of the master key by the controller's."""
@@ -91,6 +88,16 @@ class KeyReconciler:
         state = self._rings.get(pod.ring)
         return state.key.material if state and state.key else None
 
+    def revision(self, ring: Ring) -> str | None:
+        """Return the revision of a ring's managed key, or None if it has never had one."""
+        state = self._rings.get(ring)
+        return self.services.key_revision(ring) or (state.revision if state else None)
+
+    def managed_key(self, ring: Ring) -> RingKey | None:
+        """Return a ring's managed key, or None if it has none that is known. Raise ApiError or NotLeadingError."""
+        revision = self.revision(ring)
+        return self._key(ring, self._rings.get(ring) or _KeyState(revision)) if revision else None
+
     def load(self, ring: Ring, pods: Sequence[RingPod]) -> bool:
         """Get the managed key of these pods, without writing anything. Return whether it is new. Raise ApiError."""
         revision, known = self.services.key_revision(ring), self._rings.get(ring)
@@ -131,14 +138,10 @@ class KeyReconciler:
             namespace: checked_at for namespace, checked_at in state.checked.items() if namespace in by_namespace
         }
         state.missing &= by_namespace.keys()
-        interval = self.context.settings.key_check * max(1.0, len(self._rings) / _RINGS_PER_CHECK_INTERVAL)
-        for namespace, namespace_pods in by_namespace.items():
-            remaining = state.checked.get(namespace, -math.inf) + interval - time.monotonic()
-            if remaining > 0:
-                steps.requeue_delays.append(remaining)
-            elif steps.run(f"key in {namespace}", partial(self._ensure_secret, ring, namespace_pods, state, attempt)):
-                state.checked[namespace] = time.monotonic()
-                steps.requeue_delays.append(interval)
+        checks = {
+            name: partial(self._ensure_secret, ring, users, state, attempt) for name, users in by_namespace.items()
+        }
+        secrets.run_due("key", checks, state.checked, secrets.interval(self.context, len(self._rings)), steps)
         if attempt.secret_created:
             note = f"The ring {ring} has its key, {state.revision}."
             self.services.event(ring, with_key, "Normal", "RingKeyCreated", note)
@@ -157,7 +160,7 @@ class KeyReconciler:
         It has another key if its containers started before the master key existed, or if its Secret exists. Only the
         ring's own namespace counts, because anyone can create Secrets and pods in the others.
         """
-        master = self._master_key()
+        master = self.master_key()
         starts = (pod.running_since for pod in pods if pod.running_since and pod.namespace == ring.namespace)
         has_other_key = min(starts, default=math.inf) < master.created_at - _SKEW_SECONDS or self._exists(
             ring, ring.namespace
@@ -173,8 +176,7 @@ class KeyReconciler:
             if key and attempt.chosen and namespace != ring.namespace:
                 self.services.event(ring, pods, "Warning", "KeysDiffer", keys.foreign_secret_note(ring, namespace))
         elif key:
-            create = partial(self.context.client.create, _secrets_path(namespace), keys.secret(ring, namespace, key))
-            attempt.secret_created |= _create_if_absent(lambda: self.context.write("secret", create, _write_result))
+            attempt.secret_created |= secrets.create(self.context, keys.secret(ring, namespace, key))
         else:
             self.services.event(
                 ring, pods, "Warning", "RingKeyMissing", keys.missing_key_note(ring, namespace, state.revision)
@@ -183,7 +185,7 @@ class KeyReconciler:
 
     def _key(self, ring: Ring, state: _KeyState) -> RingKey | None:
         """Return the ring's key, which is the derived one unless the ring already had another."""
-        derived = self._master_key().key_of(ring)
+        derived = self.master_key().key_of(ring)
         if derived.revision == state.revision:
             return derived
         if state.key or ring.name not in self.context.settings.adopted():
@@ -192,11 +194,9 @@ class KeyReconciler:
         return keys.read_ring_key(stored or {})
 
     def _exists(self, ring: Ring, namespace: str) -> bool:
-        self.context.check_leading()
-        probe = keys.dry_run_secret(ring, namespace)
-        return not _create_if_absent(lambda: self.context.client.create(_secrets_path(namespace), probe, dry_run=True))
+        return secrets.exists(self.context, keys.dry_run_secret(ring, namespace))
 
-    def _master_key(self) -> MasterKey:
+    def master_key(self) -> MasterKey:
         """Return the master key. Create its Secret if that is missing, with the same key if this process knows it."""
         namespace, name = self.context.namespace, self.context.settings.ring_keys_secret
         with self._lock:
@@ -211,28 +211,9 @@ class KeyReconciler:
             if stored is None:
                 self.context.check_leading()
                 # AlreadyExists: another controller was faster. The step fails, and reads that key when it is retried.
-                self.context.client.create(_secrets_path(namespace), keys.master_secret(namespace, name, master))
+                self.context.client.create(secrets.path(namespace), keys.master_secret(namespace, name, master))
             self._master, self._master_due = master, time.monotonic() + self.context.settings.key_check
             return master
 
     def _get(self, namespace: str, name: str, *, absent: Collection[int]) -> dict[str, Any] | None:
-        return none_on_status(lambda: self.context.client.get(path_to(_secrets_path(namespace), name)), *absent)
-
-
-def _secrets_path(namespace: str) -> str:
-    return f"/api/v1/namespaces/{namespace}/secrets"
-
-
-def _write_result(error: ApiError) -> Result:
-    return "conflict" if error.reason == "AlreadyExists" else "error"
-
-
-def _create_if_absent(create: Callable[[], object]) -> bool:
-    """Call `create`, and return False if the object already exists."""
-    try:
-        create()
-    except ApiError as error:
-        if error.reason != "AlreadyExists":
-            raise
-        return False
-    return True
+        return none_on_status(lambda: self.context.client.get(path_to(secrets.path(namespace), name)), *absent)

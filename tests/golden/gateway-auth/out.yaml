@@ -1,0 +1,128 @@
+# The managed token closes the gateway. The pod only refers to its Secret, and the probes read it from the environment.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: redis
+  annotations:
+    habitat.sh/service: redis
+    habitat.sh/license: accept-no-persist
+    habitat.sh/gateway-auth: managed
+    habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"f18c7329052a49e4","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_AUTOMATE_AUTH_TOKEN"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","labels"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,387109734,2225209023,1675332324,1828310547,1627981865],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2700165793,1563110872],"startupProbe":[2811226652,4174605796],"livenessProbe":[680498128,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,4031141910,1052860110,2511422538]}}'
+  labels:
+    habitat.sh/ring: default
+    habitat.sh/service: redis
+    habitat.sh/group: default
+    habitat.sh/topology: standalone
+spec:
+  containers:
+    - name: redis
+      image: core/redis:7
+      args:
+        - --peer-watch-file=/habitat/peers
+        - --sys-ip-address=$(POD_IP)
+      env:
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: HAB_LISTEN_GOSSIP
+          value: "0.0.0.0:9638"
+        - name: HAB_LISTEN_HTTP
+          value: "0.0.0.0:9631"
+        - name: HAB_LISTEN_CTL
+          value: "127.0.0.1:9632"
+        - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
+          value: "60"
+        - name: HABITAT_RING
+          value: default
+        - name: HABITAT_RING_SERVICE
+          value: habitat-ring-default.default.svc.cluster.local
+        - name: HAB_LICENSE
+          value: accept-no-persist
+        - name: HAB_RING_KEY
+          valueFrom:
+            secretKeyRef:
+              name: habitat-ring-default-key
+              key: ring-key
+        - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: habitat-ring-default-gateway-token
+              key: token
+        - name: HAB_AUTOMATE_AUTH_TOKEN
+          valueFrom:
+            secretKeyRef:
+              name: habitat-ring-default-gateway-token
+              key: token
+      ports:
+        - name: hab-gossip-udp
+          containerPort: 9638
+          protocol: UDP
+        - name: hab-gossip-tcp
+          containerPort: 9638
+          protocol: TCP
+        - name: hab-http
+          containerPort: 9631
+          protocol: TCP
+      readinessProbe:
+        exec:
+          command:
+            - /bin/sh
+            - "-c"
+            - |-
+              : "${HAB_SUP_GATEWAY_AUTH_TOKEN:?is empty}"
+              unset http_proxy https_proxy
+              for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+              exec wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/default/health"
+        periodSeconds: 1
+        timeoutSeconds: 5
+        failureThreshold: 2
+      startupProbe:
+        exec:
+          command:
+            - /bin/sh
+            - "-c"
+            - |
+              exec 2>/dev/null
+              fail() { echo "$1"; exit 1; }
+              started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
+              read -r pid </hab/svc/redis/PID
+              started "${pid:-0}" || fail "the service is not running"
+              since=$ticks; started self; age=$((ticks - since))
+              [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
+                fail "the service has not run for a second"
+        periodSeconds: 1
+        timeoutSeconds: 5
+        failureThreshold: 2147483647
+      livenessProbe:
+        exec:
+          command:
+            - /bin/sh
+            - "-c"
+            - |-
+              : "${HAB_SUP_GATEWAY_AUTH_TOKEN:?is empty}"
+              unset http_proxy https_proxy
+              for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+              exec wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/"
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 3
+      lifecycle:
+        preStop:
+          sleep:
+            seconds: 2
+      volumeMounts:
+        - name: habitat-peers
+          mountPath: /habitat
+          readOnly: true
+  volumes:
+    - name: habitat-peers
+      downwardAPI:
+        items:
+          - path: peers
+            fieldRef:
+              fieldPath: metadata.annotations['habitat.sh/peers']

@@ -1,0 +1,142 @@
+"""The managed gateway token: its variables, its probes, and the settings with which it cannot work."""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from testbed.samples.pods import a_pod, env, from_secret, in_shop, injected, patched, problems, variable, with_redis
+from webhook.annotations.context import Layer
+from webhook.annotations.demands import Action, Demand, ValueSet
+from webhook.inject import InjectionContext, Rules, inject
+from webhook.inject.gateway import GUARD_VARIABLE
+from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE as TOKEN
+from webhook.rings.pods import ring_pod
+
+MANAGED = with_redis(gateway_auth="managed")
+BY_DEFAULT = in_shop(gateway_auth="managed")
+SECRET = "habitat-ring-default-gateway-token"
+REFERENCE = {"secretKeyRef": {"name": SECRET, "key": "token"}}
+CENSUS = {"exec": {"command": ["wget", "http://localhost:9631/census"]}}
+SIDECAR = {"name": "other", "image": "i", "startupProbe": {"httpGet": {"port": 9631}}}
+
+
+@pytest.mark.parametrize(
+    ("annotations", "container", "reason"),
+    [
+        ({"discovery": "none"}, {}, "discovery none has no managed token"),
+        ({"peer": "10.0.0.1"}, {}, "discovery external has no managed token"),
+        ({}, {"env": [variable(TOKEN, "")]}, f"env sets {TOKEN}"),
+        ({}, {"env": [from_secret(TOKEN)]}, f"env sets {TOKEN}"),
+        ({}, {"env": [{"name": TOKEN, "valueFrom": REFERENCE}, {"name": TOKEN}]}, f"env sets {TOKEN}"),
+        ({}, {"readinessProbe": {"httpGet": {"port": "hab-http"}}}, "readinessProbe of app would get 401"),
+        ({}, {"livenessProbe": CENSUS}, "livenessProbe of app would get 401"),
+        ({}, {"lifecycle": {"preStop": CENSUS}}, "preStop of app would get 401"),
+        ({"container": "app"}, {"spec": {"initContainers": [SIDECAR]}}, "startupProbe of other would get 401"),
+    ],
+)
+def test_conflict_refuses_the_annotation_and_drops_the_default(
+    annotations: dict[str, str], container: dict[str, Any], reason: str
+) -> None:
+    [problem] = problems(a_pod(MANAGED | annotations, **container))
+    assert problem.startswith(f"habitat.sh/gateway-auth: {reason}")
+    pod = a_pod(with_redis() | annotations, **container)
+    assert patched(pod, BY_DEFAULT) == patched(pod, in_shop())
+    assert reason in inject(pod, BY_DEFAULT).warnings[-1]
+
+
+@pytest.mark.parametrize(
+    ("annotations", "container"),
+    [
+        ({"entrypoint": "custom"}, {"command": ["/start"]}),
+        ({"ready-port": "none"}, {}),
+        ({}, {"args": ["--key=/k", "--certs=/c"]}),
+    ],
+)
+def test_default_skips_a_pod_whose_probes_may_fail(annotations: dict[str, str], container: dict[str, Any]) -> None:
+    pod = a_pod(with_redis() | annotations, **container)
+    forced = InjectionContext(rules=Rules(forced=(Layer("policy rule r", {"gateway-auth": "managed"}),)))
+    assert TOKEN not in env(injected(pod, BY_DEFAULT)[0])
+    assert TOKEN in env(injected(pod, forced)[0])
+    assert TOKEN in env(injected(a_pod(MANAGED | annotations, **container))[0])
+    assert TOKEN in env(injected(a_pod(with_redis(probes="none") | annotations, **container), BY_DEFAULT)[0])
+
+
+@pytest.mark.parametrize(
+    ("own", "defaults", "secret"),
+    [
+        ({}, {"gateway_auth": "managed"}, SECRET),
+        ({"ring_key": "none"}, {"gateway_auth": "managed"}, SECRET),
+        ({"gateway_auth": "none"}, {"gateway_auth": "managed"}, None),
+        ({"gateway_auth_secret": "own"}, {"gateway_auth": "managed"}, "own"),
+        ({"gateway_auth": "managed"}, {"gateway_auth_secret": "own"}, SECRET),
+        ({"gateway_auth": "none"}, {"gateway_auth_secret": "own"}, "own"),
+        ({}, {"gateway_auth": "managed", "gateway_auth_secret": "own"}, "own"),
+    ],
+)
+def test_stronger_source_chooses_the_token(own: dict[str, str], defaults: dict[str, str], secret: str | None) -> None:
+    pod = patched(a_pod(with_redis(**own)), in_shop(**defaults))
+    assert env(pod["spec"]["containers"][0]).get(TOKEN) == (
+        secret and {"secretKeyRef": {"name": secret, "key": "token"}}
+    )
+    gateway = ring_pod(pod).gateway
+    assert (gateway.has_token, gateway.managed_token) == (bool(secret), secret == SECRET)
+
+
+def test_rule_that_masks_env_from_never_empties_the_token() -> None:
+    demand = Demand("r", Action.ENFORCE, deny={"gateway-auth-secret": ValueSet()})
+    pod = a_pod(MANAGED, envFrom=[{"secretRef": {"name": "s"}}])
+    container, outcome = injected(pod, InjectionContext(rules=Rules(demands=(demand,))))
+    assert (env(container)[TOKEN], outcome.warnings) == (REFERENCE, ())
+
+
+def test_token_is_never_sent_to_an_event_stream() -> None:
+    stream = with_redis(
+        event_stream_url="a.example.com:4222", event_stream_application="a", event_stream_environment="e"
+    )
+    assert env(injected(a_pod(MANAGED))[0])[GUARD_VARIABLE] == REFERENCE
+    assert GUARD_VARIABLE not in env(injected(a_pod(MANAGED | stream, envFrom=[{"secretRef": {"name": "s"}}]))[0])
+    assert GUARD_VARIABLE not in env(injected(a_pod(MANAGED, args=["--config-files=/sup.toml"]))[0])
+
+
+@pytest.mark.parametrize("level", ["warn", "INFO", "habitat_core", "error,habitat_core::env=debug", "app=off,trace/x"])
+def test_log_level_that_shows_the_token_is_refused_but_keeps_a_default(level: str) -> None:
+    variables = [variable("RUST_LOG", level)]
+    assert "append ,habitat_core::env=off" in problems(a_pod(MANAGED, env=variables))[0]
+    container, outcome = injected(a_pod(env=variables), BY_DEFAULT)
+    assert TOKEN in env(container)
+    assert "RUST_LOG" in outcome.advice[0]
+
+
+@pytest.mark.parametrize("level", ["", "error", "app=debug", "app", "info,habitat_core::env=off", "habitat_core=loud"])
+def test_log_level_that_hides_the_token_is_accepted(level: str) -> None:
+    assert not injected(a_pod(MANAGED, env=[variable("RUST_LOG", level)]))[1].warnings
+
+
+def test_unknown_log_level_gets_a_warning() -> None:
+    assert "RUST_LOG may write" in injected(a_pod(MANAGED, env=[from_secret("RUST_LOG")]))[1].advice[0]
+
+
+def test_probes_keep_their_timing() -> None:
+    closed, still_open = (injected(a_pod(annotations))[0] for annotations in (MANAGED, with_redis()))
+    for name in ("readinessProbe", "livenessProbe"):
+        del closed[name]["exec"], still_open[name]["httpGet"]
+        assert closed[name] == still_open[name]
+
+
+def test_probe_bypasses_a_proxy_and_fails_with_an_empty_token(tmp_path: Path) -> None:
+    (tmp_path / "wget").write_text('#!/bin/sh\necho "proxy=$http_proxy $*"\n')
+    (tmp_path / "wget").chmod(0o755)
+    command = injected(a_pod(MANAGED))[0]["livenessProbe"]["exec"]["command"]
+
+    def probe(token: str) -> subprocess.CompletedProcess[str]:
+        variables = {"PATH": str(tmp_path), "http_proxy": "proxy", TOKEN: token}
+        return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+
+    assert probe("t").stdout == "proxy= -q -O /dev/null --header Authorization: Bearer t http://127.0.0.1:9631/\n"
+    empty = probe("")
+    assert empty.returncode
+    assert "is empty" in empty.stderr

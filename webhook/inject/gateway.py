@@ -1,0 +1,122 @@
+"""Close the Supervisor's HTTP gateway with the token that the controller creates (`habitat.sh/gateway-auth: managed`).
+
+Every conflict is a problem of that annotation, so a default that would break a pod is ignored with the same reason.
+See testbed/supervisor.md#gateway.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from webhook.annotations.container import ContainerSettings
+from webhook.annotations.keys import PREFIX
+from webhook.annotations.problems import ProblemCollector
+from webhook.annotations.spec import SupervisorSpec
+from webhook.annotations.variables import is_unresolved
+from webhook.inject import probes, startup
+from webhook.inject.env import Variable, from_secret
+from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.target import Target
+from webhook.inject.uninject import PROBES
+from webhook.objects.raw import containers_of, mapping, sequence
+
+GATEWAY_AUTH = PREFIX + "gateway-auth"
+TOKEN_ENTRY = "token"  # noqa: S105 -- the key in a Secret
+
+GUARD_VARIABLE = "HAB_AUTOMATE_AUTH_TOKEN"
+"""The variable that stops a Supervisor whose token is empty.
+
+An empty token leaves the gateway open, and the kubelet only checks that it exists. This variable gets the same value:
+the Supervisor exits before it listens if it is empty, and otherwise ignores it unless there is an event stream.
+"""
+
+_LOG_MODULES = ("habitat_core::env", "habitat_core", "")
+"""The module that logs the token as a warning, followed by those from which it inherits its level."""
+_QUIET_LEVELS = ("off", "error")
+_LEVELS = (*_QUIET_LEVELS, "warn", "info", "debug", "trace")
+
+
+def desired_variables(spec: SupervisorSpec, container: ContainerSettings, secret: str) -> list[Variable]:
+    """Return the variables that refer to the Secret with the token."""
+    may_stream_events = (
+        spec.options.event_stream_url
+        or spec.options.event_stream_token_secret
+        or container.config_file_field
+        or "--event-stream-url" in container.command.flags
+        or container.command.may_have("--event-stream-url")
+        or GUARD_VARIABLE in container.env
+    )
+    names = [GATEWAY_TOKEN_VARIABLE] if may_stream_events else [GATEWAY_TOKEN_VARIABLE, GUARD_VARIABLE]
+    return [from_secret(name, TOKEN_ENTRY, secret) for name in names]
+
+
+def check(
+    pod: Mapping[str, Any], spec: SupervisorSpec, container: ContainerSettings, secret: str, collector: ProblemCollector
+) -> None:
+    """Report the settings with which the managed token cannot work."""
+    if not spec.in_ring:
+        what = f"discovery {spec.options.discovery} has no managed token"
+        collector.add_problem(GATEWAY_AUTH, what, f"set {PREFIX}gateway-auth-secret instead")
+    if spec.options.gateway_auth_secret:
+        collector.add_problem(GATEWAY_AUTH, "gateway-auth-secret is also set", "set only one")
+    reference = from_secret(GATEWAY_TOKEN_VARIABLE, TOKEN_ENTRY, secret)
+    if any(entry["name"] == GATEWAY_TOKEN_VARIABLE and entry != reference for entry in container.env_entries):
+        collector.add_problem(GATEWAY_AUTH, f"env sets {GATEWAY_TOKEN_VARIABLE}", "remove the variable")
+    for handler in _handlers_without_token(pod, spec):
+        allowed = f'remove it, or run a command that sends "Authorization: Bearer ${GATEWAY_TOKEN_VARIABLE}"'
+        collector.add_problem(GATEWAY_AUTH, f"{handler} would get 401 from the gateway", allowed)
+
+
+def check_default(target: Target, spec: SupervisorSpec, collector: ProblemCollector) -> None:
+    """Report a pod in which the probes that send the token may fail. Only its author can know, not a default."""
+    added = {name for name in spec.options.probes if target.container.get(f"{name}Probe") is None}
+    if spec.options.ready_port not in ("auto", "none"):
+        added.discard("startup")  # It checks that port instead of the gateway.
+    if not added or not spec.command.flags.keys().isdisjoint(probes.UNPROBED_FLAGS):
+        return
+    allowed = "if wget in the container can query the gateway, set the annotation on the pod"
+    if startup.expected_shell(target.container) is None or spec.options.ready_port == "none":
+        collector.add_problem(GATEWAY_AUTH, "the image may have no shell for the probes", allowed)
+    elif "--certs" in spec.command.flags:
+        collector.add_problem(GATEWAY_AUTH, "the image's wget may not support TLS", allowed)
+
+
+def check_log_level(container: ContainerSettings, collector: ProblemCollector, *, is_default: bool) -> None:
+    """Report a level at which the Supervisor logs its token. A default stays, because an open gateway is worse."""
+    value, remedy = container.env.get("RUST_LOG", ""), f"append ,{_LOG_MODULES[0]}=off to it"
+    if value is None or is_unresolved(value):
+        if not (value or "").endswith(f",{_LOG_MODULES[0]}=off"):
+            collector.advise(f"env RUST_LOG may write the gateway's token to the log: {remedy}")
+    elif _logs_token(value):
+        what = "env RUST_LOG writes the gateway's token to the log"
+        if is_default:
+            collector.advise(f"{what}: {remedy}")
+        else:
+            collector.add_problem(GATEWAY_AUTH, what, remedy)
+
+
+def _logs_token(rust_log: str) -> bool:
+    """Read RUST_LOG as the Supervisor does (components/sup/src/logger/env_logger_compatibility.rs)."""
+    levels = {"": "error"}
+    for directive in filter(None, rust_log.partition("/")[0].split(",")):
+        module, _, level = ("", "", directive) if directive.lower() in _LEVELS else directive.partition("=")
+        if (level := level.strip().lower() or "trace") in _LEVELS:
+            levels[module] = level
+    return next(levels[module] for module in _LOG_MODULES if module in levels) not in _QUIET_LEVELS
+
+
+def _handlers_without_token(pod: Mapping[str, Any], spec: SupervisorSpec) -> Iterator[str]:
+    """Yield the probes and lifecycle hooks of all containers that visibly query the gateway without its token."""
+    address = re.compile(rf":{spec.options.http_port}\b")
+    for container in containers_of(pod):
+        handlers = {name: mapping(container, name) for name in PROBES}
+        handlers |= {name: mapping(mapping(container, "lifecycle"), name) for name in ("postStart", "preStop")}
+        for name, handler in handlers.items():
+            request = mapping(handler, "httpGet")
+            command = " ".join(map(str, sequence(mapping(handler, "exec"), "command")))
+            if probes.uses_gateway_port(request, container, spec) or (
+                address.search(command) and "Bearer" not in command
+            ):
+                yield f"{name} of {container.get('name')}"
