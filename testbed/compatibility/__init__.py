@@ -7,7 +7,7 @@ Behavior: `documented` collects the commands, Helm values, and example files of 
 source tree, through `driver`, in each of the `situations`. `results` describes the images and manifests that come out.
 
 Users' own setups: `setups` tries `sample_pods`, broken rings, patched flags and broken settings of `hab`. `warnings`
-finds the warnings that users' policy tests depend on.
+finds the warnings that users' policy tests depend on. `workloads` has the manifests that `new` has printed.
 
 `make record-release` runs `__main__`, which stores the results in tests/compatibility/releases.
 """

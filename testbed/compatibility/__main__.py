@@ -13,12 +13,13 @@ from testbed.compatibility.behavior import runner_for
 from testbed.compatibility.facts import RELEASES, chart_values, collect_facts
 from testbed.compatibility.links import write_links
 from testbed.compatibility.setups import try_setups, write_pods
+from testbed.compatibility.workloads import write_workloads
 from testbed.controlplane.client import Cluster
 from testbed.controlplane.cluster import ControlPlane
 
 
 def record(commit: str, cluster: Cluster) -> Path:
-    """Record the facts, behavior, links, pods, and default Helm values of a commit, and return their folder."""
+    """Record the facts, behavior, links, pods, workloads, and Helm values of a commit, and return their folder."""
     folder = RELEASES / commit
     with tempfile.TemporaryDirectory() as directory:
         archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=True).stdout
@@ -30,6 +31,7 @@ def record(commit: str, cluster: Cluster) -> Path:
             behavior = runner.record()
         folder.mkdir(exist_ok=True)
         write_links(tree, folder)
+        write_workloads(tree, folder)
     behavior.write(folder)
     write_pods(pods, folder)
     (folder / "facts.txt").write_text("".join(f"{fact}\n" for fact in sorted(facts | setup_facts)))
