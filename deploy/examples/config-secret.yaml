@@ -9,10 +9,11 @@ kind: Secret
 metadata:
   name: redis-config
 stringData:
-  # The key has to be user.toml.
+  # The key has to be user.toml. The plan does not quote these values, so they
+  # cannot have spaces.
   user.toml: |
-    requirepass = "an example, not a password"
-    masterauth = "an example, not a password"
+    requirepass = "replace-this-example"
+    masterauth = "replace-this-example"
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -28,6 +29,8 @@ spec:
         habitat.sh/service: redis
         habitat.sh/ring: secret
         habitat.sh/config-secret: redis-config
+        # Otherwise any pod can read the configuration from the Supervisor.
+        habitat.sh/gateway-auth: managed
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
     spec:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from importlib.resources import files
 from typing import Any
 
@@ -28,6 +28,16 @@ class Setting:
     """The clause that explains the setting in the manifest."""
     min_replicas: int = 0
     max_replicas: float = math.inf
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DurableFormat(Setting):
+    """A setting that keeps recent writes in a power failure, but makes the service ignore the data from before."""
+
+    loss: str
+    """What a power failure loses without it."""
+    procedure: str
+    """The section of the manual that says how to convert existing data."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -57,6 +67,18 @@ class LeaderSetup:
     """Further annotations of the pods, by their full names."""
     settings: Sequence[Setting] = ()
     passwords: Sequence[Password] = ()
+    needs_shared_memory: bool = False
+    """Whether the 64 MB that a container runtime gives /dev/shm are too few."""
+    renamed_settings: Mapping[str, str] = field(default_factory=dict)
+    """The path under `hooks` of each setting of the public plan that has another name there."""
+    free_settings: str = ""
+    """The table in which `hooks` accept any setting of the service."""
+    missing_exports: Mapping[str, str] = field(default_factory=dict)
+    """The exports of the package that `hooks` leave empty, each with the section of the manual that helps."""
+
+    def settings_for(self, replicas: int) -> list[Setting]:
+        """Return the settings for a group of this size."""
+        return [setting for setting in self.settings if setting.min_replicas <= replicas <= setting.max_replicas]
 
     def hook_files(self) -> dict[str, str]:
         """Return the text of each file of `hooks`, by its path in that folder."""
@@ -80,13 +102,16 @@ class Plan:
 
     defect: str = ""
     """What goes wrong in a leader group that runs the plan's own hooks, as a clause. It is "" if the group works."""
-    defect_names: Sequence[str] = ()
-    """The packages that are known to have the defect, if not all of them are."""
     remedy: str = ""
     """How to get a working service despite the defect, as sentences."""
 
     needs_empty_volume: bool = False
     """Whether the service refuses to initialize a data folder that has the lost+found of a new file system."""
+    requests: Mapping[str, str] = field(default_factory=dict)
+    """The resources that a small instance needs, with its Supervisor."""
+    password_settings: Sequence[str] = ()
+    """The settings that have a password under the package's own hooks."""
+    durable_format: DurableFormat | None = None
     leader: LeaderSetup = field(default_factory=LeaderSetup)
 
     def covers(self, version: str) -> bool:
@@ -101,6 +126,8 @@ def parse_plan(text: str) -> Plan:
     leader = values.pop("leader", {})
     leader["settings"] = [Setting(**entry) for entry in leader.get("settings", ())]
     leader["passwords"] = [Password(**entry) for entry in leader.get("passwords", ())]
+    if "durable_format" in values:
+        values["durable_format"] = DurableFormat(**values["durable_format"])
     return Plan(**values, leader=LeaderSetup(**leader))
 
 
@@ -114,5 +141,4 @@ PLANS = _read_plans()
 
 def find_plan(origin: str, name: str, version: str = "") -> Plan | None:
     """Return the plan of a package, or None if it is not known. `version` may be the tag of an image."""
-    plan = next((plan for plan in PLANS if plan.origin == origin and name in plan.names and plan.covers(version)), None)
-    return replace(plan, defect="") if plan and plan.defect_names and name not in plan.defect_names else plan
+    return next((plan for plan in PLANS if plan.origin == origin and name in plan.names and plan.covers(version)), None)

@@ -9,10 +9,11 @@ kind: Secret
 metadata:
   name: redis-config
 stringData:
-  # The key has to be user.toml.
+  # The key has to be user.toml. The plan does not quote these values, so they
+  # cannot have spaces.
   user.toml: |
-    requirepass = "an example, not a password"
-    masterauth = "an example, not a password"
+    requirepass = "replace-this-example"
+    masterauth = "replace-this-example"
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -33,9 +34,11 @@ spec:
         habitat.sh/service: redis
         habitat.sh/ring: secret
         habitat.sh/config-secret: redis-config
+        # Otherwise any pod can read the configuration from the Supervisor.
+        habitat.sh/gateway-auth: managed
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"de3bc1445b1b31ee","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[3055923710,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[310005190,3846790771],"volumeMounts":[3796152453,550353942],"labels":[2487451466,4031141910,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"1784b1754b1df9a7","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_AUTOMATE_AUTH_TOKEN"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,487934899],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2700165793,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[680498128,1012835923],"lifecycle":[1063273896],"volumes":[310005190,3846790771],"volumeMounts":[3796152453,550353942],"labels":[2487451466,4031141910,1052860110,2511422538]}}'
     spec:
       containers:
         - name: redis
@@ -86,11 +89,26 @@ spec:
                 secretKeyRef:
                   name: habitat-ring-secret-key
                   key: ring-key
+            - name: HAB_SUP_GATEWAY_AUTH_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-secret-gateway-token
+                  key: token
+            - name: HAB_AUTOMATE_AUTH_TOKEN
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-secret-gateway-token
+                  key: token
           readinessProbe:
-            httpGet:
-              path: /services/redis/default/health
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |-
+                  : "${HAB_SUP_GATEWAY_AUTH_TOKEN:?is empty}"
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  exec wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/default/health"
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 2
@@ -121,10 +139,15 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 2147483647
           livenessProbe:
-            httpGet:
-              path: /
-              port: 9631
-              scheme: HTTP
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |-
+                  : "${HAB_SUP_GATEWAY_AUTH_TOKEN:?is empty}"
+                  unset http_proxy https_proxy
+                  for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+                  exec wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/"
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3

@@ -51,6 +51,8 @@ spec:
           ports:
             - {name: redis, containerPort: 6379}
             - {name: cluster, containerPort: 16379}
+          # resources:  # a node evicts pods without requests first; raise them as the data grows
+          #   requests: {cpu: 100m, memory: 128Mi}
           readinessProbe:
             exec:
               command:

@@ -18,7 +18,8 @@ def new(depot):
     """Return a function that publishes a package, whose plan says nothing, and runs the command for it."""
 
     def new(config: str, *options: str, files: dict[str, str] | None = None, **metadata: str):
-        depot.origins.package(WEB, SERVICE | {"default.toml": config} | (files or {}), **metadata)
+        templates = files or {"config/settings.toml": "{{toToml cfg}}"}
+        depot.origins.package(WEB, SERVICE | {"default.toml": config} | templates, **metadata)
         depot.publish(WEB, "source ../other/plan.sh", config)
         result = run("new", "acme/web", "--builder", depot.url, "--offline", "--accept-license", *options)
         assert result.exit_code == 0, result.stderr
@@ -112,3 +113,26 @@ def test_restricted_pod_runs_as_a_user_that_has_a_name(new, user, uid):
 def test_low_port_is_allowed_for_a_service_that_is_not_root(new):
     context = pod(new("a = 1", EXPOSES="80"))["spec"]["securityContext"]
     assert context == {"sysctls": [{"name": "net.ipv4.ip_unprivileged_port_start", "value": "0"}]}
+
+
+@pytest.mark.parametrize(
+    ("template", "is_read"),
+    [
+        ("{{cfg.log.max-size}}", True),
+        ("{{~#if cfg.log.[max-size]~}}", True),
+        ("{{#each cfg.log as |value|}}", True),
+        ("{{../cfg/log/max-size}}", True),
+        ("{{toToml cfg}}", True),
+        ("{{cfg.log.max-sizes}} # cfg.log.max-size", False),
+    ],
+)
+def test_setting_that_no_template_reads_gets_a_note(new, template, is_read):
+    flags = ("--config=log.max-size = 1", "--config=port = 81")
+    notes = new("port = 80", *flags, files={"config/a": template}, EXPORTS="port=port").stderr
+    assert notes == "" if is_read else "log.max-size has no effect" in notes and "mean log.max-sizes?" in notes
+
+
+@pytest.mark.parametrize(("exports", "has_note"), [("port superuser_password", True), ("port", False)])
+def test_bind_that_needs_the_password_of_postgresql_gets_a_note(new, exports, has_note):
+    notes = new("port = 80", "--bind=database:postgresql15.default", BINDS=f"database={exports}").stderr
+    assert ("#bind-to-postgresql" in notes) == has_note

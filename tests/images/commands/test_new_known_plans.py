@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import subprocess
 import tomllib
-from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -87,9 +86,9 @@ def test_flags_win_over_the_settings_of_a_plan(
 
 def test_command_that_sets_everything_gets_nothing_added(builder: FakeBuilder, monkeypatch: pytest.MonkeyPatch) -> None:
     arguments = (*LEADER_GROUP, *OPEN, "--config", "min-slaves-to-write = 1  # fence", "--ready-command", READY)
-    with_plan = run_new(builder, *arguments).output
+    with_plan = generate(builder, *arguments)
     monkeypatch.setattr(catalog, "PLANS", [])
-    assert run_new(builder, *arguments).output == with_plan
+    assert generate(builder, *arguments) == with_plan
 
 
 def test_plan_applies_to_its_versions_and_sets_tables(builder: FakeBuilder, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -116,6 +115,7 @@ def test_plan_applies_to_its_versions_and_sets_tables(builder: FakeBuilder, monk
 
 
 MASTER, SYNCED, COPYING = "role:master", "role:slave\nmaster_link_status:up", "role:slave\nmaster_link_status:down"
+REWRITES = "aof_rewrite_in_progress:1\naof_rewrite_scheduled:0\naof_last_rewrite_time_sec:"
 FOLLOWS = "slaveof 10.0.0.1 7000"
 
 
@@ -125,6 +125,9 @@ FOLLOWS = "slaveof 10.0.0.1 7000"
         ("", MASTER, True),
         (FOLLOWS, SYNCED, True),
         (FOLLOWS, COPYING, False),
+        (FOLLOWS, f"{REWRITES}-1\n{SYNCED}", False),
+        (FOLLOWS, f"{REWRITES}0\n{SYNCED}", True),
+        ("", f"{REWRITES}-1\n{MASTER}", True),
         (FOLLOWS, MASTER, False),
         (f"# slaveof <masterip> <masterport>{FOLLOWS}", MASTER, False),  # Supervisor 2 renders this.
     ],
@@ -168,6 +171,8 @@ def test_postgresql_group_mounts_our_hooks_and_its_password(package: str, builde
     assert hooks["name"] == config_map["metadata"]["name"]
     assert files == {str(file.relative_to(PLAN)): file.read_text() for file in PLAN.rglob("*") if file.is_file()}
 
+    assert mounted["/dev/shm"]["emptyDir"] == {"medium": "Memory"}
+
     password_file = Path(tomllib.loads(files["default.toml"])["superuser"]["password_file"])
     assert mounted[str(password_file.parent)]["secret"]["secretName"] == secret["metadata"]["name"]
     assert list(secret["stringData"]) == [password_file.name]
@@ -198,9 +203,22 @@ def test_postgresql_settings_follow_the_size_and_the_flags(
     assert (secret_of(documents) is not None, "secretName" in str(spec)) == (has_secret, has_secret)
 
 
-def test_defect_is_claimed_only_for_hooks_that_are_public() -> None:
-    plans = [catalog.find_plan("core", name, "latest") for name in ("postgresql", "postgresql13", "postgresql17")]
-    assert [plan and bool(plan.defect) for plan in plans] == [True, True, False]
+@pytest.mark.parametrize("name", ["postgresql", "postgresql13", "postgresql17", "postgresql-with-ext15"])
+def test_every_public_plan_of_postgresql_has_the_defect(name: str) -> None:
+    assert "never promotes" in catalog.find_plan("core", name, "latest").defect
+
+
+@pytest.mark.parametrize(
+    ("arguments", "note"),
+    [
+        (("core/redis", "--config=maxmemory = 1"), "maxmemory may have no effect"),
+        (("core/postgresql17", "--topology=leader", "--config=max_connections = 1"), "mean settings.max_connections?"),
+        (("core/postgresql17", "--topology=leader", "--config=log_level = 'x'"), "mean settings.log_min_messages?"),
+        (("core/postgresql17",), "default for superuser.password is public"),
+    ],
+)
+def test_misleading_setting_gets_a_note(arguments: tuple[str, ...], note: str, builder: FakeBuilder) -> None:
+    assert note in run_new(builder, *arguments).stderr
 
 
 def test_lost_and_found_is_removed_only_for_a_plan_that_needs_an_empty_volume(builder: FakeBuilder) -> None:
@@ -216,15 +234,6 @@ def in_cluster(api: FakeApiServer, builder: FakeBuilder, *arguments: str) -> Any
     result = run("new", *LEADER_GROUP, *arguments, "--kubeconfig", api.kubeconfig, HAB_BLDR_URL=builder.url)
     assert result.exit_code == 0, result.stderr
     return result
-
-
-def test_second_run_keeps_the_password(api: FakeApiServer, builder: FakeBuilder) -> None:
-    first = in_cluster(api, builder).stdout
-    values = parse_yaml_stream(first)[1]["stringData"]
-    api["secrets/redis-passwords"] = {"data": {key: b64encode(text.encode()).decode() for key, text in values.items()}}
-    assert in_cluster(api, builder).stdout == first
-    api["secrets/redis-passwords"] = 403
-    assert "the passwords are new, and replace those of an existing Secret" in in_cluster(api, builder).stderr
 
 
 def test_stateful_set_is_checked_with_its_claim_templates(api: FakeApiServer, builder: FakeBuilder) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from base64 import b64decode
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -20,10 +19,8 @@ from webhook.inject.decide import INJECTION_LABEL
 from webhook.inject.reasons import Reason
 from webhook.kube.client import Client
 from webhook.kube.errors import none_on_status
-from webhook.kube.paths import path_to
 from webhook.manifests.documents import parse
 from webhook.objects.namespaces import Namespace
-from webhook.objects.raw import mapping
 from webhook.objects.workloads import KubeObject
 from webhook.policy.subject import NAME_LABEL
 from webhook.rings.pods import ring_pod
@@ -91,11 +88,3 @@ def _check_group(client: Client, workload: KubeObject, spec: SupervisorSpec, nam
             f"the pods join the group {group} of {join_names(others)}, and share its leader and its data. For a "
             f"separate service, add --group {workload.name}"
         )
-
-
-def read_secret(name: str, namespace: str, kubeconfig: Path | None, context: str) -> dict[str, str]:
-    """Return the values of a Secret, or {} if it does not exist. Raises CommandError if it cannot be read."""
-    with connect(kubeconfig, context) as client, api_errors(client, f"get Secret {name}"):
-        path = path_to("/api/v1/namespaces", namespace or client.namespace, "secrets", name)
-        secret = none_on_status(lambda: client.get(path), 404) or {}
-    return {key: b64decode(value).decode(errors="replace") for key, value in mapping(secret, "data").items()}

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -12,6 +13,10 @@ from webhook.images.habitat.plan import Plan
 from webhook.images.habitat.ports import Port, find_ports, port_number
 from webhook.images.habitat.release import Package, Release
 from webhook.objects.raw import sequence, string
+
+_TAG = re.compile(r"\{\{[^{}]*\}\}")
+_REFERENCE = re.compile(r"(?<![\w-])cfg((?:[./](?:[\w-]+|\[[^][]*\]))*)(?![\w-])")
+_SEGMENT = re.compile(r"""\["?([^]["]*)"?\]|([\w-]+)""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +54,9 @@ class Description:
     loopback_lines: tuple[str, ...] = ()
     """The file and line of each hard-coded loopback listen address."""
 
+    used_settings: frozenset[tuple[str, ...]] | None = None
+    """The paths of the settings and tables that a template or an export reads, or None if they are not known."""
+
     @classmethod
     def read(cls, metadata: Mapping[str, Any], package: Package) -> Description:
         """Parse Builder's metadata for a release. Raises ValueError like `Release.read`."""
@@ -77,6 +85,16 @@ def uses_data_folder(text: str, service: str) -> bool:
     # The script that `hab pkg build` writes for pkg_svc_run sets HOME to this folder for every service.
     lines = (line for line in text.splitlines() if not line.lstrip().startswith(("#", "export HOME=")))
     return any("svc_data_path" in line or f"/hab/svc/{service}/data" in line for line in lines)
+
+
+def referenced_settings(templates: Iterable[str]) -> frozenset[tuple[str, ...]]:
+    """Return the path after each `cfg` in the tags of templates. An empty path stands for the whole configuration."""
+    return frozenset(
+        tuple(literal or name for literal, name in _SEGMENT.findall(path))
+        for template in templates
+        for tag in _TAG.findall(template)
+        for path in _REFERENCE.findall(tag)
+    )
 
 
 def parse_config(text: str) -> Mapping[str, Any] | None:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from webhook.images.habitat.contents import PackageContents
-from webhook.images.habitat.description import Description, parse_config, uses_data_folder
+from webhook.images.habitat.description import Description, parse_config, referenced_settings, uses_data_folder
 from webhook.images.habitat.hart import Hart
 from webhook.images.habitat.ident import Ident
 from webhook.images.habitat.ports import Port, find_ports, port_number
@@ -27,6 +27,7 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
     config = parse_config(default_toml)
     exposed = [Port(number) for text in contents.ports if (number := port_number(text))]
     ports = find_ports(exposed, contents.entries("EXPORTS"), config)
+    exported = {tuple(path.split(".")) for path in contents.entries("EXPORTS").values()}
     return Description(
         package=ident.package,
         release=Release(ident.version, ident.release),
@@ -41,6 +42,7 @@ def describe_package(hart: Hart, ident: Ident, limit: SizeLimit) -> Description:
         keeps_data=any(uses_data_folder(text, ident.name) for text in contents.texts.values()),
         hooks=frozenset(name.replace("_", "-") for name in contents.files.get("hooks", ())),
         loopback_lines=tuple(_loopback_lines(contents, ports)),
+        used_settings=None if contents.oversized_templates else referenced_settings(contents.texts.values()) | exported,
     )
 
 

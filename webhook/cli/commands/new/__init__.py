@@ -1,6 +1,7 @@
 """`habitat-webhook new`: generate the manifest for a Habitat package.
 
-`command` reads the package and turns the flags into the `WorkloadOptions` of `model`. `known_plan` completes them for
-a public plan. From the package and these options, `manifest` and `mounts` render the YAML, and `notes` lists what the
-user still has to set.
+`command` reads the package and the cluster, and turns the flags into the `WorkloadOptions` of `model`. `completion`
+adds what a public plan needs and what the running workload has, with `settings` and `passwords`. From the package and
+these options, `manifest`, `pod_annotations` and `mounts` render the YAML. `notes` and `setting_notes` list what the
+user still has to do.
 """

@@ -12,11 +12,13 @@ from typing import Any
 import click
 import rtoml
 
-from webhook.annotations.kinds import BIND, CONFIG, GROUP
-from webhook.cli.cluster.preflight import preflight_warnings, read_secret
-from webhook.cli.commands.new.known_plan import as_leader_group, with_known_plan, with_stored_passwords
+from webhook.annotations.kinds import BIND, CONFIG, GROUP, OBJECT
+from webhook.cli.cluster.existing_workload import Existing, read_existing
+from webhook.cli.cluster.installation import connect
+from webhook.cli.cluster.preflight import preflight_warnings
+from webhook.cli.commands.new.completion import complete, with_hooks_of
 from webhook.cli.commands.new.manifest import render_manifest
-from webhook.cli.commands.new.model import WorkloadOptions, bind_names, bind_placeholders, leader_service_name
+from webhook.cli.commands.new.model import WorkloadOptions, bind_names, bind_placeholders, leader_service_name, setup_of
 from webhook.cli.commands.new.notes import remaining_steps
 from webhook.cli.commands.new.supervisor import restart_delay_obstacle
 from webhook.cli.errors import CommandError
@@ -40,6 +42,7 @@ from webhook.images.habitat.sources import Sources
 from webhook.images.habitat.unpack import SizeLimit
 from webhook.images.naming import image_name, is_complete_image, validate_image_name
 from webhook.inject.decide import INJECTION_LABEL
+from webhook.plans.catalog import find_plan
 from webhook.text import escape_controls, list_names, quote_value
 
 _LEADER_GROUP_REPLICAS = 3
@@ -67,7 +70,8 @@ Examples:
 \b
 Exit status:
   0  success; notes on standard error list what is left to set
-  2  invalid usage, a package that cannot run as a service, or no response from Builder
+  2  invalid usage, a package that cannot run as a service, no response from Builder,
+     or a change that would harm the running workload
 """
 
 
@@ -150,32 +154,49 @@ def _parse_config(lines: tuple[str, ...]) -> str:
 )
 @click.option(
     "--config",
+    "config_flags",
     multiple=True,
     callback=parsed_by(_parse_config),
     metavar="TOML",
     help="Override a default setting of the package. Can be repeated.",
 )
+@click.option(
+    "--secret",
+    "own_secret",
+    default="",
+    callback=checked_as(OBJECT),
+    metavar="NAME",
+    help="Use your own Secret, and print none. It needs the key user.toml, or password for our PostgreSQL hooks.",
+)
+@click.option("--package-hooks", is_flag=True, help="Keep the package's own hooks in a PostgreSQL leader group.")
 @click.option("--restricted", is_flag=True, help="Run without root, as the Pod Security Standard restricted requires.")
 @package_options
 @click.option("--force", is_flag=True, help="Accept a package that does not look like a service.")
 @click.option("--defaults", is_flag=True, help="Print only the default configuration, with its comments.")
 @namespace_option("Namespace to write into the manifest.  [default: none, so kubectl uses the context's]")
-@click.option("--offline", is_flag=True, help="Do not check in the cluster whether the namespace is set up.")
+@click.option(
+    "--offline",
+    is_flag=True,
+    help="Do not read the cluster, so keep nothing of a running workload. Builder is still contacted: to work without "
+    "a network, name a .hart file, or a folder with --from.",
+)
 @connection_options
 def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     """Print a Deployment or a StatefulSet, and Services, for a Habitat package.
 
     Ports, binds, and the default configuration come from the package. Comments in the manifest say what is left to fill
     in. A leader group of a known public package gets its readiness command, its settings, and a Secret with passwords.
+    If the workload runs already, it keeps its passwords, its configuration, and its choice of hooks.
     The command creates nothing in the cluster, and builds no image: use `habitat-webhook image` for that.
     """
     package_flags = PackageOptions(**{field.name: values.pop(field.name) for field in fields(PackageOptions)})
     with package_errors():
         description = _describe(package_flags, needs_files=not defaults)
-    if values["topology"] == "leader":
-        description = as_leader_group(description)
+    plan = find_plan(description.package.origin, description.package.name, description.release.version)
     if defaults:
-        click.echo("\n".join(map(escape_controls, description.default_toml.expandtabs(4).splitlines())))
+        setup = setup_of(plan, leader=values["topology"] == "leader", package_hooks=values["package_hooks"])
+        default_toml = with_hooks_of(setup, description).default_toml
+        click.echo("\n".join(map(escape_controls, default_toml.expandtabs(4).splitlines())))
         return
     if not description.is_service and not force:
         reason = "Builder shows no ports, binds or configuration" if description.hooks is None else "it has no run hook"
@@ -185,18 +206,13 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
         )
     kubeconfig, context = values.pop("kubeconfig"), values.pop("context")
     source = escape_controls(shlex.quote(str(package_flags.package))) if isinstance(package_flags.package, Path) else ""
-    workload = with_known_plan(description, _workload_options(description, source=source, **values))
+    workload = _workload_options(description, source=source, plan=plan, **values)
+    existing = Existing() if offline else _read_existing(workload, kubeconfig, context)
+    description, workload = complete(description, workload, existing)
     if workload.leader:
         with package_errors():
             obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
         workload = replace(workload, restart_delay_obstacle=obstacle)
-    secret_notes: tuple[str, ...] = ()
-    try:
-        if workload.passwords and not offline:
-            stored = read_secret(workload.secret_name, workload.namespace, kubeconfig, context)
-            workload = with_stored_passwords(workload, stored)
-    except CommandError as error:
-        secret_notes = (f"the passwords are new, and replace those of an existing Secret: {error.message}",)
     text = render_manifest(description, workload)
     click.echo(text, nl=False)
     try:
@@ -204,7 +220,18 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     except CommandError as error:
         cluster_notes = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
         offline = True
-    note(*remaining_steps(description, workload, is_offline=offline), *secret_notes, *cluster_notes)
+    note(*remaining_steps(description, workload, existing, is_offline=offline), *cluster_notes)
+
+
+def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: str) -> Existing:
+    """Return what the cluster has of a workload. Without a usable kubeconfig, nothing is known."""
+    secret_name = workload.secret_name if workload.setup.passwords else workload.own_secret
+    with suppress(CommandError), connect(kubeconfig, context) as client:
+        namespace = workload.namespace or client.namespace
+        return read_existing(
+            client, namespace, workload.name, has_claims=bool(workload.storage), secret_name=secret_name
+        )
+    return Existing()
 
 
 def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Description:

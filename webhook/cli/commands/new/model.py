@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-import rtoml
-
+from webhook.cli.commands.new.setting_paths import SettingPath, Settings, nest, parse_settings, split_path
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import Config, Port, merge_config, port_settings, split_words
-from webhook.plans.catalog import LeaderSetup, Password, Plan, Setting
+from webhook.plans.catalog import DurableFormat, LeaderSetup, Password, Plan, Setting
 from webhook.plans.protection import CHECKS_REPLICATION
 
 _MAX_PORT_NAME_LENGTH = 15
@@ -26,7 +26,7 @@ _TLS_WORDS = frozenset({"https", "ssl", "tls"})
 
 @dataclass(frozen=True, slots=True)
 class WorkloadOptions:
-    """The workload that the user's flags describe."""
+    """The workload that the user's flags describe. `completion` sets the fields from `config` on."""
 
     name: str
     image: str
@@ -41,8 +41,12 @@ class WorkloadOptions:
     """Whether the user accepts Chef's license."""
     restricted: bool = False
     binds: tuple[str, ...] = ()
-    config: str = ""
+    config_flags: str = ""
     """The TOML from all --config flags."""
+    own_secret: str = ""
+    """The Secret that the user provides, or "" to generate passwords."""
+    package_hooks: bool = False
+    """Whether the package keeps its hooks, even if we have others for it."""
     storage: str = ""
     """The size of each pod's volume, or "" for a Deployment without volumes."""
     ready_command: str = ""
@@ -52,34 +56,72 @@ class WorkloadOptions:
     """Why the image's Supervisor may not support `habitat.sh/restart-delay`, or "" if it does."""
     plan: Plan | None = None
     """The public plan of the package, if it is known."""
+
+    config: str = ""
+    """The value of habitat.sh/config."""
     added_settings: tuple[Setting, ...] = ()
     """The settings in `config` that come from the plan."""
+    kept_settings: tuple[SettingPath, ...] = ()
+    """The settings in which `config` follows the running workload instead of the command."""
+    config_secret: str = ""
+    config_map: str = ""
+    user_toml: str = ""
+    """The configuration in that Secret or ConfigMap, or "" if it is not known."""
     passwords: Mapping[Password, str] = field(default_factory=dict)
-    """The value of each password in the workload's Secret."""
+    """The name of the Secret from which the pods read each password."""
+    secret_values: Mapping[str, str] = field(default_factory=dict)
+    """The content of the Secret in the manifest, or {} if the manifest has none."""
+    gateway_auth: str = ""
+    plan_annotations: Mapping[str, str] = field(default_factory=dict)
+    """The annotations of `setup`, with the values that the running workload has."""
+    has_own_probe: bool = False
+    """Whether the user has added a readiness probe to the running workload."""
+    resources: Mapping[str, Any] = field(default_factory=dict)
+    own_hooks_volume: Mapping[str, Any] = field(default_factory=dict)
+    """The volume with which the user has replaced our hooks in the running workload."""
+    shared_memory_volume: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def secret_name(self) -> str:
         """The name of the Secret with the passwords."""
+        return self.own_secret or self.generated_secret_name
+
+    @property
+    def generated_secret_name(self) -> str:
+        """The name of the Secret for generated passwords."""
         return f"{self.name}-passwords"
 
     @property
     def hooks_name(self) -> str:
-        """The name of the ConfigMap with our own hooks."""
-        return f"{self.name}-hooks"
+        """The name of the ConfigMap with our hooks. It depends on their content, so new hooks arrive by a rollout."""
+        digest = hashlib.sha256(json.dumps(self.setup.hook_files()).encode()).hexdigest()
+        return f"{self.name}-hooks-{digest[:10]}"
 
     @property
-    def secret_config(self) -> Config:
-        """The settings that have one of the passwords."""
-        config: Config = {}
-        for password, value in self.passwords.items():
-            for path in () if password.folder else password.settings:
-                config = merge_config(config, nested_setting(path, value))
-        return config
+    def own_settings(self) -> Settings:
+        """All settings that override the package's defaults, as far as they are known."""
+        return parse_settings(self.config) | parse_settings(self.user_toml)
+
+    @property
+    def has_unknown_settings(self) -> bool:
+        """Whether the pods read a user.toml that this command has not seen."""
+        return bool(self.config_secret or self.config_map) and not self.user_toml
+
+    @property
+    def needs_closed_gateway(self) -> bool:
+        """Whether the configuration, which the Supervisor's gateway shows, has a password."""
+        settings, paths = self.own_settings, self.plan.password_settings if self.plan else ()
+        return bool(self.config_secret) or any(settings.get(split_path(path)) for path in paths)
+
+    @property
+    def durable_format(self) -> DurableFormat | None:
+        """The setting without which the service loses recent writes in a power failure."""
+        return self.plan.durable_format if self.plan else None
 
     @property
     def setup(self) -> LeaderSetup:
         """What the plan adds to this workload."""
-        return self.plan.leader if self.plan and self.leader else LeaderSetup()
+        return setup_of(self.plan, leader=self.leader, package_hooks=self.package_hooks)
 
     @property
     def defect(self) -> str:
@@ -89,11 +131,12 @@ class WorkloadOptions:
     @property
     def risks_data(self) -> bool:
         """Whether a rollout of this leader group can lose all of its data, with volumes or without."""
-        return self.leader and not self.ready_command and self.setup.annotations.get(CHECKS_REPLICATION) != "true"
+        has_probe = bool(self.ready_command) or self.has_own_probe
+        return self.leader and not has_probe and self.setup.annotations.get(CHECKS_REPLICATION) != "true"
 
     def effective_config(self, description: Description) -> Config:
         """Return the package's default configuration with the user's settings applied."""
-        return merge_config(merge_config(description.config or {}, rtoml.loads(self.config)), self.secret_config)
+        return merge_config(description.config or {}, nest(self.own_settings))
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,10 +149,9 @@ class NamedPort:
     is_disabled: bool
 
 
-def nested_setting(path: str, value: Any) -> Config:
-    """Return the configuration that has only one setting, such as "superuser.password"."""
-    key, _, rest = path.partition(".")
-    return {key: nested_setting(rest, value) if rest else value}
+def setup_of(plan: Plan | None, *, leader: bool, package_hooks: bool) -> LeaderSetup:
+    """Return what a plan adds to a workload. Without our hooks, their settings and passwords mean nothing."""
+    return plan.leader if plan and leader and not (package_hooks and plan.leader.hooks) else LeaderSetup()
 
 
 def leader_service_name(name: str) -> str:
@@ -137,7 +179,7 @@ def bind_placeholders(names: Sequence[str] | Mapping[str, str]) -> str:
 
 def named_ports(description: Description, workload: WorkloadOptions) -> list[NamedPort]:
     """Return the ports with unique names, and with the numbers that the user's configuration gives them."""
-    config, overrides = workload.effective_config(description), rtoml.loads(workload.config)
+    config, overrides = workload.effective_config(description), nest(workload.own_settings)
     ports: dict[tuple[int, str], NamedPort] = {}
     for port in (declared.configured(overrides) for declared in description.ports):
         for index, protocol in enumerate(port.protocols(config)):
@@ -154,9 +196,9 @@ def required_port(description: Description, workload: WorkloadOptions) -> NamedP
 
     The other ports may be optional. A readiness command already decides whether the service works.
     """
-    if workload.ready_command or has_unknown_port_setting(description, workload):
+    if workload.ready_command or workload.has_own_probe or has_unknown_port_setting(description, workload):
         return None
-    overrides = rtoml.loads(workload.config)
+    overrides = nest(workload.own_settings)
     declared = [port.configured(overrides) for port in description.ports if not port.is_guess]
     # A port for TLS is usually closed until the user configures a certificate.
     candidates = [port for port in declared if _TLS_WORDS.isdisjoint(split_words(f"{port.name}.{port.setting}"))]
@@ -169,7 +211,7 @@ def required_port(description: Description, workload: WorkloadOptions) -> NamedP
 def has_unknown_port_setting(description: Description, workload: WorkloadOptions) -> bool:
     """Return whether the user's configuration may change a port whose setting is not known."""
     known = {port.setting for port in description.ports}
-    return "" in known and any(port.setting not in known for port in port_settings(rtoml.loads(workload.config)))
+    return "" in known and any(port.setting not in known for port in port_settings(nest(workload.own_settings)))
 
 
 def _port_name(port: Port, service: str, suffix: str) -> str:

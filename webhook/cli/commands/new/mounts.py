@@ -1,12 +1,16 @@
-"""Render the volumes through which a known plan gets our own hooks, and the passwords that they read."""
+"""Render the volumes through which a known plan gets our hooks, their passwords, and shared memory."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from typing import Any
 
 from webhook.cli.commands.new.model import WorkloadOptions
+from webhook.manifests.write import flow_text
 
-_HOOKS_FOLDER = "/etc/service-hooks"
+HOOKS_FOLDER = "/etc/service-hooks"
+SHARED_MEMORY_FOLDER = "/dev/shm"  # noqa: S108 - this is a path in the pod
+SHARED_MEMORY_VOLUME = {"name": "shared-memory", "emptyDir": {"medium": "Memory"}}
 
 
 def config_map_key(path: str) -> str:
@@ -18,19 +22,29 @@ def plan_mounts(workload: WorkloadOptions) -> Iterator[str]:
     """Yield the last fields of the container, and then the volumes of the pod."""
     if not workload.setup.hooks:
         return
-    folders = sorted({password.folder for password in workload.passwords if password.folder})
-    yield f"          args: [--config-from={_HOOKS_FOLDER}]  # the Supervisor uses these hooks instead of the package's"
+    volumes: dict[str, Mapping[str, Any]] = {HOOKS_FOLDER: workload.own_hooks_volume or {"name": "hooks"}}
+    for password, secret in workload.passwords.items():
+        if password.folder:
+            volumes[password.folder] = {"name": "passwords", "secret": {"secretName": secret}}
+    if workload.shared_memory_volume:
+        volumes[SHARED_MEMORY_FOLDER] = workload.shared_memory_volume
+    yield f"          args: [--config-from={HOOKS_FOLDER}]  # the Supervisor uses these hooks instead of the package's"
     yield "          volumeMounts:"
-    yield f"            - {{name: hooks, mountPath: {_HOOKS_FOLDER}, readOnly: true}}"
-    yield from (f"            - {{name: passwords, mountPath: {folder}, readOnly: true}}" for folder in folders)
+    for folder, volume in volumes.items():
+        access = {} if folder == SHARED_MEMORY_FOLDER else {"readOnly": True}
+        yield f"            - {flow_text({'name': volume['name'], 'mountPath': folder, **access})}"
     yield "      volumes:"
+    for folder, volume in volumes.items():
+        if folder == HOOKS_FOLDER and not workload.own_hooks_volume:
+            yield from _hooks_volume(workload)
+        else:
+            yield f"        - {flow_text(volume)}"
+
+
+def _hooks_volume(workload: WorkloadOptions) -> Iterator[str]:
     yield "        - name: hooks"
     yield "          configMap:"
     yield f"            name: {workload.hooks_name}"
     yield "            items:"
-    yield from (
-        f"              - {{key: {config_map_key(path)}, path: {path}}}" for path in workload.setup.hook_files()
-    )
-    if folders:
-        yield "        - name: passwords"
-        yield f"          secret: {{secretName: {workload.secret_name}}}"
+    for path in workload.setup.hook_files():
+        yield f"              - {{key: {config_map_key(path)}, path: {path}}}"

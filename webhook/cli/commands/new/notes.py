@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-import json
-import re
-import shlex
 from collections.abc import Iterator
 
+from webhook.annotations.context import DOCS_URL
+from webhook.cli.cluster.existing_workload import USER_TOML, Existing
 from webhook.cli.commands.new.model import WorkloadOptions, bind_placeholders, has_unknown_port_setting
+from webhook.cli.commands.new.setting_notes import setting_notes
+from webhook.cli.commands.new.setting_paths import config_flag, flatten, split_path
 from webhook.cli.commands.new.supervisor import RESTART_DELAY_VERSION
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import loopback_settings
+from webhook.plans.catalog import PLANS
 from webhook.text import list_names
 
 _DATA_LOSS_WARNING = (
@@ -29,7 +31,9 @@ def data_warning(description: Description, workload: WorkloadOptions) -> tuple[s
     return _DATA_LOSS_WARNING if workload.risks_data else ()
 
 
-def remaining_steps(description: Description, workload: WorkloadOptions, *, is_offline: bool) -> Iterator[str]:
+def remaining_steps(
+    description: Description, workload: WorkloadOptions, existing: Existing, *, is_offline: bool
+) -> Iterator[str]:
     """Yield a note for each thing that the user still has to set.
 
     With `is_offline`, no cluster was checked, so it is unknown whether a default accepts the license for all pods.
@@ -55,8 +59,10 @@ def remaining_steps(description: Description, workload: WorkloadOptions, *, is_o
             f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
             f"{workload.restart_delay_obstacle}"
         )
-    if workload.passwords:
-        yield _password_note(workload, is_offline=is_offline)
+    yield from _export_notes(description, workload)
+    yield from setting_notes(description, workload, existing)
+    yield from _password_notes(description, workload, existing)
+    yield from _unknown_group_notes(workload, existing)
     if warning := data_warning(description, workload):
         yield " ".join(warning)
     elif description.keeps_data and not workload.storage and not workload.leader:
@@ -65,29 +71,82 @@ def remaining_steps(description: Description, workload: WorkloadOptions, *, is_o
         yield f"{description.package} runs its service as root, and may not work with --restricted"
 
 
-def _password_note(workload: WorkloadOptions, *, is_offline: bool) -> str:
-    keys = list_names([password.key for password in workload.passwords])
-    text = f"the manifest has the Secret {workload.secret_name}, so keep it out of Git. Clients need its key {keys}"
-    if workload.ready_command != workload.setup.ready_command:
-        text += ", and so may your readiness command"
-    return f"{text}. Each run without a cluster generates new values" if is_offline else text
+def _password_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    name, stored = workload.secret_name, existing.secret
+    if workload.secret_values:
+        keys = list_names([password.key for password in workload.passwords])
+        probe = ", and so may your readiness command" if workload.ready_command != workload.setup.ready_command else ""
+        yield (
+            f"the manifest has the Secret {name}, so keep it out of Git, or name your own with --secret. Clients need "
+            f"its key {keys}{probe}"
+        )
+        if stored.error:
+            yield f"the workload is new, so its passwords replace those of an existing Secret: {stored.error}"
+    elif needed := [text for key, text in _required_keys(workload).items() if key not in stored.values]:
+        reason = f". It was not checked: {stored.error}" if stored.error else ""
+        yield f"the manifest has no Secret. The pods start only if {name} exists, with {' and '.join(needed)}{reason}"
+    if workload.plan and not workload.has_unknown_settings:
+        defaults, own = flatten(description.config or {}), workload.own_settings
+        paths = {path: split_path(path) for path in workload.plan.password_settings}
+        if public := [text for text, path in paths.items() if defaults.get(path) and path not in own]:
+            yield (
+                f"the package's default for {list_names(public)} is public: before the first start, set your own in "
+                f"the key {USER_TOML} of a Secret, and add --secret NAME"
+            )
+    if workload.needs_closed_gateway and not (workload.gateway_auth or existing.workload.option("gateway-auth-secret")):
+        yield (
+            "any pod can read the passwords from the Supervisor's gateway, unless a default closes it: add the "
+            f"annotation habitat.sh/gateway-auth: managed ({DOCS_URL}/security.md#close-the-gateway)"
+        )
+
+
+def _unknown_group_notes(workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    """Name the flags that keep what a running workload may have."""
+    steps = []
+    if workload.passwords and not (workload.own_secret or existing.secret.values):
+        reason = " (each run generates new values)" if workload.secret_values else ""
+        steps.append(f"--secret NAME to keep its passwords{reason}")
+    if workload.setup.hooks:
+        steps.append("--package-hooks if it has the package's own hooks")
+    if steps and existing.doubt:
+        yield f"if this group exists already, add {', and '.join(steps)}. It may exist, because {existing.doubt}"
+
+
+def _required_keys(workload: WorkloadOptions) -> dict[str, str]:
+    """Return a description of each key without which the workload's Secret is incomplete."""
+    passwords = [password for password, name in workload.passwords.items() if name == workload.secret_name]
+    keys = {password.key: f"the key {password.key}" for password in passwords if password.folder}
+    if workload.config_secret == workload.secret_name:
+        settings = " and ".join(path for password in passwords if not password.folder for path in password.settings)
+        keys[USER_TOML] = f"the key {USER_TOML}" + (f", which sets {settings}" if settings else "")
+    return keys
+
+
+def _export_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    """Yield a note for each bind that needs an export which our hooks for the other service leave empty."""
+    declared = {**(description.binds or {}), **(description.optional_binds or {})}
+    for bind in workload.binds:
+        name, _, group = bind.partition(":")
+        plans = [plan for plan in PLANS if group.partition(".")[0] in plan.names]
+        for export, section in (entry for plan in plans for entry in plan.leader.missing_exports.items()):
+            if export in declared.get(name, "").split():
+                yield (
+                    f"the service starts only if {group} exports {export}, which a leader group from `new` does not "
+                    f"by default: {DOCS_URL}/{section}"
+                )
 
 
 def _reachability_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
     config = workload.effective_config(description)
     for path, value in loopback_settings(config, description.ports):
-        yield f"the service listens only on loopback, so other pods cannot reach it: add {_config_flag(path, value)}"
+        yield f"the service listens only on loopback, so other pods cannot reach it: add {config_flag(path, value)}"
     for location in description.loopback_lines[:1]:
         yield f"{location} of the package makes the service listen on loopback, out of reach of other pods: change it"
     # Redis and its forks listen on all addresses in this mode, but refuse the commands of other hosts.
-    if config.get("protected-mode") in ("yes", True) and not config.get("requirepass"):
+    if config.get("protected-mode") in ("yes", True) and not (
+        config.get("requirepass") or workload.has_unknown_settings
+    ):
         yield (
             "in protected mode, the service refuses other pods: set requirepass, or allow access without a password "
-            f"with {_config_flag('protected-mode', 'no')}"
+            f"with {config_flag('protected-mode', 'no')}"
         )
-
-
-def _config_flag(path: str, value: object) -> str:
-    """Return the --config flag that sets a value, quoted for a shell."""
-    key = ".".join(part if re.fullmatch(r"[A-Za-z0-9_-]+", part) else json.dumps(part) for part in path.split("."))
-    return f"--config {shlex.quote(f'{key} = {json.dumps(value)}')}"

@@ -1,0 +1,224 @@
+"""What `habitat-webhook new` prints for a group that is new, that runs, or that may exist."""
+
+from __future__ import annotations
+
+import json
+import tomllib
+from base64 import b64encode
+
+import pytest
+
+from testbed.compatibility.workloads import LINES, builder_for_lines
+from testbed.processes.command_line import parse_yaml_stream, run
+from testbed.servers.apiserver import fake_api_server
+from webhook.plans.catalog import LeaderSetup
+
+REDIS, POSTGRESQL = LINES["redis"], LINES["postgresql13"][:-2]
+DURABLE = '--config=appendonly = "yes"'
+
+
+class Printed:
+    def __init__(self, result):
+        self.exit_code, self.text, self.notes = result.exit_code, result.stdout, result.stderr
+        self.objects = {document["kind"]: document for document in parse_yaml_stream(self.text)}
+        if self.objects:
+            template = next(iter(self.objects.values()))["spec"]["template"]
+            self.annotations, self.spec = template["metadata"]["annotations"], template["spec"]
+            self.container = self.spec["containers"][0]
+            self.config = tomllib.loads(self.annotations.get("habitat.sh/config", ""))
+
+    def apply(self, api):
+        """Store the objects. Later changes of this instance are patches."""
+        for kind, document in self.objects.items():
+            applied = {"kubectl.kubernetes.io/last-applied-configuration": json.dumps(document)}
+            document["metadata"].setdefault("annotations", {}).update(applied)
+            api[f"{kind.lower()}s/{document['metadata']['name']}"] = (
+                secret(document["stringData"]) if kind == "Secret" else document
+            )
+        return self
+
+    @property
+    def new_defaults(self):
+        return [
+            "appendonly" in self.config,
+            "habitat.sh/gateway-auth" in self.annotations,
+            "resources" in self.container,
+        ]
+
+
+def secret(values):
+    return {"data": {key: b64encode(text.encode()).decode() for key, text in values.items()}}
+
+
+@pytest.fixture
+def api(tmp_path):
+    with fake_api_server(tmp_path) as server:
+        server["namespaces/shop"]["metadata"]["labels"] = {"habitat.sh/injection": "enabled"}
+        server["mutatingwebhookconfigurations"] = 403
+        yield server
+
+
+@pytest.fixture
+def new(api):
+    with builder_for_lines() as builder:
+        yield lambda *line: Printed(
+            run("new", *line, "--kubeconfig", api.kubeconfig, HAB_BLDR_URL=builder.url, NO_PROXY="*")
+        )
+
+
+@pytest.mark.parametrize(("line", "defaults"), [(REDIS, [True, True, True]), (POSTGRESQL, [False, False, True])])
+def test_new_group_gets_every_default_and_the_same_bytes_again(line, defaults, new, api):
+    first = new(*line).apply(api)
+    assert first.new_defaults == defaults
+    assert len(first.notes.splitlines()) == 1, first.notes
+    assert new(*line).text == first.text
+
+
+@pytest.mark.parametrize(
+    "responses",
+    [
+        {"statefulsets/redis": 403},
+        {"deployments/redis": 403},
+        {"persistentvolumeclaims": 403},
+        {"persistentvolumeclaims": [{"metadata": {"name": "data-redis-2"}}]},
+        None,
+    ],
+)
+def test_group_that_may_exist_gets_notes_instead_of_new_defaults(responses, new, api):
+    api.update(responses or {})
+    printed = new(*REDIS, *(() if responses else ["--offline"]))
+    assert printed.new_defaults == [False] * 3
+    for advice in ("--secret NAME", "15 minutes of writes", "gateway-auth: managed"):
+        assert advice in printed.notes
+
+
+@pytest.mark.parametrize("line", [REDIS, POSTGRESQL])
+@pytest.mark.parametrize("case", ["forbidden", "all forbidden", "deleted", "owned"])
+def test_secret_that_cannot_be_kept_is_left_out(line, case, new, api):
+    first = new(*line).apply(api)
+    name = first.objects["Secret"]["metadata"]["name"]
+    owned = api[f"secrets/{name}"] | {"metadata": {"ownerReferences": [{"kind": "ExternalSecret"}]}}
+    api[f"secrets/{name}"] = {"deleted": 404, "owned": owned}.get(case, 403)
+    if case == "all forbidden":
+        api[f"statefulsets/{first.container['name']}"] = 403
+    again = new(*line)
+    assert "Secret" not in again.objects
+    assert (again.container.get("env"), again.spec.get("volumes")) == (
+        first.container.get("env"),
+        first.spec.get("volumes"),
+    )
+    assert (f"only if {name} exists" in again.notes) == (case != "owned")
+
+
+def test_secret_without_its_workload_is_kept(new, api):
+    values = {"password": "a", "user.toml": "# Ours.\nrequirepass = 'a'\nmasterauth = 'a'\ntimeout = 1\n"}
+    api["secrets/redis-passwords"] = secret(values)
+    assert new(*REDIS).objects["Secret"]["stringData"] == values
+
+
+@pytest.mark.parametrize(
+    ("line", "is_in_config"),
+    [(REDIS, True), (POSTGRESQL, False), ((*POSTGRESQL, "--package-hooks"), True), (LINES["web"], True)],
+)
+def test_own_secret_makes_the_output_reproducible(line, is_in_config, new, api):
+    first = new(*line, "--offline", "--secret=mine")
+    assert new(*line, "--offline", "--secret=mine").text == first.text
+    assert ("Secret" in first.objects, "-passwords" in first.text, "mine" in first.text) == (False, False, True)
+    options = [first.annotations.get(f"habitat.sh/{name}") for name in ("config-secret", "gateway-auth")]
+    assert options == (["mine", "managed"] if is_in_config else [None, None])
+    first.apply(api)
+    assert new(*line).text == first.text
+
+
+@pytest.mark.parametrize("way", [DURABLE, '--config=appendonly = "YES"', "--secret=mine"])
+def test_format_of_existing_volumes_does_not_change(way, new, api):
+    new(*REDIS, "--offline").apply(api)
+    api["secrets/mine"] = secret({"user.toml": 'appendonly = "yes"'})
+    refused = new(*REDIS, way)
+    assert (refused.exit_code, refused.text, "convert the data first" in refused.notes) == (2, "", True)
+    api["secrets/redis-passwords"] = api["secrets/mine"]
+    assert new(*REDIS, way).exit_code == 0
+
+
+def test_stateful_set_that_replaces_a_deployment_keeps_its_password(new, api):
+    first = new(*REDIS[:-1]).apply(api)
+    assert "appendonly" not in first.config
+    assert new(*REDIS, DURABLE).objects["Secret"]["stringData"] == first.objects["Secret"]["stringData"]
+
+
+@pytest.mark.parametrize(
+    "flag", ['--config=protected-mode = "no"', '--config=requirepass = "a"', "--topology=standalone"]
+)
+def test_changed_line_can_add_the_generated_password(flag, new, api):
+    assert "Secret" not in new(*REDIS, flag).apply(api).objects
+    printed = new(*REDIS)
+    assert printed.annotations["habitat.sh/config-secret"] == printed.objects["Secret"]["metadata"]["name"]
+    assert printed.config == {"min-slaves-to-write": 1, "appendonly": "yes"}
+
+
+def test_changed_line_drops_the_secret_only_if_it_has_no_other_setting(new, api):
+    new(*REDIS).apply(api)
+    assert "redis-passwords" not in new(*REDIS, '--config=requirepass = "a"').text
+    api["secrets/redis-passwords"] = secret({"user.toml": 'requirepass = "b"\ntimeout = 1'})
+    assert "--config has no effect on requirepass" in new(*REDIS, '--config=requirepass = "a"').notes
+
+
+def test_settings_of_the_plan_follow_the_size(new, api):
+    new(*POSTGRESQL, "--replicas=1").apply(api).objects["StatefulSet"]["spec"]["replicas"] = 3
+    assert new(*POSTGRESQL).config == {}
+
+
+def test_own_secret_is_refused_beside_a_config_map(new, api):
+    new(*LINES["web"]).apply(api).annotations["habitat.sh/config-map"] = "mine"
+    refused = new(*LINES["web"], "--secret=mine")
+    assert (refused.exit_code, "Move its settings" in refused.notes) == (2, True)
+
+
+def test_choice_of_hooks_stays(new, api):
+    assert "--package-hooks" in new(*POSTGRESQL, "--offline").notes
+    ours, own = new(*POSTGRESQL), new(*POSTGRESQL, "--package-hooks")
+    assert ("args" in ours.container, "args" in own.container) == (True, False)
+    own.apply(api)
+    assert new(*POSTGRESQL).text == own.text
+    ours.apply(api)
+    assert new(*POSTGRESQL, "--package-hooks").exit_code == 2
+
+
+def test_name_of_the_hooks_follows_their_content(new, monkeypatch):
+    before, files = new(*POSTGRESQL), LeaderSetup.hook_files
+    monkeypatch.setattr(LeaderSetup, "hook_files", lambda setup: files(setup) | {"hooks/run": "other"})
+    assert new(*POSTGRESQL).spec["volumes"][0]["configMap"]["name"] != before.objects["ConfigMap"]["metadata"]["name"]
+
+
+def test_own_volumes_resources_and_annotations_stay(new, api):
+    running = new(*POSTGRESQL).apply(api)
+    hooks, _, shared_memory = running.spec["volumes"]
+    hooks["configMap"]["name"], shared_memory["emptyDir"]["sizeLimit"] = "mine", "1Gi"
+    running.container["resources"] = {"limits": {"memory": "4Gi"}, "requests": {"cpu": "2"}}
+    running.annotations["habitat.sh/leader-unhealthy-after"] = "90"
+    printed = new(*POSTGRESQL)
+    assert (printed.spec, printed.annotations) == (running.spec, running.annotations)
+
+
+def test_probe_from_a_patch_is_left_alone(new, api):
+    running = new(*REDIS)
+    del running.container["readinessProbe"]
+    running.apply(api).container["readinessProbe"] = {"tcpSocket": {"port": 6379}}
+    assert "readinessProbe" not in new(*REDIS).container
+
+
+@pytest.mark.parametrize(
+    ("limits", "requested"),
+    [([{"spec": {"limits": [{"type": "Container", "default": {"memory": "64Mi"}}]}}], ["cpu"]), (403, [])],
+)
+def test_limit_range_decides_about_its_resources(limits, requested, new, api):
+    api["limitranges"] = limits
+    assert list(new(*REDIS).container.get("resources", {}).get("requests", ())) == requested
+
+
+def test_user_toml_beside_the_password_of_postgresql_is_mounted(new, api):
+    new(*POSTGRESQL).apply(api)
+    api["secrets/postgresql13-passwords"] = secret({"password": "a", "user.toml": "superuser.password = 'a'"})
+    printed = new(*POSTGRESQL)
+    assert printed.annotations["habitat.sh/config-secret"] == "postgresql13-passwords"
+    assert "gateway-auth: managed" in printed.notes

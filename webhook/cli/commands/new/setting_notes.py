@@ -1,0 +1,75 @@
+"""List the settings of a generated manifest that do not have the effect that the user may expect."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from webhook.annotations.context import DOCS_URL
+from webhook.cli.cluster.existing_workload import USER_TOML, Existing
+from webhook.cli.commands.new.model import WorkloadOptions
+from webhook.cli.commands.new.setting_paths import (
+    SettingPath,
+    config_flag,
+    flatten,
+    parse_settings,
+    split_path,
+    toml_key,
+)
+from webhook.cli.commands.new.settings import has_setting
+from webhook.images.habitat.description import Description
+from webhook.text import closest_match, list_names
+
+_MAX_UNUSED_NOTES = 20
+
+
+def setting_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    """Yield notes on settings that are kept, overridden, unused, or missing. Their values may be secret."""
+    if kept := list_names([toml_key(path) for path in workload.kept_settings]):
+        yield (
+            f"the running workload differs from this command in {kept}, and stays that way. To change it, edit its "
+            "annotation habitat.sh/config, or give --config a new value"
+        )
+    own, flags = workload.own_settings, parse_settings(workload.config_flags)
+    in_file = parse_settings(workload.user_toml)
+    if overridden := [toml_key(path) for path, value in flags.items() if in_file.get(path, value) != value]:
+        source = workload.config_secret or workload.config_map
+        yield f"--config has no effect on {list_names(overridden)}, because {USER_TOML} in {source} wins: edit that"
+    yield from _unused_setting_notes(description, workload)
+    durable = workload.durable_format
+    if durable is None or not workload.storage:
+        return
+    link = f"{DOCS_URL}/{durable.procedure}"
+    if not has_setting(own, durable):
+        flag = config_flag(durable.path, durable.value)
+        step = f"Add {flag} if the group is new, or has had it. Otherwise convert" if existing.doubt else "Convert"
+        yield f"without {durable.path}, a power failure loses {durable.loss}. {step} the data first: {link}"
+    elif existing.doubt:
+        yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
+
+
+def _unused_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
+    if description.used_settings is not None:
+        used, verdict = description.used_settings, "has no effect, because no template reads it"
+    elif workload.plan and description.config is not None:
+        used = frozenset([*flatten(description.config), *map(split_path, workload.plan.password_settings)])
+        verdict = "may have no effect, because it is not among the package's defaults"
+    else:
+        return
+    parents = {path[:length] for path in used for length in range(len(path))}
+    added = {split_path(setting.path) for setting in workload.added_settings}
+    unused = [
+        path
+        for path in workload.own_settings
+        if path not in parents and path not in added and used.isdisjoint(path[:end] for end in range(len(path) + 1))
+    ]
+    for path in unused[:_MAX_UNUSED_NOTES]:
+        spelling = _working_spelling(path, used, workload)
+        advice = f"did you mean {spelling}?" if spelling else "--defaults lists the settings"
+        yield f"the setting {toml_key(path)} {verdict}: {advice}"
+
+
+def _working_spelling(path: SettingPath, used: frozenset[SettingPath], workload: WorkloadOptions) -> str:
+    setup, key = workload.setup, toml_key(path)
+    if setup.free_settings and len(path) == 1:
+        return setup.renamed_settings.get(key, f"{setup.free_settings}.{key}")
+    return setup.renamed_settings.get(key) or closest_match(key, sorted(map(toml_key, used)))
