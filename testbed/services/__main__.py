@@ -29,6 +29,7 @@ from testbed.services import (
     cuts,
     data,
     edits,
+    new_again,
     operations,
     outage,
     restarts,
@@ -40,8 +41,10 @@ from testbed.services import (
 from testbed.services.connection import connected, require_tools
 from testbed.services.packages import (
     HTTP_PORT,
+    PLANS,
     POSTGRESQL,
     POSTGRESQL_PORT,
+    PUBLIC_REDIS,
     RECONFIGURING_REDIS,
     REDIS,
     REDIS_DEFAULTS,
@@ -55,7 +58,7 @@ from testbed.services.scenario import Options, Run, Scenario, matches
 from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
-MODULES = (operations, cuts, web, volume, outage, data, availability, restarts, edits, upgrade)
+MODULES = (operations, cuts, web, volume, outage, data, availability, restarts, edits, new_again, upgrade)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -149,6 +152,7 @@ def _installed_product(
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))
+        product.builder.publish(PUBLIC_REDIS, PLAN, (PLANS / "redis/default.toml").read_text(), (REDIS_PORT,))
         product.builder.publish(POSTGRESQL, PLAN, f"port = {POSTGRESQL_PORT}\n", (POSTGRESQL_PORT,))
         if product.revision() is None:
             if arguments.reuse:

@@ -1,4 +1,4 @@
-"""Make one worker fail, for all scenarios of a batch at once.
+"""Make one worker or all of them fail, for all scenarios of a batch at once.
 
 The first worker is the one that fails. It is drained and cordoned during a batch, so it runs only the pods that a
 scenario binds to it.
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from testbed.node.cluster import NodeCluster
@@ -94,6 +94,7 @@ class Failure:
     begin: Callable[[Worker], None]
     end: Callable[[Worker], None]
     with_controller: bool = False
+    indexes: Sequence[int] = (FAILING,)
 
     @property
     def batch(self) -> Batch:
@@ -107,18 +108,23 @@ class Failure:
     @contextlib.contextmanager
     def during(self, run: Run) -> Iterator[float]:
         """Yield the Unix time at which the failure began. It ends when all groups have left the block."""
-        worker = workers(run.product)[FAILING]
+        failing = [workers(run.product)[index] for index in self.indexes]
+        names = ", ".join(worker.name for worker in failing)
+
+        def on_all(action: Callable[[Worker], None]) -> None:
+            for worker in failing:
+                action(worker)
 
         def begin() -> float:
             time.sleep(1)  # the clients' first requests succeed
-            report(f"{worker.name}: {self.name}")
+            report(f"{names}: {self.name}")
             began = time.time()
-            self.begin(worker)
+            on_all(self.begin)
             return began
 
         def end() -> None:
-            self.end(worker)
-            report(f"{worker.name}: back after {time.time() - began:.0f} s")
+            on_all(self.end)
+            report(f"{names}: back after {time.time() - began:.0f} s")
 
         began = run.member.together(begin)
         try:
@@ -141,6 +147,7 @@ def sit_out(run: Run, operation: str, began: float) -> None:
 
 POWER_OFF = Failure("powered off", Worker.power_off, Worker.boot)
 POWER_OFF_WITH_CONTROLLER = Failure("powered off with the controller", Worker.power_off, Worker.boot, True)
+POWER_FAILURE = Failure("power failure", Worker.power_off, Worker.boot, indexes=(FAILING, SECOND, THIRD))
 CUT = Failure("cut off", Worker.cut, Worker.reconnect)
 CUT_WITH_CONTROLLER = Failure("cut off with the controller", Worker.cut, Worker.reconnect, True)
 KUBELET_HANGS = Failure("kubelet hangs", Worker.hang_kubelet, Worker.resume_kubelet)

@@ -6,7 +6,7 @@ import contextlib
 import time
 from collections.abc import Callable, Sequence
 
-from testbed.services.clients import BULK_TIMEOUT_SECONDS, FAILURES, Redis, redis
+from testbed.services.clients import BULK_TIMEOUT_SECONDS, FAILURES, REDIS_PASSWORD, Redis, redis
 from testbed.services.workload import LEADER, POLL_SECONDS, WAIT_SECONDS, Pod, Workload, until
 
 READY_COMMAND = (
@@ -14,6 +14,7 @@ READY_COMMAND = (
 )
 PROGRAM, COST, SYNCHRONOUS = "redis-server", 1, False
 OPTIONS = [f"--ready-command={READY_COMMAND}"]
+USER_TOML = f'requirepass = "{REDIS_PASSWORD}"\nmasterauth = "{REDIS_PASSWORD}"\n'
 STABLE_SECONDS = 3
 
 _BATCH = 20_000
@@ -26,7 +27,10 @@ def info(address: str, *sections: str) -> dict[str, str]:
 
 
 def prepare(workload: Workload) -> None:
-    """Leave the manifests as they are."""
+    """Replace a generated password with the one that the clients know."""
+    for manifest in workload.manifests:
+        if manifest["kind"] == "Secret":
+            manifest["stringData"] = {"password": REDIS_PASSWORD, "user.toml": USER_TOML}
 
 
 def server_id(address: str) -> str:

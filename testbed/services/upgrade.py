@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterator
 from testbed.controlplane.client import WaitError
 from testbed.node.cluster import NodeCluster
 from testbed.services import data, nodes
-from testbed.services.clients import FAILURES, http_get
+from testbed.services.clients import FAILURES
 from testbed.services.cuts import agreed_leader, agreement
-from testbed.services.evidence import GATEWAY_PORT
+from testbed.services.evidence import query_gateway
 from testbed.services.group import RECOVERY_SECONDS, Group, Setup
 from testbed.services.nodes import FAILING, POWER_OFF, SECOND
 from testbed.services.packages import REDIS, WEB
@@ -24,7 +24,7 @@ from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.web import requests
 from testbed.services.workload import LEADER, Pod, Workload, until
 
-COMMITS = ("d957f710", "7f94014b", "5e1d6617")
+COMMITS = ("d957f710", "7f94014b", "5e1d6617", "2baf9306")
 """The commits from which the upgrade is tested."""
 NODE_OPERATIONS = ("node-failure", "held-election")
 HOLD_CANDIDATE = "z" * 32
@@ -83,7 +83,7 @@ def _require_no_error(run: Run, result: Result) -> None:
 
 def _holds_election(pod: Pod) -> bool:
     with contextlib.suppress(*FAILURES):
-        elections = json.loads(http_get(pod.address, GATEWAY_PORT, "/butterfly"))["election"]["list"].values()
+        elections = json.loads(query_gateway(pod, "/butterfly"))["election"]["list"].values()
         states = {(entry["election"]["member_id"], entry["election"]["status"]) for entry in elections}
         return not states.isdisjoint({(HOLD_CANDIDATE, "Running"), (HOLD_CANDIDATE, "NoQuorum")})
     return False

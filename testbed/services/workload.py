@@ -13,6 +13,7 @@ from typing import TypeVar
 from testbed.controlplane.client import WaitError
 from testbed.installation.manifests import parse
 from testbed.node.pods import Manifest, Pods
+from testbed.services.packages import PUBLIC_REDIS
 from testbed.services.product import Product
 
 T = TypeVar("T")
@@ -115,7 +116,9 @@ class Workload:
     @classmethod
     def new(cls, product: Product, namespace: str, ident: str, *options: str, tree: Path | None = None) -> Workload:
         """Generate the manifests. The caller may edit them before it applies them."""
-        common = (f"--image={product.image(ident)}", f"--replicas={REPLICAS}", "--accept-license", "--offline")
+        # Only a group that `new` knows to be new gets all defaults of its public plan.
+        target = f"--namespace={namespace}" if ident == PUBLIC_REDIS else "--offline"
+        common = (f"--image={product.image(ident)}", f"--replicas={REPLICAS}", "--accept-license", target)
         return cls(product, namespace, list(parse(product.manifests(ident, *common, *options, tree=tree))))
 
     @property
