@@ -9,8 +9,9 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from subprocess import CompletedProcess
 
-from testbed.services import evidence
+from testbed.services import evidence, silence
 from testbed.services.cohort import Cohort, Member
 from testbed.services.product import Product
 from testbed.services.results import Result, progress_line, report
@@ -103,6 +104,9 @@ class Run:
             evidence.save(self.product, self.namespace, result, folder)
             report(f"logs and Events: {folder}")
 
+    def status(self) -> CompletedProcess[str]:
+        return self.product.attempt("status", "-n", self.namespace)
+
     def save_status(self, operation: str, began: float) -> None:
         """Save the output of `status` during a failure. It takes CPU time, so only the first group does this, once."""
         if self.number == 0 and all(result.operation != operation for result in self.results):
@@ -122,7 +126,8 @@ class Run:
                     membership.callback(self.member.leave)
                     self.renew_namespace()
                     report(f"{self.scenario.name}: started in namespace {self.namespace}")
-                    self.scenario.run(self)
+                    with silence.checked(self.scenario.name, self.status, self.record):
+                        self.scenario.run(self)
             except Exception as error:  # noqa: BLE001 - it is reported, with its traceback
                 self.record(Result(self.scenario.name).abort(error))
         self.finished = True
