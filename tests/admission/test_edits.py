@@ -109,7 +109,7 @@ WARNED = {
         ),
         "habitat.sh/group changes",
     ),
-    "Recreate without a volume": (deployment(), deployment({"group": "a"}, **RECREATE), "back it up"),
+    "one pod becomes a group of three": (stateful_set(STANDALONE, replicas=1), GROUP, "stalls until you delete"),
     "an unfinished rollout": (
         stateful_set({"ring": "a"}) | {"status": {"currentRevision": "1", "updateRevision": "2"}},
         GROUP,
@@ -168,7 +168,11 @@ QUIET = {
     "a stateless group": tuple(stateful_set({"stateless": "true", "ring": name}) for name in "ab"),
     "an empty start on request": (GROUP, stateful_set({"stateless": "true", "ring": "a"})),
     "standalone pods": tuple(stateful_set({**STANDALONE, "ring": name, "service": name}) for name in "ab"),
-    "one pod with a volume becomes a group": (stateful_set(STANDALONE, replicas=1), stateful_set({"ring": "a"})),
+    "one pod with a volume becomes a group of one": (
+        stateful_set(STANDALONE, replicas=1),
+        stateful_set({"ring": "a"}, replicas=1),
+    ),
+    "a stopped pod becomes a group": (stateful_set(STANDALONE, replicas=0), GROUP),
     "a group of one becomes standalone": (stateful_set(replicas=1), stateful_set(STANDALONE, replicas=1)),
     "a group that was scaled to 0": (stateful_set(replicas=0), stateful_set({"ring": "a"})),
     "a group that is scaled to 0": (GROUP, stateful_set({"ring": "a"}, replicas=0)),
@@ -233,3 +237,22 @@ def test_claim_that_two_pods_can_use_at_once_gets_a_warning(manifest: Manifest, 
 )
 def test_claims_with_data_that_scaling_deletes_get_a_warning(changes: dict[str, str], is_warned: bool) -> None:
     assert ["Retain" in text for text in warnings(stateful_set(changes, **DELETE))] == [True] * is_warned
+
+
+@pytest.mark.parametrize(
+    ("manifest", "advice"),
+    [
+        (deployment(strategy={"type": "Recreate"}), "RollingUpdate"),
+        (deployment(strategy={"rollingUpdate": {"maxUnavailable": "100%"}}), "lower maxUnavailable"),
+        (deployment(replicas=1, strategy={"rollingUpdate": {"maxUnavailable": 1}}), "run more pods"),
+        (deployment(replicas=1), None),
+        (deployment({"stateless": "true"}, **RECREATE), None),
+        (deployment({"data-claim": "a"}, **RECREATE), None),
+    ],
+)
+def test_rollout_that_stops_all_copies_gets_a_warning(manifest: Manifest, advice: str | None) -> None:
+    assert [advice in text for text in warnings(manifest)] == [True] * bool(advice)
+
+
+def test_recreate_does_not_move_data_without_a_volume() -> None:
+    assert "back it up" in warnings(deployment({"group": "a"}, **RECREATE), deployment())[0]

@@ -18,7 +18,7 @@ import pytest
 from testbed.controlplane.client import Cluster
 from testbed.installation.webhook_config import VALIDATING, registration
 from testbed.processes.server import WebhookServer
-from tests.admission.workloads import CASES, EDITS, INVALID, LEADER, SERVICE, stateful_set, workload
+from tests.admission.workloads import CASES, EDITS, INVALID, LEADER, ORIGINALS, SERVICE, stateful_set, workload
 from webhook.admission.workloads import ALL_CHECKS
 from webhook.annotations.context import DOCS_URL
 from webhook.annotations.problems import MAX_WARNING_LENGTH
@@ -102,10 +102,10 @@ def test_kubectl_apply_prints_problems_and_warnings(
 def test_kubectl_apply_warns_about_an_edit_that_loses_data(
     env: Environment, assert_golden: Callable[[str, str], None], name: str
 ) -> None:
-    original, edited = stateful_set(), EDITS[name]
+    original, edited = ORIGINALS.get(name) or stateful_set(), EDITS[name]
     try:
         assert env.kubectl("apply", "-f", "-", document=original) == (0, "statefulset.apps/web created\n")
-        assert "Warning" not in env.dry_run(stateful_set(replicas=5))[1]
+        assert "Warning" not in env.dry_run(original | {"spec": original["spec"] | {"replicas": 5}})[1]
         preview = env.dry_run(edited)
         code, output = env.kubectl("apply", "-f", "-", document=edited)
         assert (code, preview[1].replace(" (server dry run)", "")) == (0, output)

@@ -126,6 +126,11 @@ CASES: dict[str, dict[str, Any]] = {
     "a leader with its own key": workload(annotations=LEADER | {"habitat.sh/ring-key": "ours"}, replicas=3),
     "a claim in a rolling update": workload(annotations=SERVICE | {"habitat.sh/data-claim": "data"}, replicas=1),
     "claims that scaling deletes": stateful_set(persistentVolumeClaimRetentionPolicy={"whenScaled": "Delete"}),
+    "a rollout that stops all copies": workload(
+        annotations=STATEFUL_LEADER | {"habitat.sh/checks-replication": "true"},
+        replicas=3,
+        strategy={"type": "Recreate"},
+    ),
     "a job": workload("Job"),
     "too little time to stop": workload("StatefulSet", pod={"terminationGracePeriodSeconds": 5}),
     "an image of another package": workload(
@@ -147,5 +152,8 @@ EDITS: dict[str, dict[str, Any]] = {
     "another topology": stateful_set({"topology": "standalone"}),
     "another volume": stateful_set({"data-volume": "other"}),
     "no more injection": stateful_set({"inject": "false"}),
+    "a pod becomes a group": stateful_set(),
 }
-"""Later versions of `stateful_set()`."""
+"""Later versions of `stateful_set()`, or of their entry in ORIGINALS."""
+
+ORIGINALS = {"a pod becomes a group": stateful_set({"topology": "standalone"}, replicas=1)}

@@ -125,6 +125,19 @@ def _check_topology(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         yield {"risk": "the pods no longer share their data", "advice": edit.advice("scale to 1 first, or undo it")}
 
 
+def _check_stalled_rollout(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find a standalone pod that still runs when the first member of its new leader group starts."""
+    edit = _Edit.of(reviewed)
+    if edit is None or edit.old.has_leader_topology or not edit.new.has_leader_topology:
+        return
+    if edit.stops_all_pods or not edit.keeps_volume or edit.old.replicas != 1:
+        return  # With several pods or another volume, the other warnings say what is lost.
+    if reviewed.workload.kind != "StatefulSet":
+        yield {"step": "scale to 0 and back"}
+    elif edit.new.replicas != 1:
+        yield {"step": f"delete the old pod, whose name ends in -{first_ordinal(edit.old)}"}
+
+
 def _check_volume(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     edit = _Edit.of(reviewed)
     if edit is None or data_location(edit.old) is None or edit.keeps_volume:
@@ -168,6 +181,13 @@ EDIT_CHECKS: tuple[WorkloadCheck, ...] = (
         "Standalone pods do not copy each other's data. A single pod keeps its data if that is on a volume, and can "
         "become a leader group of any size in one edit.",
         _check_topology,
+    ),
+    WorkloadCheck(
+        "EditStallsRollout",
+        f"{PREFIX}topology changes, so the rollout stalls until you {{step}}",
+        "The new members wait for the data of the standalone pod, which serves until you take that step. Its "
+        "replacement then leads with the data on the volume. `habitat-webhook status` prints the command.",
+        _check_stalled_rollout,
     ),
     WorkloadCheck(
         "EditLeavesVolume",

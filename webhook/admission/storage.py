@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from webhook.admission.warnings import ReviewedWorkload, WorkloadCheck
+from webhook.admission.warnings import ReviewedWorkload, WorkloadCheck, max_unavailable
 from webhook.annotations.keys import PREFIX
 from webhook.objects.raw import mapping, sequence, string
 from webhook.objects.volumes import mount_containing
@@ -84,6 +84,19 @@ def _check_claim_retention(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any
         yield {}
 
 
+def _check_copies_survive_rollout(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
+    """Find a leader group that has its data only in its pods, and whose rollouts stop all of them at once."""
+    if not (reviewed.has_leader_topology and reviewed.replicas):
+        return
+    protection = reviewed.protection
+    if protection is None or not protection.keeps_data or protection.has_persistent_data:
+        return
+    if recreates_pods(reviewed):
+        yield {"advice": "use the strategy RollingUpdate"}
+    elif max_unavailable(reviewed, reviewed.replicas) >= reviewed.replicas:
+        yield {"advice": "run more pods" if reviewed.replicas == 1 else "lower maxUnavailable"}
+
+
 STORAGE_CHECKS: tuple[WorkloadCheck, ...] = (
     WorkloadCheck(
         "SharedDataFolder",
@@ -98,5 +111,12 @@ STORAGE_CHECKS: tuple[WorkloadCheck, ...] = (
         "You scale to 0 to rotate a key, or to move a group, and `kubectl scale` cannot warn you. Change "
         f'`persistentVolumeClaimRetentionPolicy`, or set `{PREFIX}stateless: "true"`.',
         _check_claim_retention,
+    ),
+    WorkloadCheck(
+        "RolloutStopsAllCopies",
+        "every rollout stops all pods at once, so the data is lost: {advice}, or add a volume",
+        "Without a persistent volume, a new member of a leader group can copy the data only from an old one that "
+        f'still runs. If the group keeps no data, set `{PREFIX}stateless: "true"`.',
+        _check_copies_survive_rollout,
     ),
 )

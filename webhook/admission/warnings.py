@@ -144,12 +144,12 @@ def _check_update_keeps_quorum(reviewed: ReviewedWorkload) -> Iterator[dict[str,
     count = reviewed.replicas
     if not reviewed.has_leader_topology or count is None or count < _MIN_FAULT_TOLERANT_REPLICAS:
         return
-    down = _max_unavailable(reviewed, count)
+    down = max_unavailable(reviewed, count)
     if count - down < count // 2 + 1:
         yield {"down": down, "count": count}
 
 
-def _max_unavailable(reviewed: ReviewedWorkload, count: int) -> int:
+def max_unavailable(reviewed: ReviewedWorkload, count: int) -> int:
     """Return how many pods an update stops before new ones have started."""
     if reviewed.workload.kind == "Deployment":
         strategy = mapping(reviewed.spec, "strategy")
@@ -190,7 +190,7 @@ def _can_become_leader(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool
     """Return whether a single pod has peers elsewhere, or the controller can appoint it."""
     if spec.options.discovery != "managed":
         return _has_external_peers(reviewed, spec.options)
-    return not (_has_own_key(reviewed, spec) or _has_gateway_token(reviewed, spec.options))
+    return not (_has_own_key(reviewed, spec) or _has_own_token(reviewed, spec))
 
 
 def _has_own_key(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
@@ -206,15 +206,17 @@ def _check_own_key(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         yield {}
 
 
-def _has_gateway_token(reviewed: ReviewedWorkload, options: Options) -> bool:
-    return bool(options.gateway_auth_secret) or any(
+def _has_own_token(reviewed: ReviewedWorkload, spec: SupervisorSpec) -> bool:
+    if spec.has_managed_token:
+        return False
+    return bool(spec.options.gateway_auth_secret) or any(
         v.get("name") == GATEWAY_TOKEN_VARIABLE for v in sequence(reviewed.container, "env")
     )
 
 
 def _check_gateway_token(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     spec = reviewed.outcome.spec
-    if spec and reviewed.has_leader_topology and _has_gateway_token(reviewed, spec.options):
+    if spec and reviewed.has_leader_topology and _has_own_token(reviewed, spec):
         yield {}
 
 
@@ -308,7 +310,7 @@ CHECKS: tuple[WorkloadCheck, ...] = (
         "FirstPodWaits",
         "topology leader: a single pod cannot become the leader here: {advice}",
         "Kubernetes creates the second pod of a StatefulSet when the first is ready. The controller therefore appoints "
-        "a single pod as the leader. It cannot do so if you set a gateway token, peers, or a ring key that it "
+        "a single pod as the leader. It cannot do so with your own gateway token, peers, or a ring key that it "
         "[may not read](rings.md#use-your-own-key). Change that, or follow the advice. "
         "Kubernetes does not allow changes to `podManagementPolicy`, so delete an "
         "existing StatefulSet with `kubectl delete --cascade=orphan`, which keeps its pods, and apply it again. "
@@ -344,8 +346,7 @@ CHECKS: tuple[WorkloadCheck, ...] = (
         "topology leader: with a gateway token, no pod gets the leader label, and a split ring is not healed",
         "The controller does not have the token of `habitat.sh/gateway-auth-secret`, so it cannot query the "
         "Supervisors. A Service that selects the leader has no endpoint, and there are no planned handovers. If you "
-        "need these, remove the token, and protect port 9631 with a "
-        "[NetworkPolicy that admits the controller](rings.md#let-the-controller-reach-the-supervisors).",
+        "need these, replace it with [`habitat.sh/gateway-auth: managed`](security.md#close-the-gateway).",
         _check_gateway_token,
     ),
     WorkloadCheck(
