@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+from testbed.services import containers, silence
 from testbed.services.clients import Traffic, client, http_get
 from testbed.services.evidence import GATEWAY_PORT
 from testbed.services.packages import HTTP_PORT, WEB
@@ -111,7 +112,7 @@ def _require_old_pods(result: Result, web: Workload, old: set[str]) -> None:
 def _seconds_until_diagnosed(run: Run) -> float | None:
     began = time.monotonic()
     while time.monotonic() - began < OBSERVE_SECONDS:
-        status = run.product.attempt("status", "-n", run.namespace)
+        status = run.status()
         if status.returncode == 1 and _CAUSE.search(status.stdout):
             return time.monotonic() - began
         time.sleep(1)
@@ -162,6 +163,22 @@ def _portless_exits(run: Run, name: str) -> None:
     run.record(result)
 
 
+def _none_ready(run: Run, name: str) -> None:
+    """Make the user's probe fail in all pods, for longer than `silence` waits."""
+    web, marker, complaint = run.new(WEB["healthy"]), "/hab/svc/web/var/broken", "the backend is gone"
+    command = f"if [ -e {marker} ]; then echo {complaint}; exit 1; fi"
+    web.container["readinessProbe"] = {"exec": {"command": ["/bin/sh", "-c", command]}, "periodSeconds": 3}
+    with requests(web.start()) as traffic:
+        for pod in web.pods():
+            containers.path(pod, marker).touch()
+        until("the shared check of status", lambda: run.results, 2 * silence.OUTAGE_SECONDS)
+    result, events = Result(name, traffic=traffic), web.kubectl("get", "events", "--field-selector=reason=NotServing")
+    result.require(complaint in run.status().stdout, "status does not quote the probe")
+    result.require("cannot serve" in events, "there is no Event")
+    result.require(complaint not in events, "the Event quotes the probe")
+    run.record(result)
+
+
 _OPERATIONS: dict[str, Callable[..., None]] = {
     "web/restart": _restarts,
     "web/slow-start": _slow_start,
@@ -172,5 +189,6 @@ _OPERATIONS: dict[str, Callable[..., None]] = {
     "web/time-to-ready": _time_to_ready,
     "web/closed-port": _closed_port,
     "web/portless-exits": _portless_exits,
+    "web/none-ready": _none_ready,
 }
 SCENARIOS = [Scenario(name, [name], functools.partial(run, name=name)) for name, run in _OPERATIONS.items()]

@@ -34,7 +34,7 @@ def ago(seconds: float) -> str:
 
 
 def pods(
-    count: int = 1, *, ready: bool = True, age: int = 300, container: dict[str, Any] = PORT, **annotations: str
+    count: int = 1, *, ready: bool = True, age: int = 200, container: dict[str, Any] = PORT, **annotations: str
 ) -> list[dict[str, Any]]:
     """Return pods that name each other as peers, and whose containers have run for `age` seconds."""
     result, addresses = [], [f"10.0.0.{number + 1}" for number in range(count)]
@@ -46,7 +46,7 @@ def pods(
             inject_with_engine(bare), address, peers=[a for a in addresses if a != address], ready=ready, owner="redis"
         )
         status = {"name": "redis", "state": {"running": {"startedAt": ago(age)}}, "started": ready, "ready": ready}
-        pod["status"]["containerStatuses"] = [status]
+        pod["metadata"]["creationTimestamp"], pod["status"]["containerStatuses"] = ago(age), [status]
         result.append(pod)
     return result
 

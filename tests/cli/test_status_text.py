@@ -227,6 +227,7 @@ def test_json_holds_everything_that_the_text_shows() -> None:
             "meaning": RingCode.ROLLOUT.meaning,
             "advice": "",
             "log": None,
+            "healthCheck": None,
             "pods": ["shop/cache-0", "shop/cache-1"],
         }
     ]

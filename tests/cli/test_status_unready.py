@@ -101,7 +101,7 @@ def test_number_of_logs_is_bounded(api: FakeApiServer) -> None:
     result, queries = status(api, pods, UNKNOWN_BIND, "-o", "json")
     assert len(queries) == MAX_LOGS
     counts = {f["code"]: len(f["pods"]) for f in json.loads(result.stdout)["findings"]}
-    assert counts == {"UnknownBind": MAX_LOGS, "SupervisorExits": 2 * MAX_LOGS}
+    assert counts == {"NotServing": 1, "UnknownBind": MAX_LOGS, "SupervisorExits": 2 * MAX_LOGS}
 
 
 def test_pod_logs_are_cached_until_the_pod_is_ready(api: FakeApiServer) -> None:

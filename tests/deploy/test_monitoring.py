@@ -24,7 +24,7 @@ from webhook.runtime.metrics import PREFIX, Metric
 DASHBOARDS = DEPLOY / "dashboards"
 DECLARED: Mapping[str, Metric] = {name: metric for metrics in roles().values() for name, metric in metrics.items()}
 SCRAPE_LABELS = {"instance", "job", "pod", "namespace"}
-PROCESS_METRICS = {"process_resident_memory_bytes", "process_cpu_seconds_total"}
+STANDARD_METRICS = {"up", "ALERTS", "process_resident_memory_bytes", "process_cpu_seconds_total"}
 
 MINUTES = 120
 REJECTED = 'apiserver_admission_webhook_rejection_count{name="inject.habitat.sh",error_type="calling_webhook_error"}'
@@ -58,6 +58,7 @@ ALERTS: Mapping[str, tuple[str, str | None, str | None]] = {
     "ServiceCrashLoop": ("crash_looping_pods", "0", "1"),
     "RingsMerged": ("merged_rings", "0", "2"),
     "RingsOutOfReach": ('silent_rings{reason="unreachable"}', "0", "1"),
+    "GatewayTokenRefused": ("token_refusing_pods", "0", "1"),
     "RingKeyMissing": ("ring_keys_missing", "0", "1"),
     "ForeignService": ("foreign_services", "0", "1"),
     "RingsStuck": ("reconcile_failures_total", "7", "0+1"),
@@ -67,6 +68,8 @@ ALERTS: Mapping[str, tuple[str, str | None, str | None]] = {
     "EventsDropped": ("events_dropped_total", "20", "0+2"),
     "GroupNoLeader": (f"group_leader{{{GROUP}}}", "1", "0"),
     "GroupWaitsForData": (f'group_state{{{GROUP},state="Waiting",reason="NoMemberHasData"}}', None, "1"),
+    "GroupNotServing": (f"group_not_serving{{{GROUP}}}", None, "1"),
+    "GroupDataLost": (f"group_data_lost_timestamp_seconds{{{GROUP}}}", "-90000", "60"),
     "GroupDataInAnotherGroup": (f'group_state{{{GROUP},state="Waiting",reason="DataInAnotherGroup"}}', None, "1"),
     "GroupOneCopyLeft": (f"group_members_with_data{{{GROUP}}}", "2", "1"),
     "GroupMajorityOnOneNode": (f"group_majority_on_one_node{{{GROUP}}}", "0", "1"),
@@ -89,6 +92,9 @@ HEALTHY = {series: values for series, values, _ in ALERTS.values()} | {
     'ca_lifetime_seconds{instance="stands by"}': "NaN",
     'ca_state{state="stable"}': "1",
     'silent_rings{reason="token"}': "3",
+    "up": "1",
+    "build_info": "1",
+    FAILED_OPEN.replace("inject", "validate"): "0+1",
     'peers_written_seconds_bucket{le="60"}': "0+10",
     'peers_written_seconds_bucket{le="+Inf"}': "0+10",
     f"group_members{{{GROUP}}}": "3",
@@ -100,6 +106,9 @@ HEALTHY = {series: values for series, values, _ in ALERTS.values()} | {
 
 ALSO_FIRING = {"CertificateExpires": {"CertificateNotRenewed"}}
 """Alerts that fire together."""
+
+OUTAGE_ALERTS = ("GroupWaitsForData", "GroupNoLeader", "GroupNotServing")
+"""Only one of these fires for a group: the first, if their causes begin together."""
 
 
 def expressions() -> Iterator[tuple[str, str]]:
@@ -135,7 +144,7 @@ def test_expressions_read_only_declared_metrics(where: str, expression: str) -> 
             assert isinstance(values, Mapping)
             assert set(matcher.value.split("|")) <= set(values), f"{matcher.label} of {selector.name}"
     others = {s.name for s in read if not s.name.startswith(PREFIX)}
-    assert all(name in PROCESS_METRICS or name.startswith("apiserver_admission_") for name in others), where
+    assert all(name in STANDARD_METRICS or name.startswith("apiserver_admission_") for name in others), where
 
 
 def test_selectors_have_the_labels_that_an_expression_uses() -> None:
@@ -178,7 +187,7 @@ def case(changed: Mapping[str, str | None], firing: set[str]) -> dict[str, objec
     """Return a promtool test in which some series differ from the healthy ones, and some alerts must fire."""
     series = [
         {
-            "series": name if name.startswith("apiserver_") else PREFIX + name,
+            "series": name if name.startswith(("apiserver_", "up")) else PREFIX + name,
             "values": values if values == "NaN" else f"{values}x{MINUTES}",
         }
         for name, values in (HEALTHY | changed).items()
@@ -197,9 +206,27 @@ def case_of_a_team(scraped: str) -> dict[str, object]:
         series["series"] = series["series"].replace('namespace="shop"', scraped)
     test["promql_expr_test"][0] |= {
         "expr": 'count by (namespace, exported_namespace) (ALERTS{alertstate="firing"})',
-        "exp_samples": [{"labels": '{namespace="shop"}', "value": len(alerts)}],
+        "exp_samples": [{"labels": '{namespace="shop"}', "value": len(alerts) - len(OUTAGE_ALERTS) + 1}],
     }
     return dict(test)
+
+
+def cases_of_one_page() -> Iterator[dict[str, object]]:
+    """Yield promtool tests in which one outage meets the conditions of several alerts."""
+    for names in OUTAGE_ALERTS, OUTAGE_ALERTS[1:]:
+        yield case({ALERTS[name][0]: ALERTS[name][2] for name in (*names, "NoLeader")}, {names[0]})
+    for leader in "1x60 0", "0 1 " * 60 + "1":
+        yield case({ALERTS["GroupNotServing"][0]: "1", ALERTS["GroupNoLeader"][0]: leader}, {"GroupNotServing"})
+
+
+def cases_of_a_first_burst() -> Iterator[dict[str, object]]:
+    """Yield promtool tests in which a counter first appears with a value, or Prometheus first sees an old one."""
+    late = f"_x{MINUTES - 15} "
+    for name in "CallsFail", "FailsOpen", "InternalErrors", "Overloaded", "CertificateRefused":
+        series = ALERTS[name][0]
+        yield case({series: late + "4"}, {name})
+        yield case({series: "_x30 4"}, set())
+        yield case({series: late + "4", "up": late + "1", "build_info": late + "1"}, set())
 
 
 @pytest.mark.usefixtures("go")
@@ -208,6 +235,7 @@ def test_alert_fires_at_what_it_names_and_at_nothing_else(tmp_path: Path) -> Non
     tests = [case({}, set())]
     tests += [case({series: bad}, {name, *ALSO_FIRING.get(name, ())}) for name, (series, _, bad) in ALERTS.items()]
     tests += [case_of_a_team(scraped) for scraped in ('namespace="shop"', 'namespace="ours",exported_namespace="shop"')]
+    tests += [*cases_of_one_page(), *cases_of_a_first_burst()]
     suite = {"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": tests}
     (tmp_path / "tests.yaml").write_text(yaml.safe_dump(suite))
     promtool("test", "rules", str(tmp_path / "tests.yaml"))

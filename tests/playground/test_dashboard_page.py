@@ -123,10 +123,11 @@ def test_dashboard_shows_the_output_of_a_service_as_text_and_marks_followers(pag
     leader, follower = sample_ring(redis=2)
     parts = picture_of([leader, replace(follower, follower_label="true")])
     excerpt = LogExcerpt("shop/redis-0", ("<b>cannot</b>", "start"))
-    finding = finding_json(Finding(RingCode.CRASH_LOOP, "redis-0: the run hook has exited", log=excerpt))
+    check = LogExcerpt("shop/redis-0", ("no answer",))
+    finding = finding_json(Finding(RingCode.NOT_SERVING, "no pod is Ready", log=excerpt, health_check=check))
     changed = json.loads(parts["shop/default"]) | {"findings": [finding], "worst": "error"}
     feed.publish(parts | {"shop/default": json.dumps(changed).encode()})
-    page.until(lambda: page.texts(".finding .log") == ["<b>cannot</b>\nstart"])
+    page.until(lambda: page.texts(".finding .log") == ["no answer", "<b>cannot</b>\nstart"])
     page.until(lambda: page.texts(".member .state") == ["leader", "follower"])
 
 

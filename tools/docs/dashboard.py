@@ -313,6 +313,24 @@ ROWS: dict[str, tuple[Panel, ...]] = {
             },
         ),
         Panel(
+            "Groups that cannot serve",
+            "Groups of any topology. habitat-webhook status shows the cause.",
+            {
+                "{{namespace}} {{ring}} {{group}}: {{reason}}": by_namespace(
+                    PREFIX + "group_not_serving", "ring, group, reason"
+                )
+            },
+        ),
+        Panel(
+            "Hours since data was lost",
+            "Empty unless a group has continued without its latest data.",
+            {
+                "{{namespace}} {{ring}} {{group}}": by_namespace(
+                    f"(time() - {PREFIX}group_data_lost_timestamp_seconds) / 3600", "ring, group"
+                )
+            },
+        ),
+        Panel(
             "Workloads in a crash loop",
             "Pods whose service keeps restarting.",
             {

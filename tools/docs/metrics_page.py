@@ -37,14 +37,16 @@ value 0.
 GROUPS = f"""
 ## Series of groups and workloads
 
-The active controller reports these, unless `rings.gossip` is `none`. They disappear with their group or crash loop.
+The active controller reports these. They disappear with their group or crash loop. With `rings.gossip: none`, it
+reports only `group_not_serving`.
 
 - **Labels.** Each `group_` metric has the labels `namespace`, `ring` and `group`, such as `shop`, `default` and
   `redis.default`. A group in a shared ring has its series in each namespace where it has pods.
 - **Namespace.** The chart's monitors set `honorLabels`. Without it, Prometheus renames `namespace` to
   `exported_namespace`. The alerts and the dashboard work either way.
 - **Limit.** There are at most {group_metrics.MAX_SERIES:,} series: {group_metrics.SERIES_PER_GROUP} for each of \
-{group_metrics.MAX_GROUPS:,} groups, one for each of {group_metrics.MAX_WORKLOADS:,} workloads, and one for
+{group_metrics.MAX_GROUPS:,} groups, one for each of {group_metrics.MAX_WORKLOADS:,} workloads,
+  {group_metrics.MAX_INCIDENTS:,} outages and {group_metrics.MAX_INCIDENTS:,} losses of data, and one for
   each of the {group_metrics.MAX_NAMESPACES_OVER_LIMIT} namespaces with the most omissions. Namespaces get their \
 series in turn, so those with the most groups
   lose theirs first.

@@ -30,7 +30,8 @@ def finding_lines(finding: Finding, width: int | None = None) -> list[str]:
     first, *rest = wrap_text(f"{prefix} {escape_controls(finding.sentence)}", width)
     first = click.style(prefix, fg=_SEVERITY_COLORS[kind.severity]) + first.removeprefix(prefix)
     advice = _advice_lines(escape_controls(finding.advice), width and width - 2) if finding.advice else []
-    return [first, *rest, *(f"  {line}" for line in (*_log_lines(finding.log), *advice))]
+    quotes = [*_log_lines("health check", finding.health_check), *_log_lines("service", finding.log)]
+    return [first, *rest, *(f"  {line}" for line in (*quotes, *advice))]
 
 
 def _advice_lines(advice: str, width: int | None) -> list[str]:
@@ -41,11 +42,11 @@ def _advice_lines(advice: str, width: int | None) -> list[str]:
     return [*wrap_text(f"{text}, run:", width), *(f"  {command}" for command in commands.split(" && "))]
 
 
-def _log_lines(log: LogExcerpt | None) -> list[str]:
+def _log_lines(source: str, log: LogExcerpt | None) -> list[str]:
     if log is None:
         return []
     return [
-        f"The service's last output in {escape_controls(log.pod)}:",
+        f"The {source}'s last output in {escape_controls(log.pod)}:",
         *(f"> {escape_controls(line)}" for line in log.lines),
     ]
 
@@ -80,8 +81,13 @@ def finding_json(finding: Finding) -> dict[str, Any]:
         "meaning": kind.meaning,
         "advice": finding.advice,
         "pods": list(finding.pods),
-        "log": {"pod": finding.log.pod, "lines": list(finding.log.lines)} if finding.log else None,
+        "log": _log_json(finding.log),
+        "healthCheck": _log_json(finding.health_check),
     }
+
+
+def _log_json(log: LogExcerpt | None) -> dict[str, Any] | None:
+    return {"pod": log.pod, "lines": list(log.lines)} if log else None
 
 
 def align_columns(rows: Iterable[Sequence[str]]) -> list[str]:

@@ -35,6 +35,8 @@ _OPTIONS: Mapping[str, tuple[str, ...]] = {
     "HABITAT_RING_SERVICE": ("ring",),
     "HAB_LICENSE": ("license",),
     "HAB_RING_KEY": ("ring-key",),
+    "HAB_SUP_GATEWAY_AUTH_TOKEN": ("gateway-auth-secret", "gateway-auth"),
+    "HAB_AUTOMATE_AUTH_TOKEN": ("event-stream-token-secret", "gateway-auth"),
     "hab-gossip-udp": ("gossip-port",),
     "hab-gossip-tcp": ("gossip-port",),
     "hab-http": ("http-port",),

@@ -15,6 +15,7 @@ WITHOUT_KEY = (
     "Without the key, there is no healing, and a leader group has no held elections, failover by data, or switchover."
 )
 _NETWORK_POLICY = f"{DOCS_URL}/rings.md#let-the-controller-reach-the-supervisors"
+_CLOSE_GATEWAY = f"{DOCS_URL}/security.md#close-the-gateway"
 _KEEP_DATA = f"{DOCS_URL}/leaders.md#run-a-group-that-keeps-data"
 _LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/rings.md#rings-without-a-key"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true".'
@@ -23,6 +24,21 @@ _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true".'
 class RingCode(FindingKind, Enum):
     """The kinds of findings about rings. An Event about a finding has its code as the reason."""
 
+    NOT_SERVING = (
+        "NotServing",
+        Severity.ERROR,
+        "A group cannot serve its clients: no pod is Ready, its leader is not, or its writes wait for a follower.",
+        (
+            "If no other finding names the cause, read kubectl logs POD and kubectl describe pod POD. If a change "
+            "caused it, undo that change."
+        ),
+    )
+    SERVICE_WITHOUT_LEADER = (
+        "ServiceWithoutLeader",
+        Severity.ERROR,
+        "A Service selects the label habitat.sh/leader, which none of its pods can get, so it has no endpoint.",
+        "The finding names the setting to change. If no client uses the Service, delete it.",
+    )
     NODE_LOST = (
         "NodeLost",
         Severity.ERROR,
@@ -267,10 +283,28 @@ class RingCode(FindingKind, Enum):
         ),
         (
             "With the token, the controller cannot heal the ring, label or hand over leaders, or detect crash loops. "
-            "If you need these, remove habitat.sh/gateway-auth-secret, and protect port 9631 with a NetworkPolicy "
-            "that admits the controller."
+            "If you need these, replace habitat.sh/gateway-auth-secret with habitat.sh/gateway-auth: managed."
         ),
         STATUS_ONLY,
+    )
+    TOKEN_REFUSED = (
+        "GatewayTokenRefused",
+        Severity.ERROR,
+        "Gateways refuse the controller's managed token, so their ring does not heal, and no leader label moves.",
+        (
+            "If the master key was replaced, restore it. If the controller was rolled back, upgrade it. Otherwise, "
+            "delete the Secret habitat-ring-RING-gateway-token, and replace the pods one at a time, the leader last. "
+            f"See {_CLOSE_GATEWAY}"
+        ),
+    )
+    SECRET_EXPOSED = (
+        "SecretExposed",
+        Severity.NOTE,
+        "Any pod that reaches a Supervisor's HTTP gateway can read configuration that comes from a Secret.",
+        (
+            "Unless a NetworkPolicy protects these gateways, annotate their pod templates with "
+            f"habitat.sh/gateway-auth: managed. See {_CLOSE_GATEWAY}"
+        ),
     )
     KEY_UNKNOWN = (
         "RingKeyUnknown",

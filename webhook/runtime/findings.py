@@ -58,6 +58,8 @@ class Finding:
     """What the user should do. It defaults to the advice of the kind."""
     log: LogExcerpt | None = None
     """The output of a failing service. It may contain secrets, so it never goes into an Event."""
+    health_check: LogExcerpt | None = None
+    """The output of a failing health-check hook or probe, which may contain secrets, too."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "advice", self.advice or self.kind.advice)

@@ -3,6 +3,10 @@
 #
 # The thresholds fit every healthy installation. Certificates use a share of their lifetime, because the lifetime is a
 # setting. To change a threshold, copy this file.
+#
+# increase() ignores the first value of a series. So the rules for which one failure is enough count a new series in full.
+# The API server creates a series at its first failure: it is new if it has fewer samples than its target has successful
+# scrapes. Ours begin with their pod: they are new if Prometheus was already scraping other pods.
 groups:
   - name: habitat-webhook.admission
     rules:
@@ -21,6 +25,13 @@ groups:
       - alert: HabitatWebhookCallsFail
         expr: |-
           sum by (name) (
+            (
+              apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}
+              and
+              count_over_time(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[10m])
+                < on (job, instance) group_left () max by (job, instance) (sum_over_time(up[10m]))
+            )
+            or
             increase(apiserver_admission_webhook_rejection_count{name=~".+[.]habitat[.]sh", error_type="calling_webhook_error"}[10m])
           ) > 0
         labels: {severity: critical}
@@ -31,9 +42,19 @@ groups:
             rejected these objects.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookcallsfail
 
+      # The validating webhook always fails open, which leaves no pod without injection.
       - alert: HabitatWebhookFailsOpen
         expr: |-
-          sum by (name) (increase(apiserver_admission_webhook_fail_open_count{name=~".+[.]habitat[.]sh"}[10m])) > 0
+          sum by (name) (
+            (
+              apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}
+              and
+              count_over_time(apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}[10m])
+                < on (job, instance) group_left () max by (job, instance) (sum_over_time(up[10m]))
+            )
+            or
+            increase(apiserver_admission_webhook_fail_open_count{name=~"(.+[.])?inject[.]habitat[.]sh"}[10m])
+          ) > 0
         labels: {severity: warning}
         annotations:
           summary: Pods are not injected because the webhook does not respond.
@@ -56,7 +77,14 @@ groups:
 
       - alert: HabitatWebhookInternalErrors
         expr: |-
-          sum(increase(habitat_webhook_errors_total{kind="internal"}[10m])) > 0
+          sum(
+            (
+              (habitat_webhook_errors_total{kind="internal"} unless last_over_time(habitat_webhook_errors_total{kind="internal"}[1h] offset 10m))
+              and on () habitat_webhook_build_info offset 10m
+            )
+            or
+            increase(habitat_webhook_errors_total{kind="internal"}[10m])
+          ) > 0
         labels: {severity: critical}
         annotations:
           summary: The webhook fails with internal errors.
@@ -78,7 +106,14 @@ groups:
 
       - alert: HabitatWebhookOverloaded
         expr: |-
-          sum(increase(habitat_webhook_errors_total{kind="overloaded"}[10m])) > 0
+          sum(
+            (
+              (habitat_webhook_errors_total{kind="overloaded"} unless last_over_time(habitat_webhook_errors_total{kind="overloaded"}[1h] offset 10m))
+              and on () habitat_webhook_build_info offset 10m
+            )
+            or
+            increase(habitat_webhook_errors_total{kind="overloaded"}[10m])
+          ) > 0
         labels: {severity: warning}
         annotations:
           summary: The webhook is overloaded.
@@ -150,7 +185,14 @@ groups:
 
       - alert: HabitatWebhookCertificateRefused
         expr: |-
-          sum(increase(habitat_webhook_certificate_loads_total{result="refused"}[15m])) > 0
+          sum(
+            (
+              (habitat_webhook_certificate_loads_total{result="refused"} unless last_over_time(habitat_webhook_certificate_loads_total{result="refused"}[1h] offset 15m))
+              and on () habitat_webhook_build_info offset 15m
+            )
+            or
+            increase(habitat_webhook_certificate_loads_total{result="refused"}[15m])
+          ) > 0
         labels: {severity: warning}
         annotations:
           summary: The webhook refused a new certificate.
@@ -273,9 +315,10 @@ groups:
             Rings normally heal within seconds.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringsplit
 
+      # A group that has its own series has its own alert, too.
       - alert: HabitatWebhookNoLeader
         expr: |-
-          max(habitat_webhook_leaderless_groups) > 0
+          max(habitat_webhook_leaderless_groups) - (count(habitat_webhook_group_leader == 0) or vector(0)) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -320,6 +363,18 @@ groups:
             {{ $value | humanize }} rings have Supervisors that do not respond to the controller. These rings do
             not heal after a network failure.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookringsoutofreach
+
+      - alert: HabitatWebhookGatewayTokenRefused
+        expr: |-
+          max(habitat_webhook_token_refusing_pods) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: Gateways refuse the managed token.
+          description: >-
+            The controller cannot query {{ $value | humanize }} pods. Their rings do not heal, and their leader labels
+            do not move.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgatewaytokenrefused
 
       - alert: HabitatWebhookRingKeyMissing
         expr: |-
@@ -404,6 +459,7 @@ groups:
 
   # These alerts have the namespace of the affected pods, so Alertmanager can route them to a team. Unless a scrape honors
   # labels, Prometheus renames that label to exported_namespace, and label_replace restores it.
+  # An outage pages once: an alert is silent while another one fires for the same group.
   - name: habitat-webhook.groups
     rules:
       - alert: HabitatWebhookGroupNoLeader
@@ -411,6 +467,8 @@ groups:
           max by (namespace, ring, group) (
             label_replace(habitat_webhook_group_leader, "namespace", "$1", "exported_namespace", "(.+)")
           ) == 0
+          unless on (namespace, ring, group)
+          ALERTS{alertname=~"HabitatWebhookGroup(WaitsForData|NotServing)", alertstate="firing"}
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -432,6 +490,36 @@ groups:
             No member of {{ $labels.group }} in namespace {{ $labels.namespace }} that answers has the data, so the
             controller appoints no leader.
           runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupwaitsfordata
+
+      - alert: HabitatWebhookGroupNotServing
+        expr: |-
+          max by (namespace, ring, group) (
+            label_replace(habitat_webhook_group_not_serving, "namespace", "$1", "exported_namespace", "(.+)")
+          ) == 1
+          unless on (namespace, ring, group)
+          ALERTS{alertname=~"HabitatWebhookGroup(WaitsForData|NoLeader)", alertstate="firing"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A group cannot serve its clients.
+          description: >-
+            The pods that the clients of {{ $labels.group }} in namespace {{ $labels.namespace }} need are not Ready.
+            habitat-webhook status -n {{ $labels.namespace }} shows why.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupnotserving
+
+      # The range bridges a change of the active controller, which would otherwise page again.
+      - alert: HabitatWebhookGroupDataLost
+        expr: |-
+          time() - max by (namespace, ring, group) (
+            label_replace(max_over_time(habitat_webhook_group_data_lost_timestamp_seconds[15m]), "namespace", "$1", "exported_namespace", "(.+)")
+          ) < 24 * 3600
+        labels: {severity: critical}
+        annotations:
+          summary: A leader group has lost data.
+          description: >-
+            {{ $labels.group }} in namespace {{ $labels.namespace }} continued without its latest data
+            {{ $value | humanizeDuration }} ago.
+          runbook_url: https://github.com/habitat-webhook/habitat-webhook/blob/main/docs/runbook.md#habitatwebhookgroupdatalost
 
       - alert: HabitatWebhookGroupDataInAnotherGroup
         expr: |-

@@ -83,6 +83,12 @@ def test_state_misses_an_unreachable_pod_only_if_no_member_has_its_address(harne
         assert (health.never_joined, health.unreachable) == (never_joined, {ProbeError.TOKEN: LAST})
 
 
+def test_state_tells_a_refused_managed_token_from_one_of_the_user(harness: Harness) -> None:
+    managed = replace(PODS[4], gateway=replace(PODS[4].gateway, managed_token=True))
+    health = observe(harness, WHOLE, pods=[*PODS[:4], managed], failed={5: ProbeError.TOKEN})
+    assert (health.refused_token, health.unreachable, harness.metric("token_refusing_pods")) == (LAST, {}, 1)
+
+
 def test_state_of_a_single_pod_is_known_once_it_answers_and_until_it_ends(harness: Harness) -> None:
     assert observe(harness, pods=[pod(5, running_since=NOW, ready=False)], failed={5: ProbeError.CLOSED}) is None
     assert observe(harness, pods=PODS[4:]) == RingHealth(1)
@@ -235,6 +241,7 @@ def test_state_is_written_once_it_has_differed_for_five_seconds(harness: Harness
     ("health", "events"),
     [
         (RingHealth(unreachable={ProbeError.TOKEN: LAST}), [("Normal", "GatewayGuarded")]),
+        (RingHealth(refused_token=LAST), [("Warning", "GatewayTokenRefused")]),
         (RingHealth(unreachable={ProbeError.UNREACHABLE: LAST}), [("Warning", "ControllerBlocked")]),
         (RingHealth(2, {GROUP: ""}, lost=LAST), []),
     ],

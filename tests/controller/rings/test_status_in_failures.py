@@ -160,7 +160,8 @@ def test_group_of_one_gets_no_advice_about_network_policies(start):
     errors = watched.run(20)
     assert any("NoAnswer: web-0" in line for line in watched.lines()[:4])
     assert not (errors | watched.run(70)).keys() & ABOUT_THE_NETWORK
-    advice = watched.lines()[2]
+    assert watched.codes()[:2] == ["NotServing", "NodeLost"]
+    advice = watched.lines()[4]
     assert "web.default has no other member" in advice
     assert advice.endswith("kubectl delete pod web-0 -n apps --force")
 

@@ -202,7 +202,11 @@ def test_doctor_finds_annotations_without_effect(api: FakeApiServer) -> None:
 def test_doctor_shows_the_errors_of_status(api: FakeApiServer) -> None:
     api["v1/pods"] = [stored(injected_pod("a", ring_key="none"), "10.0.0.1"), crashing("b", 2)]
     findings = [(f["code"], f["object"], f["pods"]) for f in api.json("doctor")["findings"]]
-    assert findings == [("ServiceMissing", "Ring/default", []), ("BadArguments", None, ["shop/b"])]
+    assert findings == [
+        ("ServiceMissing", "Ring/default", []),
+        ("NotServing", None, ["shop/b"]),
+        ("BadArguments", None, ["shop/b"]),
+    ]
     assert "there is no namespace shpo" in error_message(api.run("doctor", "-n", "shpo"))
 
 

@@ -117,10 +117,10 @@ def test_loss_of_data_is_a_note_for_a_day(hours, expected):
 @pytest.mark.parametrize("discovery", ["managed", "none"])
 def test_mark_of_kubernetes_shows_a_lost_node_without_a_controller(discovery):
     marked = with_fields(pod("a", node="node-a", ready=False, discovery=discovery), node_lost=True)
-    [finding] = (
+    outage, finding = (
         report(marked, health=None).findings if discovery == "none" else report(marked, health=None).all_findings
     )
-    assert (finding.kind.code, finding.pods) == ("NodeLost", ("shop/a",))
+    assert (outage.kind.code, finding.kind.code, finding.pods) == ("NotServing", "NodeLost", ("shop/a",))
 
 
 def test_report_of_an_older_controller_about_a_lost_node_is_dropped():

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import islice
 from typing import NamedTuple
 
@@ -33,7 +33,12 @@ MAX_LOGS = 20
 
 _MAX_PARALLEL_READS = 8
 _MAX_LINES = 200
+_MAX_OUTAGE_LINES = 2000
+"""A health check can log every second, and so buries the service's last error within minutes."""
+
 _MAX_BYTES = 256 * 1024
+"""This grows with the number of lines, because the kubelet drops the newest lines of a response that is too long."""
+
 _TIMEOUT_SECONDS = 5.0
 """The timeout for one log, which the API server fetches from the node."""
 
@@ -66,6 +71,7 @@ class _LogRequest:
     container: str
     previous: bool
     cache_seconds: float
+    lines: int
 
 
 class PodLogs:
@@ -85,13 +91,14 @@ class PodLogs:
         now: float,
         crashing: Collection[str] = (),
         unmonitored: Collection[str] = (),
+        quoted: Collection[str] = (),
     ) -> tuple[dict[str, UnreadyReason], dict[str, ServiceLog]]:
         """Return why pods are not ready, and the logs of running containers that were read, both by pod uid.
 
         `now` is the API server's time. `crashing` has the uids of the pods that the controller reports in a crash loop,
-        and `unmonitored` those of the pods whose crash loops it would not notice.
+        and `unmonitored` those of the pods whose crash loops it would not notice. `quoted` has one pod of each outage.
         """
-        self._refresh(dict(islice(_select_logs(pods, now, crashing, unmonitored).items(), MAX_LOGS)))
+        self._refresh(dict(islice(_select_logs(pods, now, crashing, unmonitored, quoted).items(), MAX_LOGS)))
         reasons, logs = {}, {}
         for pod in pods:
             _, log = self._cache.get(_cache_key(pod, now), (0.0, LogUnavailable.MISSING))
@@ -131,24 +138,30 @@ class PodLogs:
         self._cache = cache
 
     def _read_tail(self, request: _LogRequest) -> Log:
+        max_bytes = _MAX_BYTES * request.lines // _MAX_LINES
         try:
             text = self._client.log(
                 request.pod.path,
                 request.container,
                 previous=request.previous,
-                lines=_MAX_LINES,
-                max_bytes=_MAX_BYTES,
+                lines=request.lines,
+                max_bytes=max_bytes,
                 seconds=_TIMEOUT_SECONDS,
                 timestamps=True,
             )
         except ApiError as error:
             return LogUnavailable.FORBIDDEN if error.status == 403 else LogUnavailable.MISSING
         lines = text.decode(errors="replace").removesuffix("\n").split("\n") if text else []
-        return parse_log(lines, complete=len(lines) < _MAX_LINES and len(text) < _MAX_BYTES)
+        log = parse_log(lines, complete=len(lines) < request.lines and len(text) < max_bytes)
+        return replace(log, lines=log.lines[-_MAX_LINES:])  # Earlier lines are quoted, but prove no cause.
 
 
 def _select_logs(
-    pods: Iterable[ObservedPod], now: float, crashing: Collection[str], unmonitored: Collection[str]
+    pods: Iterable[ObservedPod],
+    now: float,
+    crashing: Collection[str],
+    unmonitored: Collection[str],
+    quoted: Collection[str],
 ) -> dict[CacheKey, _LogRequest]:
     """Return the logs that are worth reading, the most important first.
 
@@ -162,7 +175,7 @@ def _select_logs(
         if pod.safeguards is None or member.terminating_or_finished or member.node_lost:  # The kubelet serves logs.
             continue
         could_loop = member.running_since is not None and now - member.running_since >= _MIN_CRASH_LOOP_SECONDS
-        if member.uid in crashing:
+        if member.uid in crashing or (member.uid in quoted and member.has_started):
             priority = 0
         elif stage in (Stage.EXITED, Stage.UNREADY):
             priority = 1
@@ -181,7 +194,8 @@ def _select_logs(
         stage = _stage(pod, now)
         previous = stage is Stage.EXITED and pod.container is not None and pod.container.restarts
         seconds = _STARTING_CACHE_SECONDS if stage is Stage.IN_GRACE_PERIOD else _CACHE_SECONDS
-        requests.setdefault(_cache_key(pod, now), _LogRequest(pod.member, container, previous, seconds))
+        lines = _MAX_OUTAGE_LINES if pod.member.uid in quoted and pod.member.running_since else _MAX_LINES
+        requests.setdefault(_cache_key(pod, now), _LogRequest(pod.member, container, previous, seconds, lines))
     return requests
 
 

@@ -18,13 +18,14 @@ import click
 from webhook.annotations.keys import FOLLOWED
 from webhook.annotations.rings import Ring
 from webhook.cli.cluster.installation import api_errors, connect
-from webhook.cli.cluster.pod_logs import ObservedPod, PodLogs
+from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.cli.cluster.watch_errors import SILENT_LOG, WatchErrors
 from webhook.cli.errors import CommandError
 from webhook.cli.options.common import combine_options, connection_options, namespace_option, shared_rings_option
 from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
+from webhook.diagnosis.rings import leader_services
 from webhook.diagnosis.rings.causes import UnreadyReason
 from webhook.diagnosis.rings.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.rings.leaders import has_majority_on_one_node
@@ -33,6 +34,7 @@ from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.reported import crashing_and_unmonitored
 from webhook.diagnosis.rings.safeguards import read_safeguards
 from webhook.diagnosis.rings.services import Budgets, Evidence
+from webhook.diagnosis.rings.serving import visible_outages
 from webhook.diagnosis.rings.startup import BLOCKED_GRACE_SECONDS, unready_container
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
@@ -41,7 +43,7 @@ from webhook.kube.paths import path_to
 from webhook.objects.raw import mapping, sequence, string
 from webhook.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.rings import service
-from webhook.rings.pods import SELECTOR, ring_pod
+from webhook.rings.pods import SELECTOR, RingPod, ring_pod
 
 SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
@@ -110,7 +112,7 @@ class RingReader:
             ]
             if not self.may_list("services"):
                 return RingObjects(_unique(pods), None)
-            services = map(service.projection, list_objects(self.client, self.path("services")))
+            services = map(leader_services.projection, list_objects(self.client, self.path("services")))
             return RingObjects(_unique(pods), list(filter(None, services)))
 
     def report(self, objects: RingObjects, *, with_evidence: bool = True) -> RingReport:
@@ -125,10 +127,13 @@ class RingReader:
 
     def _gather_evidence(self, objects: RingObjects) -> Evidence:
         now, pods = self.now, [pod.member for pod in objects.pods]
-        reasons, logs = self._logs.examine(objects.pods, now, *crashing_and_unmonitored(pods, objects.services or ()))
+        services = objects.services or ()
+        quoted = [outage.pods[0] for outage in islice(visible_outages(pods, services, self.scope, now), MAX_LOGS)]
+        crashing, unmonitored = crashing_and_unmonitored(pods, services)
+        reasons, logs = self._logs.examine(objects.pods, now, crashing, unmonitored, {pod.uid for pod in quoted})
         reasons |= self._missing_mounts(objects.pods, now)
         safeguards = {pod.member.uid: pod.safeguards for pod in objects.pods if pod.safeguards}
-        evidence = Evidence(reasons, logs, safeguards, now=now)
+        evidence = Evidence(reasons, logs, safeguards, now=now, probe_failures=self._probe_failures(quoted))
         if has_majority_on_one_node(pods):
             evidence = replace(evidence, nodes=self._cached("nodes", self._list_nodes, None))
         if not any(map(evidence.may_keep_data, pods)):
@@ -143,8 +148,7 @@ class RingReader:
                 waiting[pod.namespace, container.mounts].append(pod.uid)
         reasons: dict[str, UnreadyReason] = {}
         for (namespace, mounts), uids in islice(waiting.items(), _MAX_MOUNT_CHECKS):
-            list_failures = partial(self._list_mount_failures, namespace)
-            failures: dict[str, list[str]] = self._cached(("mounts", namespace), list_failures, {})
+            failures = self._pod_events(namespace, "FailedMount")
             messages = (message for uid in uids for message in failures.get(uid, ()))
             if reason := reason_from_mounts(mounts, partial(self._mount_exists, namespace), messages):
                 reasons |= dict.fromkeys(uids, reason)
@@ -153,14 +157,25 @@ class RingReader:
     def _mount_exists(self, namespace: str, mount: Mount) -> bool | None:
         return self._exists(f"{mount.kind.lower()}s", namespace, mount.name)
 
-    def _list_mount_failures(self, namespace: str) -> dict[str, list[str]]:
-        """Return the messages of the kubelet's FailedMount Events, by the uid of their pod."""
-        messages = defaultdict(list)
-        path = path_to("/api/v1/namespaces", namespace, "events")
-        for page, _ in self.client.list(path, fields="reason=FailedMount,involvedObject.kind=Pod"):
-            for event in page:
+    def _probe_failures(self, pods: Iterable[RingPod]) -> dict[str, str]:
+        """Return the kubelet's last message about a failed probe of each running pod, by uid."""
+        running = (pod for pod in pods if pod.running_since and not pod.node_lost)
+        messages = {pod.uid: self._pod_events(pod.namespace, "Unhealthy").get(pod.uid) for pod in running}
+        return {uid: texts[-1] for uid, texts in messages.items() if texts}
+
+    def _pod_events(self, namespace: str, reason: str) -> dict[str, list[str]]:
+        """Return the messages of the kubelet's Events by the uid of their pod, the oldest first."""
+
+        def fetch() -> dict[str, list[str]]:
+            path = path_to("/api/v1/namespaces", namespace, "events")
+            pages = self.client.list(path, fields=f"reason={reason},involvedObject.kind=Pod")
+            events = (event for page, _ in pages for event in page)
+            messages = defaultdict(list)
+            for event in sorted(events, key=lambda event: string(event, "lastTimestamp")):
                 messages[string(mapping(event, "involvedObject"), "uid")].append(string(event, "message"))
-        return messages
+            return messages
+
+        return self._cached((reason, namespace), fetch, {})
 
     def _list_nodes(self) -> frozenset[str] | None:
         """Return some of the nodes that accept any pod. One page has enough of them to spread a group."""
@@ -314,7 +329,7 @@ class RingWatcher:
         ]
         self._services: Informer[Object] | None = None
         if cluster.may_list("services"):
-            self._services = self.watch("services", service.projection, name="services")
+            self._services = self.watch("services", leader_services.projection, name="services")
 
     def watch(
         self, resource: str, project: Callable[[Object], T | None], *, name: str, labels: str = "", fields: str = ""

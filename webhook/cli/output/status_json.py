@@ -59,6 +59,7 @@ def _gossip_json(health: RingHealth) -> dict[str, Any]:
         "merged": _names_json(health.merged),
         "outside": _names_json(health.external),
         "silent": [{"reason": error.value} | _names_json(names) for error, names in health.unreachable.items()],
+        "refusedToken": _names_json(health.refused_token),
         "stopped": _names_json(health.stopped),
         "lostNodes": _names_json(health.lost_nodes),
         "hangingNodes": _names_json(health.hanging_nodes),

@@ -23,6 +23,7 @@ from webhook.controller.rings.group_metrics import GroupMetrics
 from webhook.controller.rings.index import PodIndex
 from webhook.controller.rings.keyless import KeylessRings, runs_without_key
 from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.rings.outages import OutageReporter
 from webhook.controller.rings.reconcile import Reconciler
 from webhook.controller.rings.reconcile.configs import ObjectVersion
 from webhook.controller.rings.reconcile.context import RingContext
@@ -117,7 +118,8 @@ class RingController:
         self._threads = [threading.Thread(target=self._work, name=f"ring-{n}", daemon=True) for n in range(WORKERS)]
         self._threads.append(threading.Thread(target=self._update_gauges, name="ring-gauges", daemon=True))
         self._threads.append(threading.Thread(target=self._keyless.run, name="keyless rings", daemon=True))
-        self._groups = GroupMetrics(self._index, self.crash_looping, allowed)
+        self._outages = OutageReporter(self._reconciler)
+        self._groups = GroupMetrics(self._index, self.crash_looping, self._outages.current, allowed)
         metrics.groups.samples = self._groups.samples
         metrics.depth.set_function(lambda: len(self._queue))
         metrics.informer_silence.set_function(lambda: time.monotonic() - min(i.last_contact for i in self._informers))
@@ -327,6 +329,8 @@ class RingController:
             self.metrics.members.set(sum(sizes))
             self.metrics.largest.set(max(sizes, default=0))
             self.metrics.unseeded.set(unseeded)
+            if self._allowed():
+                self._outages.write_events()
             if not self._leading.is_set():
                 self._reconciler.states.clear()  # A round of healing may have finished after leadership ended.
                 self._reconciler.leaders.clear()

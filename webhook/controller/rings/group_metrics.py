@@ -1,4 +1,4 @@
-"""Describe each leader group and each crash-looping workload in a few series, so that a team gets its own alerts.
+"""Describe each leader group and each failing workload in a few series, so that a team gets its own alerts.
 
 The series are computed when Prometheus scrapes the active controller, so they disappear with their group. The label
 `namespace` is that of the pods. A group in a shared ring has its series in each namespace where it has pods.
@@ -15,12 +15,14 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings.index import PodIndex
 from webhook.rings.leadership.record import MAX_COPIES, NO_RECORD, Followers, Obstacle, Phase
 from webhook.rings.leadership.state import ChangeReason, Leadership
+from webhook.rings.outages import Outage, Symptom, needs_leader
 from webhook.rings.placement import majority_node
 from webhook.rings.pods import LEADS, RingPod, leader_groups, short_name
 from webhook.runtime.metrics import PREFIX, Metric, Sample
 
 MAX_GROUPS = 1000
 MAX_WORKLOADS = 1000
+MAX_INCIDENTS = 1000
 MAX_NAMESPACES_OVER_LIMIT = 100
 
 _PHASES = {
@@ -50,7 +52,7 @@ LEADER = Metric(
     f"{PREFIX}group_leader",
     "gauge",
     "1 if a pod has the label habitat.sh/leader and the election is not held, otherwise 0. Absent while an "
-    "edit stalls a rollout.",
+    "edit stalls a rollout, and until the first container of a new group starts.",
     _GROUP | {"leader": "the name of that pod"},
 )
 MEMBERS = Metric(f"{PREFIX}group_members", "gauge", "Pods of a leader group, including terminating ones.", _GROUP)
@@ -72,6 +74,18 @@ CHANGES = Metric(
     "Changes of the leader since this controller became active, by reason.",
     _GROUP | {"reason": {reason.code: f"It replaced a leader {reason.clause}." for reason in ChangeReason}},
 )
+NOT_SERVING = Metric(
+    f"{PREFIX}group_not_serving",
+    "gauge",
+    "1 while a group of any topology cannot serve its clients, otherwise absent.",
+    _GROUP | {"reason": {symptom.code: f"It cannot serve, because {symptom.clause}." for symptom in Symptom}},
+)
+DATA_LOST = Metric(
+    f"{PREFIX}group_data_lost_timestamp_seconds",
+    "gauge",
+    "When a leader group last continued without its latest data, as a Unix time. Absent if it never has.",
+    _GROUP,
+)
 CRASH_LOOPS = Metric(
     f"{PREFIX}workload_crash_looping_pods",
     "gauge",
@@ -84,12 +98,12 @@ OMITTED = Metric(
     "Groups and workloads that have no series because of the limit. Absent if there are none.",
     {"namespace": _GROUP["namespace"]},
 )
-METRICS = (STATE, LEADER, MEMBERS, WITH_DATA, MAJORITY, CHANGES, CRASH_LOOPS, OMITTED)
+METRICS = (STATE, LEADER, MEMBERS, WITH_DATA, MAJORITY, CHANGES, NOT_SERVING, DATA_LOST, CRASH_LOOPS, OMITTED)
 
 SERIES_PER_GROUP = len((STATE, LEADER, MEMBERS, WITH_DATA, MAJORITY)) + len(ChangeReason)
 """Each reason has its series from the start, because Prometheus does not count the first value as an increase."""
 
-MAX_SERIES = MAX_GROUPS * SERIES_PER_GROUP + MAX_WORKLOADS + MAX_NAMESPACES_OVER_LIMIT
+MAX_SERIES = MAX_GROUPS * SERIES_PER_GROUP + MAX_WORKLOADS + 2 * MAX_INCIDENTS + MAX_NAMESPACES_OVER_LIMIT
 
 Key = TypeVar("Key", bound=tuple[str, ...])
 
@@ -106,9 +120,14 @@ class GroupMetrics:
     """Keeps what the rounds of healing decide, and turns it into samples."""
 
     def __init__(
-        self, index: PodIndex, crash_looping: Callable[[], Iterable[RingPod]], is_active: Callable[[], bool]
+        self,
+        index: PodIndex,
+        crash_looping: Callable[[], Iterable[RingPod]],
+        outages: Callable[[], Iterable[Outage]],
+        is_active: Callable[[], bool],
     ) -> None:
         self._index, self._crash_looping, self._is_active = index, crash_looping, is_active
+        self._outages = outages
         self._rings: dict[Ring, Mapping[str, _Group]] = {}
 
     def clear(self) -> None:
@@ -139,6 +158,12 @@ class GroupMetrics:
             yield from self._group_samples(key, *groups[key])
         for key in _fair_share(workloads, MAX_WORKLOADS, omitted):
             yield CRASH_LOOPS, key, workloads[key]
+        outages = {(*_group_of(pod), outage.symptom.code) for outage in self._outages() for pod in outage.pods}
+        for labels in _fair_share(outages, MAX_INCIDENTS, omitted):
+            yield NOT_SERVING, labels, 1
+        losses = {key: (group.leadership.record or NO_RECORD).data_lost_at for key, (group, _) in groups.items()}
+        for key in _fair_share(filter(losses.get, losses), MAX_INCIDENTS, omitted):
+            yield DATA_LOST, key, losses[key]
         for namespace, count in omitted.most_common(MAX_NAMESPACES_OVER_LIMIT):
             yield OMITTED, (namespace,), count
 
@@ -157,7 +182,7 @@ class GroupMetrics:
         yield STATE, (*key, record.phase.value, record.obstacle.value or _NO_OBSTACLE), 1
         # The last leader keeps its label while the election is held.
         leader = None if record.phase in (Phase.HELD, Phase.WAITING) else self._labeled(pods)
-        if record.obstacle is not Obstacle.DATA_ELSEWHERE:  # The workload's old pods serve meanwhile.
+        if needs_leader(pods, record):
             yield LEADER, (*key, short_name(leader, key[0]) if leader else ""), int(leader is not None)
         yield MEMBERS, key, sum(not pod.finished for pod in pods)
         stateless = all(pod.stateless for pod in pods if not pod.terminating_or_finished)
@@ -181,6 +206,10 @@ def _count_members_with_data(leadership: Leadership, pods: Sequence[RingPod]) ->
         for pod in pods
         if pod.ready and pod.live and pod.uid not in leadership.dead and (copy := copies.get(pod.uid))
     )
+
+
+def _group_of(pod: RingPod) -> tuple[str, str, str]:
+    return pod.namespace, pod.ring.label_in(pod.namespace) if pod.ring else "", pod.service_group
 
 
 def _workload_of(pod: RingPod) -> tuple[str, str, str]:

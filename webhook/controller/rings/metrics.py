@@ -102,6 +102,7 @@ class ControllerMetrics:
             "silent_rings", "Rings with Supervisors that the controller cannot reach, by reason.", reason=PROBE_ERRORS
         )
         self.silent = {error: silent.labels(error) for error in PROBE_ERRORS}
+        self.token_refused = registry.gauge("token_refusing_pods", "Pods whose gateway refuses the managed token.")
         self.failures = registry.counter("reconcile_failures", "Failed attempts to reconcile a ring.")
         self.depth = registry.gauge("queue_depth", "Rings that wait to be reconciled.")
         self.informer_silence = registry.gauge(

@@ -160,6 +160,15 @@ class Cause(FindingKind, Enum):
         "A Secret, ConfigMap or claim that the pod needs is missing, or lacks a key. The pod starts once it exists.",
         "Create it, or correct the annotation that names it. " + _DESCRIBE,
     )
+    TOKEN_MISSING = (
+        "GatewayTokenMissing",
+        Severity.ERROR,
+        "A pod cannot start, because the Secret with its managed gateway token is missing.",
+        (
+            "Do not create it: the controller does. Check that it runs, and is as new as the webhook. If the API "
+            "server refuses the Secret, an Event of this name says why."
+        ),
+    )
     IMAGE = (
         "ImageNotPulled",
         Severity.ERROR,

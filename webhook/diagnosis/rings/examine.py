@@ -23,7 +23,7 @@ from webhook.rings.pods import RingPod
 
 def build_report(
     pods: Iterable[RingPod],
-    services: Iterable[Mapping[str, Any]] | None,
+    services: Sequence[Mapping[str, Any]] | None,
     secrets: Secrets,
     scope: Scope,
     evidence: Evidence | None = None,
@@ -54,6 +54,7 @@ def build_report(
         },
         evidence=evidence or Evidence(),
         pods=pods,
+        other_services=[raw for raw in services or () if service.ring_of(raw) is None],
     )
     return RingReport(
         scope,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -11,12 +11,14 @@ from typing import Any
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.rings.causes import missing_reference
 from webhook.diagnosis.rings.graph import build_graph
+from webhook.diagnosis.rings.leader_services import leaderless_services
 from webhook.diagnosis.rings.report import KeyStatus, Presence, Scope, ServiceStatus
 from webhook.diagnosis.rings.reported import current_health, read_health, read_records
 from webhook.diagnosis.rings.services import Evidence
+from webhook.diagnosis.rings.serving import describe_outage, visible_outages
 from webhook.rings import service
 from webhook.rings.pods import RingPod, leader_groups, short_name
-from webhook.runtime.findings import join_names
+from webhook.runtime.findings import Finding, join_names
 
 Secrets = Mapping[tuple[str, str], bool | None]
 """Whether a Secret exists, by namespace and name. None means that this is unknown."""
@@ -44,6 +46,8 @@ class ClusterFacts:
 
     evidence: Evidence
     pods: Sequence[RingPod]
+    other_services: Sequence[Mapping[str, Any]]
+    """The Services that do not belong to a ring."""
 
     @cached_property
     def marked_nodes(self) -> frozenset[str]:
@@ -62,6 +66,17 @@ class ClusterFacts:
         groups = {(pod.workload, pod.ring, pod.service_group) for pod in self.pods if pod.has_leader_topology}
         counts = Counter(workload for workload, _, _ in groups)
         return frozenset(workload for workload, count in counts.items() if count > 1)
+
+    @cached_property
+    def outages(self) -> Mapping[Ring | None, Sequence[Finding]]:
+        """The findings about groups and Services that cannot serve, by ring. Their pods can be in several rings."""
+        by_ring, services = defaultdict(list), self.services or {}
+        for outage in visible_outages(self.pods, services.values(), self.scope, self.evidence.now):
+            ring = outage.pods[0].ring
+            by_ring[ring].append(describe_outage(outage, ring.namespace if ring else None, self.evidence))
+        for pod, finding in leaderless_services(self.other_services, self.pods, services, self.evidence):
+            by_ring[None if self.scope.names_unshared_ring(pod) else pod.ring].append(finding)
+        return by_ring
 
     def is_recent(self, time: float, seconds: float = START_SECONDS) -> bool:
         """Return whether something has just happened. The clock of a node or of the controller may be ahead."""

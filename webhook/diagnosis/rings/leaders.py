@@ -110,7 +110,7 @@ class _Group:
         """Return the pods that answer the controller. Its report names only a few of those that do not."""
         health = self.facts.health or RingHealth()
         errors = (names for error, names in health.unreachable.items() if error is not ProbeError.KEY)
-        silent = {name for names in (health.stopped, *errors) for name in names.first}
+        silent = {name for names in (health.stopped, health.refused_token, *errors) for name in names.first}
         return [pod for pod in self.running if self.facts.name(pod) not in silent]
 
 
@@ -201,13 +201,16 @@ def check_placement(facts: RingFacts) -> Iterator[Finding]:
 def describe_copies(status: RingStatus) -> Iterator[tuple[str, str]]:
     """Yield each group that keeps data, with a text such as "in sync: redis-0 and redis-1; behind: redis-2"."""
     states = {pod.pod.uid: pod.state for pod in status.pods}
+    unready = {pod.pod.uid for pod in status.pods if not pod.pod.ready}
     keeping_data = {pod.pod.service_group for pod in status.pods if not pod.pod.stateless}
 
     def describe(copy: Copy) -> str:
         name = copy.pod if copy.namespace == status.ring.namespace else f"{copy.namespace}/{copy.pod}"
         if copy.uid not in states:
             return f"volume {copy.claim}" if copy.claim else f"{name} (deleted)"
-        return f"{name} (node lost)" if states[copy.uid] is PodState.NODE_LOST else name
+        if states[copy.uid] is PodState.NODE_LOST:
+            return f"{name} (node lost)"
+        return f"{name} (not Ready)" if copy.uid in unready else name
 
     def describe_all(label: str, copies: Sequence[Copy]) -> list[str]:
         return [f"{label}: {join_names(sorted(map(describe, copies)))}"] if copies else []

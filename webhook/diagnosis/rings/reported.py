@@ -12,6 +12,7 @@ from webhook.rings import service
 from webhook.rings.healing import service_state
 from webhook.rings.healing.health import RingHealth, from_text
 from webhook.rings.leadership import record
+from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import LEADS, RingPod, short_name
 
 RingService = Mapping[str, Any]
@@ -50,17 +51,31 @@ def current_health(ring: Ring, health: RingHealth, active_pods: Sequence[RingPod
             leaders[group] = labeled[group]
         elif leader in names or not scope.includes(leader.rpartition("/")[0] or ring.namespace):
             leaders[group] = leader
-    return replace(health, leaders=leaders)
+    return replace(_with_refused_token(ring, health, active_pods), leaders=leaders)
+
+
+def _with_refused_token(ring: Ring, health: RingHealth, pods: Iterable[RingPod]) -> RingHealth:
+    """Correct the report of an earlier controller, which takes a managed token for one of the user's."""
+    unreachable = dict(health.unreachable)
+    guarded = unreachable.pop(ProbeError.TOKEN, None)
+    managed = {short_name(pod, ring.namespace) for pod in pods if pod.gateway.managed_token}
+    if guarded and guarded.first and managed.issuperset(guarded.first):
+        return replace(health, unreachable=unreachable, refused_token=guarded)
+    return health
 
 
 def crashing_and_unmonitored(pods: Iterable[RingPod], services: Iterable[RingService]) -> tuple[set[str], set[str]]:
     """Return the uids of the pods that the controller reports in a crash loop, and of those that it cannot monitor."""
-    reports = {service.ring_of(raw): (read_service_state(raw), read_health(raw) or RingHealth()) for raw in services}
+    reports = {
+        service.ring_of(raw): (read_service_state(raw), read_health(raw) or RingHealth())
+        for raw in services
+        if service.ring_of(raw)
+    }
     crashing, unmonitored = set(), set()
     for pod in pods:
         state, health = reports.get(pod.ring) or ({}, RingHealth())
         group = state.get(pod.service_group)
-        if group is None or health.unreachable:  # the report names only a few of the unreachable pods
+        if group is None or health.unreachable or health.refused_token:  # the report names only a few of these pods
             unmonitored.add(pod.uid)
         if group and group.crashing and pod.ring and short_name(pod, pod.ring.namespace) in group.crashing.pods.first:
             crashing.add(pod.uid)

@@ -24,6 +24,7 @@ from dataclasses import replace
 from webhook.controller.rings.keyless import runs_without_key
 from webhook.diagnosis.rings.causes import Cause
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
+from webhook.diagnosis.rings.gateways import exposed_secrets
 from webhook.diagnosis.rings.leaders import check_leaders, check_placement, open_elections, pods_held_by_controller
 from webhook.diagnosis.rings.report import Presence
 from webhook.diagnosis.rings.reported import read_service_state
@@ -67,6 +68,17 @@ def _finding_about(facts: RingFacts, pods: Sequence[RingPod], code: RingCode, me
     """Yield one finding that begins with the names of these pods, or nothing if there are no pods."""
     if pods:
         yield _finding(code, f"{facts.names(pods)}: {message}", pods)
+
+
+# What clients see
+
+
+def _check_serving(facts: RingFacts) -> Iterator[Finding]:
+    yield from facts.cluster.outages.get(facts.ring, ())
+
+
+def _check_gateways(facts: RingFacts) -> Iterator[Finding]:
+    yield from exposed_secrets(facts.active_pods, facts.cluster.evidence, facts.ring.namespace)
 
 
 # Nodes
@@ -262,6 +274,7 @@ def _check_coverage(facts: RingFacts) -> Iterator[Finding]:
 
 
 _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
+    _check_serving,
     _check_nodes,
     check_leaders,
     _check_service,
@@ -277,6 +290,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_islands,
     _check_gossip,
     check_placement,
+    _check_gateways,
     _check_config_rollouts,
     _check_coverage,
 )
@@ -285,6 +299,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
 
 def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> Iterator[Finding]:
     """Yield the findings about pods that are in no ring, whether by choice or by mistake."""
+    yield from cluster.outages.get(None, ())
     current = [pod for pod in pods if not pod.terminating_or_finished]
     for node in sorted({pod.node for pod in pods if not pod.finished} & cluster.marked_nodes):
         yield describe_node(node, pods, None, cluster.marked_nodes)
@@ -300,3 +315,4 @@ def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> It
         yield _finding(RingCode.LABEL_REMOVED, message, unlabeled)
     working = [pod for pod in current if pod.injected and pod.node not in cluster.marked_nodes]
     yield from ServiceExaminer(working, {}, cluster.evidence, full_name).findings()
+    yield from exposed_secrets(current, cluster.evidence, None)

@@ -1,16 +1,20 @@
-"""Read which probes and volumes protect the service of a pod."""
+"""Read which probes, volumes and tokens protect the service of a pod."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from webhook.annotations.consistency import config_variable
 from webhook.inject import record
 from webhook.inject.startup import checked_ports, required_port
-from webhook.objects.raw import annotations_of, containers_of, mapping
+from webhook.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.plans.protection import Protection, asks_supervisor, read_protection
 from webhook.rings.pods import RingPod
+
+_CLOSED_GATEWAY = re.compile(r"--http-disable|--ca-certs|--listen-http[= ](?:127\.|\[::1\]|localhost:)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +35,13 @@ class Safeguards:
     """The port that habitat.sh/ready-port names."""
 
     labels: Mapping[str, str] = field(default_factory=dict)
-    """The labels that disruption budgets select. To save memory, they are kept only for members of leader groups."""
+    """The labels that disruption budgets and Services select."""
+
+    config_secrets: frozenset[str] = frozenset()
+    """The Secrets that hold configuration of the service."""
+
+    has_open_gateway: bool = False
+    """Whether other pods can query the Supervisor's gateway without a token or a certificate."""
 
     @property
     def checks_service(self) -> bool:
@@ -52,11 +62,17 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     startup = {} if "startupProbe" in own_probes else mapping(container, "startupProbe")
     ports, required = checked_ports(startup), required_port(startup)
     service = ring_pod.service_group.partition(".")[0]
+    env = {variable.get("name"): variable for variable in sequence(container, "env")}
+    config_source = mapping(mapping(mapping(env, config_variable(service)), "valueFrom"), "secretKeyRef")
+    words = [*sequence(container, "command"), *sequence(container, "args")]
+    words += ["--listen-http", string(mapping(env, "HAB_LISTEN_HTTP"), "value")]
     return Safeguards(
         container=injection.container,
         protection=read_protection(pod, injection),
         has_own_probe=any(not asks_supervisor(mapping(container, name), service) for name in own_probes),
         optional_ports=None if ports is None or required else tuple(ports),
         required_port=required,
-        labels=mapping(mapping(pod, "metadata"), "labels") if ring_pod.has_leader_topology else {},
+        labels=mapping(mapping(pod, "metadata"), "labels"),
+        config_secrets=frozenset({ring_pod.config.secret, string(config_source, "name")} - {""}),
+        has_open_gateway=not (ring_pod.gateway.has_token or _CLOSED_GATEWAY.search(" ".join(map(str, words)))),
     )

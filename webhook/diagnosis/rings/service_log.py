@@ -16,11 +16,18 @@ from webhook.rings.observation.crash_loops import MIN_CRASHES, STABLE_SECONDS
 from webhook.text import escape_controls
 
 MAX_OUTPUT_LINES = 5
+MAX_ERRORS = 3
 MAX_OUTPUT_LENGTH = 200
 """The number of characters that a finding shows of each line."""
 
 _TIMESTAMP = re.compile(r"(\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ?", re.ASCII)
 _OUTPUT = re.compile(r"[\w.@-]+(?:\([OE]\)| hook\[(?:init|run)\]:\(HK\)): ?", re.ASCII)
+_HEALTH_OUTPUT = re.compile(r"[\w.@-]+ hook\[health[-_]check\]:\(HK\): ?", re.ASCII)
+_FOR_CONTROLLER = ("position: ", "synchronous: ")
+_FATAL = re.compile(r"\b(?:fatal|panic|panicked|emerg|critical)\b", re.IGNORECASE)
+_ERROR = re.compile(r"(?:error|exception)\b|\b(?:failed|cannot|could not|denied|invalid|unrecognized)\b", re.IGNORECASE)
+_DETAIL = re.compile(r"\b(?:DETAIL|HINT):")
+_NUMBER = re.compile(r"\d+")
 _SERVICE_STARTED = "Starting service as user="
 _STOPPED = re.compile(r"Service [a-z ]{1,40} \(PID: (\d+)\)")
 _EXITED = re.compile(
@@ -54,7 +61,13 @@ class ServiceLog:
 
     crashes: Sequence[Crash] = ()
     output: tuple[str, ...] = ()
-    """The last lines that the service wrote before its last crash, escaped and shortened for printing."""
+    """The errors and the last lines that the service wrote before its last crash, ready for printing."""
+
+    current_run: Sequence[tuple[float | None, str]] = ()
+    """The lines that the service has written since then, with their times."""
+
+    health_output: tuple[str, ...] = ()
+    """The last lines of the health-check hook."""
 
     running: bool = False
     """Whether the service has started, and has not exited since."""
@@ -62,6 +75,10 @@ class ServiceLog:
     started_at: float | None = None
     lacks_supervisor: bool = False
     """Whether this is the whole log, and no line of it comes from Habitat."""
+
+    def output_since(self, moment: float) -> tuple[str, ...]:
+        """Return the errors and the last lines of the current run from this time on, ready for printing."""
+        return printable(_excerpt(line for time, line in self.current_run if time is None or time >= moment))
 
     def crash_loop(self, now: float) -> Sequence[Crash]:
         """Return the recent crashes if there are enough for a crash loop, and otherwise an empty sequence."""
@@ -73,8 +90,9 @@ def parse_log(lines: Iterable[str], *, complete: bool) -> ServiceLog:
     """Parse lines that may begin with the kubelet's timestamp. `complete` says whether they are the whole log."""
     entries = list(_without_requested_exits([_split_timestamp(line) for line in lines]))
     crashes: list[Crash] = []
-    current_run: list[str] = []
-    crashed_run: list[str] = []
+    current_run: list[tuple[float | None, str]] = []
+    crashed_run: list[tuple[float | None, str]] = []
+    health: list[str] = []
     running, started_at = False, None
     for time, line in entries:
         text = strip_preamble(line)
@@ -82,22 +100,55 @@ def parse_log(lines: Iterable[str], *, complete: bool) -> ServiceLog:
             is_hook_output = " hook[" in prefix[0]
             # The launcher may report an exit before the last output of the process.
             run = current_run if running or not crashes or is_hook_output else crashed_run
-            run.append(text[prefix.end() :])
+            run.append((time, text[prefix.end() :]))
             running = running or not (crashes or is_hook_output)
+        elif prefix := _HEALTH_OUTPUT.match(text):
+            health.append(text[prefix.end() :])
         elif text.startswith(_SERVICE_STARTED):
             running, started_at = True, time
         elif crash := _parse_crash(text, time):
             crashes.append(crash)
             crashed_run, current_run, running = current_run, [], False
-    output = [line for line in crashed_run if line.strip()][-MAX_OUTPUT_LINES:]
     return ServiceLog(
         lines=[line for _, line in entries],
         crashes=crashes,
-        output=tuple(truncate(escape_controls(line.expandtabs(4)), MAX_OUTPUT_LENGTH) for line in output),
+        output=printable(_excerpt(line for _, line in crashed_run)),
+        current_run=current_run,
+        health_output=printable(_last_check(health)),
         running=running,
         started_at=started_at,
         lacks_supervisor=complete and not any(_FROM_HABITAT.search(plain_text(line)) for _, line in entries),
     )
+
+
+def printable(lines: Iterable[str]) -> tuple[str, ...]:
+    """Escape and shorten lines that a tenant has written."""
+    return tuple(truncate(escape_controls(line.expandtabs(4)), MAX_OUTPUT_LENGTH) for line in lines)
+
+
+def _excerpt(output: Iterable[str]) -> list[str]:
+    """Return the last lines of a run, and its gravest errors with their details, in their original order.
+
+    The cause is often followed by a shutdown or a stack trace. Of an error that repeats, only the last one counts.
+    """
+    lines = [line for line in output if line.strip()]
+    errors = {i for i, line in enumerate(lines) if _FATAL.search(line) or _ERROR.search(line)}
+    details = {i for i, line in enumerate(lines) if _DETAIL.search(line)}
+    latest = set({_NUMBER.sub("", lines[i]): i for i in sorted(errors | details)}.values())
+    gravest = sorted(latest - details, key=lambda i: (bool(_FATAL.search(lines[i])), i))[-MAX_ERRORS:]
+    tail = set(range(len(lines))[-MAX_OUTPUT_LINES:]) - ((errors | details) - latest)
+    return [lines[i] for i in sorted({*gravest, *details.intersection(i + 1 for i in gravest), *tail})]
+
+
+def _last_check(output: Sequence[str]) -> list[str]:
+    """Return the lines of the last health check. The log does not separate checks, so it ends where a line repeats."""
+    lines: dict[str, str] = {}
+    for line in (line for line in reversed(output) if line.strip() and not line.startswith(_FOR_CONTROLLER)):
+        pattern = _NUMBER.sub("", line)
+        if pattern in lines or len(lines) == MAX_OUTPUT_LINES:
+            break
+        lines[pattern] = line
+    return list(reversed(lines.values()))
 
 
 def _split_timestamp(line: str) -> tuple[float | None, str]:

@@ -49,6 +49,9 @@ class Evidence:
     now: float = 0.0
     """The API server's time, in seconds since the epoch."""
 
+    probe_failures: Mapping[str, str] = field(default_factory=dict)
+    """The kubelet's last message about a failed probe, for the pods that the findings about outages quote."""
+
     def may_keep_data(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""
         return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data

@@ -145,11 +145,14 @@ def unready_container(raw: Mapping[str, Any], pod: RingPod) -> UnreadyContainer 
     exit_code = terminated.get("exitCode")
     cannot_start = None if pod.running_since else reason_from_runtime_error(str(terminated.get("message")))
     waits_for = None if pod.has_started else _unschedulable_reason(pod_status) or _failing_container(others)
+    waiting = _waiting_reason(own)
+    if waiting and pod.ring and waiting == missing_reference("Secret", pod.ring.token_secret_in(pod.namespace)):
+        waiting = UnreadyReason(Cause.TOKEN_MISSING, waiting.message)
     return UnreadyContainer(
         name=name,
         waiting_since=pod.created,
         running_since=pod.running_since,
-        blocked=cannot_start or _waiting_reason(own) or waits_for,
+        blocked=cannot_start or waiting or waits_for,
         exit_code=exit_code if isinstance(exit_code, int) else None,
         termination_reason=str(terminated.get("reason") or ""),
         restarts="terminated" not in state,

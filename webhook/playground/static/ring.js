@@ -9,10 +9,12 @@ const LEVELS = { error: "Needs attention", note: "Has a note", ok: "Healthy", em
 const MAX_DOTS = 12;
 const MOVES = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 };
 
-export function finding({ severity, code, message, advice, log }) {
+export function finding({ severity, code, message, advice, log, healthCheck }) {
   const node = element("div", `finding ${severity}`, element("h4", "", element("span", "badge"), code), element("p", "", message));
   const parts = prose(advice).flatMap((part) => (typeof part === "string" ? linked(part) : part));
-  if (log) node.append(element("p", "advice", `The service's last output in ${log.pod}:`), element("pre", "log", log.lines.join("\n")));
+  for (const [source, output] of [["health check", healthCheck], ["service", log]]) {
+    if (output) node.append(element("p", "advice", `The ${source}'s last output in ${output.pod}:`), element("pre", "log", output.lines.join("\n")));
+  }
   if (advice) node.append(element("p", "advice", ...parts));
   return node;
 }

@@ -42,6 +42,7 @@ _JSON_KEYS = {
     "lost_nodes": "lostNodes",
     "hanging_nodes": "hangingNodes",
     "stopped": "stopped",
+    "refused_token": "refusedToken",
 }
 """The stored format has these keys for the fields of `RingHealth`."""
 _MAX_NAMES = 3
@@ -107,6 +108,8 @@ class RingHealth:
     """The pods that have just stopped answering, for a reason that is not known yet."""
     keys: tuple[UnknownKey, ...] = ()
     """The first few of the users' Secrets that are the reason for ProbeError.KEY."""
+    refused_token: NameSample = NameSample()
+    """The pods whose gateway refuses the managed token. `unreachable` has only those with a token of the user's."""
 
     @property
     def whole(self) -> bool:
@@ -138,8 +141,11 @@ def assess_health(
     pods = list(pods)
     unexplained = [pod for pod in pods if not nodes.explains(pod)]
     unreachable = _unreachable_pods(unexplained, result.unreachable, now)
+    refusing = {pod for pod in unreachable.get(ProbeError.TOKEN, ()) if pod.gateway.managed_token}
+    others = {error: set(affected) - refusing for error, affected in unreachable.items()}
     probed = RingHealth(
-        unreachable={error: pod_names(affected, ring) for error, affected in unreachable.items()},
+        unreachable={error: pod_names(affected, ring) for error, affected in others.items() if affected},
+        refused_token=pod_names(refusing, ring),
         lost_nodes=_sample(nodes.lost),
         hanging_nodes=_sample(nodes.hanging),
         stopped=pod_names((pod for pod in pods if pod.uid in nodes.stopped), ring),

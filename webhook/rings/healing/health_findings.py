@@ -33,6 +33,8 @@ def health_findings(ring: Ring, health: RingHealth) -> Iterator[Finding]:
         yield Finding(RingCode.MERGED, f"Supervisors of another ring have joined: {format_names(health.merged)}")
     if leaderless := [group for group, leader in health.leaders.items() if not leader]:
         yield Finding(RingCode.ELECTION_OPEN, f"no leader yet: {join_names(leaderless)}")
+    if refusing := health.refused_token:
+        yield _finding_about(ring, refusing, RingCode.TOKEN_REFUSED, "the HTTP gateway refuses the managed token")
     for error, pods in health.unreachable.items():
         if error is not ProbeError.KEY or pods.count > sum(key.pods.count for key in health.keys):
             yield _finding_about(ring, pods, *_PROBE_ERRORS[error])

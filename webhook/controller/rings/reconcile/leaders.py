@@ -35,8 +35,9 @@ from webhook.rings.leadership.leader_label import (
     unlabeled_leader,
     waits_for_older_pods,
 )
-from webhook.rings.leadership.record import Obstacle
+from webhook.rings.leadership.record import NO_RECORD
 from webhook.rings.leadership.state import ChangeReason, Leadership
+from webhook.rings.outages import needs_leader
 from webhook.rings.pods import LEADER_MANAGER, LEADS, RingPod, leader_groups, ring_pod, short_name
 
 MAX_REPORT_AGE_SECONDS = 3.0
@@ -135,8 +136,8 @@ class LeaderReconciler:
         labeled = self._remove_labels(ring, pods, leadership, vacancies)
         leader = unlabeled_leader(pods, leadership)
         separate = self.index.electing_separately(leader) if leader else []
-        is_stalled = leadership.record is not None and leadership.record.obstacle is Obstacle.DATA_ELSEWHERE
-        if labeled or is_stalled or (leader and waits_for_older_pods(leader, pods, separate)):
+        is_needed = needs_leader(pods, leadership.record or NO_RECORD)
+        if labeled or not is_needed or (leader and waits_for_older_pods(leader, pods, separate)):
             vacancies.pop(group, None)
         elif leader is None:
             if leadership is not _UNKNOWN:

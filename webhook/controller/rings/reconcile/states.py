@@ -96,6 +96,9 @@ class StateReconciler:
         self.metrics.split.set_function(lambda: sum(bool(health.lost) for health in self._all_health()))
         self.metrics.merged.set_function(lambda: sum(bool(health.merged) for health in self._all_health()))
         self.metrics.crash_looping.set_function(lambda: len(self.crash_looping()))
+        self.metrics.token_refused.set_function(
+            lambda: sum(health.refused_token.count for health in self._all_health())
+        )
         for error, gauge in self.metrics.silent.items():
             gauge.set_function(
                 partial(lambda error: sum(error in health.unreachable for health in self._all_health()), error)

@@ -1,0 +1,95 @@
+"""Test what `status` says about open gateways, tokens, and Services that cannot get their leader."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from testbed.servers.apiserver import FakeApiServer
+from tests.cli.test_status_services import PORT, findings, pods, report, ring_service
+from webhook.rings.healing.health import NameSample, RingHealth
+from webhook.rings.healing.service_state import GroupState
+from webhook.rings.observation.client import ProbeError
+
+SECRET, MANAGED, OWN_TOKEN = {"config_secret": "pass"}, {"gateway_auth": "managed"}, {"gateway_auth_secret": "token"}
+LEADER = {"topology": "leader", "stateless": "true"}
+VARIABLE = {"name": "HAB_REDIS", "valueFrom": {"secretKeyRef": {"name": "pass", "key": "toml"}}}
+FIRST_POD = NameSample(1, ("redis-0",))
+
+
+def all_findings(api: FakeApiServer, code: str) -> list[dict[str, Any]]:
+    shown = api.json("status")
+    return [finding for part in (shown, *shown["rings"]) for finding in part["findings"] if finding["code"] == code]
+
+
+@pytest.mark.parametrize(
+    ("container", "annotations", "advice"),
+    [
+        ({}, SECRET, "habitat.sh/gateway-auth: managed"),
+        ({"env": [VARIABLE]}, {}, "habitat.sh/gateway-auth: managed"),
+        ({}, SECRET | {"discovery": "none"}, "habitat.sh/gateway-auth-secret"),
+        ({}, {"config_map": "settings"}, None),
+        ({}, SECRET | MANAGED, None),
+        ({}, SECRET | OWN_TOKEN, None),
+        ({"args": ["--http-disable"]}, SECRET, None),
+        ({"args": ["--listen-http", "127.0.0.1:9631"]}, SECRET, None),
+        ({"env": [{"name": "HAB_LISTEN_HTTP", "value": "[::1]:9631"}]}, SECRET, None),
+    ],
+)
+def test_secret_behind_an_open_gateway_is_a_note(container, annotations, advice, api):
+    api.update(pods=pods(container=PORT | container, **annotations))
+    notes = [(note["severity"], advice in note["advice"]) for note in all_findings(api, "SecretExposed")]
+    assert notes == ([("note", True)] if advice else [])
+
+
+def test_open_member_of_the_ring_is_named_for_the_secret_of_a_closed_one(api):
+    closed, other = pods(2, **SECRET, **MANAGED)[0], pods(2)[1]
+    other["metadata"]["ownerReferences"][0]["name"] = "web"
+    assert findings(api, GroupState(), pods=[closed, other])["SecretExposed"]["message"] == (
+        "the open gateway of ReplicaSet/web shows any values of the Secret pass that the package of ReplicaSet/redis "
+        "exports"
+    )
+
+
+@pytest.mark.parametrize(
+    ("annotations", "health", "app", "reason"),
+    [
+        (LEADER | OWN_TOKEN, RingHealth(1), "redis", "a gateway token that the controller lacks"),
+        ({}, RingHealth(1), "redis", "elect none"),
+        (LEADER | {"peer": "bastion.example.com"}, RingHealth(1), "redis", "no ring of the controller"),
+        (LEADER, None, "redis", "not queried by the controller"),
+        (LEADER | MANAGED, RingHealth(1), "redis", None),
+        (LEADER | OWN_TOKEN, RingHealth(1), "other", None),
+    ],
+)
+def test_service_that_can_never_get_its_leader_is_an_error(annotations, health, app, reason, api):
+    selector = {"app": app, "habitat.sh/leader": "true"}
+    leader_service = {"metadata": {"namespace": "shop", "name": "redis-leader"}, "spec": {"selector": selector}}
+    api.update(pods=pods(**annotations), services=[ring_service(None, health), leader_service])
+    errors = [(f["severity"], f["message"].endswith(reason)) for f in all_findings(api, "ServiceWithoutLeader")]
+    assert errors == ([("error", True)] if reason else [])
+
+
+@pytest.mark.parametrize(
+    "health",
+    [RingHealth(refused_token=FIRST_POD), RingHealth(unreachable={ProbeError.TOKEN: FIRST_POD})],
+    ids=["this controller", "an earlier one"],
+)
+def test_gateway_that_refuses_the_managed_token_is_an_error(health, api):
+    [finding] = report(api, None, health, pods=pods(**MANAGED))["findings"]
+    assert (finding["code"], finding["severity"]) == ("GatewayTokenRefused", "error")
+
+
+def test_startup_probe_on_a_closed_gateway_does_not_count_as_a_check_of_the_service(api):
+    assert list(findings(api, GroupState(), pods=pods(ready_port="none", **MANAGED))) == ["NoHealthCheck"]
+
+
+def test_missing_secret_of_the_managed_token_is_left_to_the_controller(api):
+    [pod] = pods(ready=False, **MANAGED)
+    waiting = {
+        "reason": "CreateContainerConfigError",
+        "message": 'secret "habitat-ring-default-gateway-token" not found',
+    }
+    pod["status"]["containerStatuses"][0]["state"] = {"waiting": waiting}
+    assert findings(api, None, pods=[pod]).keys() - {"NotServing"} == {"GatewayTokenMissing"}

@@ -1,0 +1,59 @@
+"""Test what `status` quotes about a group that cannot serve."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.cli.test_status_services import OWN_COMMAND, STARTED, ago, crashes, findings, log, pods
+from tests.support.kubelet_events import probe_event
+from webhook.rings.healing.service_state import GroupState
+
+HEALTH, OUTPUT = "redis.default hook[health-check]:(HK): ", "redis.default(O): "
+
+
+def failed_pods(**options):
+    [pod] = pods(ready=False, **options)
+    pod["status"]["containerStatuses"][0]["started"] = True
+    pod["status"]["conditions"] = [{"type": "Ready", "status": "False", "lastTransitionTime": ago(100)}]
+    return [pod]
+
+
+@pytest.mark.parametrize("annotations", [{}, {"gateway_auth": "managed"}], ids=["httpGet", "exec"])
+def test_outage_is_the_first_error_and_quotes_the_health_check_and_the_service(annotations, api):
+    harmless, lines = log(STARTED, f"{OUTPUT}FATAL: wrong password", f"{HEALTH}all is well", age=190), []
+    for number in range(9):
+        lines += [f"{OUTPUT}[{number}] FATAL: not yet", f"{OUTPUT}[{number}] DETAIL: no consistent state"]
+        lines += [f"{HEALTH}synchronous: true", f"{HEALTH}no connection \x07"]
+    findings(api, GroupState(), pods=failed_pods(**annotations), log=harmless + log(*lines))
+    result = api.run("status")
+    assert result.exit_code == 1
+    assert [line.lstrip("├─│ ") for line in result.stdout.splitlines()[1:7]] == [
+        "error NotServing: redis.default cannot serve, because no pod is Ready: redis-0",
+        "The health check's last output in shop/redis-0:",
+        "> no connection \\x07",
+        "The service's last output in shop/redis-0:",
+        "> [8] FATAL: not yet",
+        "> [8] DETAIL: no consistent state",
+    ]
+
+
+def test_outage_quotes_the_last_failure_of_a_probe_of_the_user(api):
+    [pod] = failed_pods(container=OWN_COMMAND)
+    events = [probe_event(pod, text) | {"lastTimestamp": ago(age)} for text, age in (("LOADING", 1), ("refused", 200))]
+    by_code = findings(api, GroupState(), pods=[pod], events=events, log=log(STARTED, f"{HEALTH}all is well"))
+    assert by_code["NotServing"]["healthCheck"] == {"pod": "shop/redis-0", "lines": ["LOADING"]}
+
+
+def test_outage_is_reported_with_permission_only_for_pods(api):
+    finding = findings(api, None, pods=failed_pods(), log=403, events=403, services=403)["NotServing"]
+    assert (finding["healthCheck"], finding["log"]) == (None, None)
+
+
+def test_crash_loop_shows_the_cause_that_later_lines_have_buried(api):
+    cause = ["FATAL:  recovery aborted", "DETAIL:  max_connections = 50 is a lower setting"]
+    later = [f"could not remove file {name}" for name in "abcdefgh"]
+    started, _, exited = crashes(1)
+    run = [started, *(OUTPUT + line for line in ("starting", *cause, *later)), exited]
+    by_code = findings(api, GroupState(), pods=failed_pods(), log=log(*run * 3))
+    assert by_code["ServiceCrashLoop"]["log"]["lines"] == [*cause, *later[-5:]]
+    assert by_code["NotServing"]["log"] is None

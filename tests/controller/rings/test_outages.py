@@ -1,0 +1,52 @@
+"""Test the Events and the series about outages and losses of data."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from testbed.rings.model.pods import RING
+from tests.controller.rings.harness import Harness
+from tests.controller.rings.test_group_metrics import KEY, PODS, RECORD, heal, member, scrape
+from webhook.annotations.rings import Ring
+from webhook.controller.rings import outages
+from webhook.rings.leadership.record import NO_RECORD
+
+FAILED = member(1, ready=False, created=1.0)
+
+
+def test_outage_has_a_series_and_an_event_that_is_renewed_until_it_ends(monkeypatch):
+    harness = Harness()
+    harness.api.add_service(RING)
+    write_events = harness.controller._outages.write_events
+    harness.watch(FAILED)
+    write_events()
+    write_events()
+    assert [event[:3] for event in harness.events] == [(k, "Warning", "NotServing") for k in ("Service", "ReplicaSet")]
+    assert scrape(harness) == {f"group_not_serving {KEY} NoReadyPod": 1}
+    monkeypatch.setattr(outages, "REPEAT_SECONDS", 0)
+    write_events()
+    harness.watch(member(1))
+    write_events()
+    assert (len(harness.service_events()), scrape(harness)) == (2, {})
+
+
+def test_pod_that_only_names_a_ring_does_not_hide_its_outage():
+    harness = Harness()
+    harness.watch(FAILED)
+    harness.watch(member(2, namespace="other"), ring=Ring("other", ""))
+    assert scrape(harness, "group_not_serving") == {f"{KEY} NoReadyPod": 1}
+
+
+def test_loss_of_data_has_a_series_with_its_time():
+    harness = Harness()
+    heal(harness, *PODS, record=replace(RECORD, data_lost_at=1234.0))
+    assert scrape(harness, "group_data_lost_timestamp_seconds") == {KEY: 1234}
+
+
+def test_group_lacks_no_leader_before_its_first_container_starts_or_after_it_is_scaled_to_0():
+    harness = Harness()
+    for fields, series in ({"has_started": False}, {}), ({}, {KEY: 0}), ({"terminating_or_finished": True}, {}):
+        pod = member(1, ready=False, running_since=None, **fields)
+        heal(harness, pod, record=NO_RECORD)
+        harness.reconcile(pod)
+        assert (scrape(harness, "group_leader"), harness.metric("leaderless_groups")) == (series, len(series))

@@ -1,0 +1,47 @@
+"""Report the groups that cannot serve. The controller reads no logs, so no output of a service reaches an Event."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+
+from webhook.annotations.rings import Ring
+from webhook.controller.rings.reconcile import Reconciler
+from webhook.rings.leadership.record import from_text
+from webhook.rings.outages import Outage, find_outages
+
+REPEAT_SECONDS = 1800.0
+"""The Event is repeated while the outage lasts, because the API server deletes Events after an hour."""
+
+
+class OutageReporter:
+    """Looks at all rings at once, because an outage begins by the clock, and a workload can span rings."""
+
+    def __init__(self, reconciler: Reconciler) -> None:
+        self._index, self._records, self._services = reconciler.context.index, reconciler.records, reconciler.services
+        self._reported_at: dict[tuple[Ring, str, tuple[str, str, str]], float] = {}
+
+    def current(self) -> list[Outage]:
+        """Return the outages of this moment. Call this from any thread."""
+        # A pod must not count for a ring of another namespace that it merely names.
+        pods = [
+            pod if ring.name or pod.ring is None else replace(pod, ring=None)
+            for ring in self._index.rings()
+            for pod in self._index.pods(ring)
+        ]
+        return list(find_outages(pods, lambda ring: from_text(self._records.stored(ring)), time.time()))
+
+    def write_events(self) -> None:
+        """Write a Warning for each outage that has none yet."""
+        now = time.monotonic()
+        recent = {key: moment for key, moment in self._reported_at.items() if now - moment < REPEAT_SECONDS}
+        self._reported_at = {}
+        for outage in self.current():
+            pod = outage.pods[0]
+            ring = self._index.ring_of(pod)
+            key = ring, pod.service_group, pod.workload
+            self._reported_at[key] = recent.get(key, now)
+            if key not in recent:
+                finding = outage.describe(ring.namespace)
+                note = f"{finding.message}. To see why, run: habitat-webhook status -n {pod.namespace}"
+                self._services.event(ring, outage.pods, "Warning", finding.kind.code, note)
