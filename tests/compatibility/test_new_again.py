@@ -160,3 +160,13 @@ def test_new_hooks_arrive_by_a_rollout_and_leave_the_old_ones(owner, name):
     owner.new()
     assert mounted() != old["metadata"]["name"]
     assert owner.cluster.get("configmap", old["metadata"]["name"], "-n", owner.namespace) == old
+
+
+@pytest.mark.parametrize(("name", "flags"), [("redis", ()), ("postgresql13", ("--package-hooks",))])
+def test_stateful_set_that_was_deleted_without_its_pods_comes_back_the_same(owner, name, flags):
+    owner.new(*LINES[name], *flags)
+    owner.cluster.wait("a pod", lambda: owner.cluster.get("pods", "-n", owner.namespace)["items"])
+    before = owner.template, owner.in_force()
+    owner.kubectl("delete", "statefulset", name, "--cascade=orphan")
+    owner.new()
+    assert (owner.template, owner.in_force()) == before

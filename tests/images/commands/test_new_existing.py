@@ -81,6 +81,8 @@ def test_new_group_gets_every_default_and_the_same_bytes_again(line, defaults, n
         {"deployments/redis": 403},
         {"persistentvolumeclaims": 403},
         {"persistentvolumeclaims": [{"metadata": {"name": "data-redis-2"}}]},
+        {"v1/statefulsets": [{"metadata": {"name": "redis", "namespace": "other"}}]},
+        {"v1/statefulsets": 403},
         None,
     ],
 )
@@ -146,9 +148,7 @@ def test_stateful_set_that_replaces_a_deployment_keeps_its_password(new, api):
     assert new(*REDIS, DURABLE).objects["Secret"]["stringData"] == first.objects["Secret"]["stringData"]
 
 
-@pytest.mark.parametrize(
-    "flag", ['--config=protected-mode = "no"', '--config=requirepass = "a"', "--topology=standalone"]
-)
+@pytest.mark.parametrize("flag", ['--config=protected-mode = "no"', "--topology=standalone"])
 def test_changed_line_can_add_the_generated_password(flag, new, api):
     assert "Secret" not in new(*REDIS, flag).apply(api).objects
     printed = new(*REDIS)
@@ -181,7 +181,7 @@ def test_choice_of_hooks_stays(new, api):
     own.apply(api)
     assert new(*POSTGRESQL).text == own.text
     ours.apply(api)
-    assert new(*POSTGRESQL, "--package-hooks").exit_code == 2
+    assert [new(*POSTGRESQL, flag).exit_code for flag in ("--package-hooks", "--topology=standalone")] == [2, 2]
 
 
 def test_name_of_the_hooks_follows_their_content(new, monkeypatch):
@@ -222,3 +222,41 @@ def test_user_toml_beside_the_password_of_postgresql_is_mounted(new, api):
     printed = new(*POSTGRESQL)
     assert printed.annotations["habitat.sh/config-secret"] == "postgresql13-passwords"
     assert "gateway-auth: managed" in printed.notes
+    assert "-passwords" not in new(*POSTGRESQL, "--secret=mine").text
+    printed.apply(api)
+    assert "-passwords" not in new(*POSTGRESQL, "--secret=mine").text
+
+
+def test_workload_in_another_namespace_does_not_matter_with_a_namespace(new, api):
+    api["v1/statefulsets"] = [{"metadata": {"name": "redis", "namespace": "other"}}]
+    assert all(new(*REDIS, "--namespace=shop").new_defaults)
+
+
+@pytest.mark.parametrize(("status", "exit_code"), [(403, 0), (500, 2)])
+def test_unreadable_workload_gets_no_new_password(status, exit_code, new, api):
+    api["statefulsets/postgresql13"] = status
+    printed = new(*POSTGRESQL)
+    assert (printed.exit_code, "Secret" in printed.objects) == (exit_code, False)
+
+
+def test_password_of_an_applied_manifest_stays_and_other_removals_are_named(new, api):
+    new(*REDIS, '--config=requirepass = "a"', "--config=timeout = 1").apply(api)
+    printed = new(*REDIS)
+    assert (printed.config["requirepass"], printed.config["masterauth"], "Secret" in printed.objects) == (
+        "a",
+        "a",
+        False,
+    )
+    assert ("removes timeout from" in printed.notes, "keep it out of Git" in printed.notes) == (True, True)
+
+
+def test_own_secret_without_the_password_for_followers_gets_a_note(new, api):
+    api["secrets/mine"] = secret({"user.toml": 'requirepass = "a"'})
+    assert "set masterauth" in new(*REDIS, "--secret=mine").notes
+
+
+def test_single_pod_never_waits_for_a_follower(new, api):
+    running = new(*POSTGRESQL, "--replicas=1").apply(api)
+    running.objects["StatefulSet"]["spec"]["replicas"] = 3
+    del running.annotations["habitat.sh/config"]
+    assert new(*POSTGRESQL, "--replicas=1").config == {"synchronous": False}

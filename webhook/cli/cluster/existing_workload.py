@@ -5,17 +5,17 @@ from __future__ import annotations
 import json
 import re
 from base64 import b64decode
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.annotations.keys import PREFIX
-from webhook.cli.cluster.installation import api_errors
+from webhook.cli.cluster.installation import describe_api_error
 from webhook.cli.errors import CommandError
 from webhook.diagnosis.queries import collection_path, list_objects
 from webhook.kube.client import Client
-from webhook.kube.errors import none_on_status
+from webhook.kube.errors import NO_RESPONSE, ApiError, none_on_status
 from webhook.kube.paths import path_to
 from webhook.objects.raw import annotations_of, mapping, sequence, string
 
@@ -108,8 +108,8 @@ class Existing:
     """What exists of a workload. The defaults describe a run without a cluster, in which nothing is known."""
 
     workload: StoredWorkload = field(default_factory=StoredWorkload)
-    is_new: bool = False
-    """Whether it is certain that neither the workload nor one of its claims exists."""
+    is_unreadable: bool = False
+    """Whether there is a cluster, but the workload could not be read."""
     doubt: str = "no cluster was read"
     """Why the group may exist although `workload` is empty."""
     secret: StoredData = field(default_factory=StoredData)
@@ -119,17 +119,33 @@ class Existing:
     limited_resources: frozenset[str] | None = None
     """The resources that a LimitRange sets or limits for a new workload, or None if that is not known."""
 
+    @property
+    def is_new(self) -> bool:
+        """Whether it is certain that neither the workload nor one of its claims exists."""
+        return not (self.workload or self.doubt)
+
+
+class _UnreadableError(Exception):
+    """The user has no permission for an object, or no connection to the cluster."""
+
 
 def read_existing(client: Client, namespace: str, name: str, *, has_claims: bool, secret_name: str) -> Existing:
-    """Read as much as the user may. An empty `secret_name` means that no Secret for passwords is needed."""
-    existing = Existing()
+    """Read as much as the user may. Raises CommandError if the API server fails, because a retry would know more.
+
+    An empty `namespace` means that of the context. An empty `secret_name` means that no passwords are needed.
+    """
+    # kubectl can apply a manifest without a namespace to any namespace.
+    scope, namespace, existing = namespace, namespace or client.namespace, Existing(doubt="", is_unreadable=True)
     try:
         existing.workload = _read_workload(client, namespace, name, prefers_stateful_set=has_claims)
-        claim = _find_claim(client, namespace, name) if has_claims and not existing.workload else ""
-        existing.is_new = not existing.workload and not claim
-        existing.doubt = f"the claim {claim} exists without its StatefulSet" if claim else ""
-    except CommandError as error:
-        existing.doubt = error.message
+        existing.is_unreadable = False
+        if has_claims and not existing.workload and (claims := _claims(client, namespace, name)):
+            existing.workload = _read_orphan(client, namespace, name, len(claims))
+            existing.doubt = "" if existing.workload else f"the claim {claims[0]} exists without its StatefulSet"
+        if not (scope or existing.workload or existing.doubt) and _may_exist_elsewhere(client, name):
+            existing.doubt = "the command has no --namespace, and another namespace may have it"
+    except _UnreadableError as error:
+        existing.doubt = str(error)
     if secret_name:
         existing.secret = _read_data(client, namespace, "Secret", secret_name)
     for option, kind in (("config-secret", "Secret"), ("config-map", "ConfigMap")):
@@ -140,9 +156,20 @@ def read_existing(client: Client, namespace: str, name: str, *, has_claims: bool
     return existing
 
 
+@contextmanager
+def _reading(client: Client, action: str) -> Iterator[None]:
+    try:
+        yield
+    except ApiError as error:
+        message = describe_api_error(client, error, action)
+        if error.status in (NO_RESPONSE, 401, 403):
+            raise _UnreadableError(message) from None
+        raise CommandError(f"{message}. Try again, or add --offline if the workload is new") from None
+
+
 def _get(client: Client, root: str, namespace: str, kind: str, name: str) -> Mapping[str, Any]:
     path = path_to(f"{root}/namespaces", namespace, f"{kind.lower()}s", name)
-    with api_errors(client, f"get {kind} {name}"):
+    with _reading(client, f"get {kind} {name}"):
         return none_on_status(lambda: client.get(path), 404) or {}
 
 
@@ -154,19 +181,40 @@ def _read_workload(client: Client, namespace: str, name: str, *, prefers_statefu
     return StoredWorkload()
 
 
-def _find_claim(client: Client, namespace: str, name: str) -> str:
-    """Return a claim that a StatefulSet of this name would use, or ""."""
-    path = collection_path("/api/v1", "persistentvolumeclaims", namespace)
-    with api_errors(client, "list PersistentVolumeClaims"):
-        names = (claim["metadata"]["name"] for claim in list_objects(client, path, metadata_only=True))
-        return next(filter(re.compile(rf"data-{re.escape(name)}-[0-9]+").fullmatch, names), "")
+def _names(client: Client, root: str, kind: str, namespace: str) -> list[str]:
+    with _reading(client, f"list {kind}s"):
+        path = collection_path(root, f"{kind.lower()}s", namespace)
+        return [item["metadata"]["name"] for item in list_objects(client, path, metadata_only=True)]
+
+
+def _claims(client: Client, namespace: str, name: str) -> list[str]:
+    """Return the claims that a StatefulSet of this name would use."""
+    names = _names(client, "/api/v1", "PersistentVolumeClaim", namespace)
+    return [claim for claim in names if re.fullmatch(rf"data-{re.escape(name)}-[0-9]+", claim)]
+
+
+def _read_orphan(client: Client, namespace: str, name: str, replicas: int) -> StoredWorkload:
+    """Return the last revision that `kubectl delete --cascade=orphan` has left, as it does when volumes are resized."""
+    path = collection_path("/apis/apps/v1", "controllerrevisions", namespace)
+    with _reading(client, "list ControllerRevisions"):
+        revision = max(list_objects(client, path, f"app={name}"), key=lambda item: item["revision"], default=None)
+    if revision is None:
+        return StoredWorkload()
+    return StoredWorkload({"metadata": {"name": name}, "spec": {**revision["data"]["spec"], "replicas": replicas}})
+
+
+def _may_exist_elsewhere(client: Client, name: str) -> bool:
+    with suppress(_UnreadableError):
+        has_workload = any(name in _names(client, "/apis/apps/v1", kind, "") for kind in ("StatefulSet", "Deployment"))
+        return has_workload or bool(_claims(client, "", name))
+    return True
 
 
 def _read_data(client: Client, namespace: str, kind: str, name: str) -> StoredData:
     try:
         raw = _get(client, "/api/v1", namespace, kind, name)
-    except CommandError as error:
-        return StoredData(error=error.message)
+    except _UnreadableError as error:
+        return StoredData(error=str(error))
     values = mapping(raw, "data")
     if kind == "Secret":
         values = {key: b64decode(value).decode(errors="replace") for key, value in values.items()}
@@ -174,7 +222,7 @@ def _read_data(client: Client, namespace: str, kind: str, name: str) -> StoredDa
 
 
 def _read_limited_resources(client: Client, namespace: str) -> frozenset[str] | None:
-    with suppress(CommandError), api_errors(client, "list LimitRanges"):
+    with suppress(_UnreadableError), _reading(client, "list LimitRanges"):
         return frozenset(
             resource
             for limit_range in list_objects(client, collection_path("/api/v1", "limitranges", namespace))

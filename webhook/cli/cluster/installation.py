@@ -72,16 +72,21 @@ def api_errors(client: Client, action: str, advice: str = "") -> Iterator[None]:
     try:
         yield
     except ApiError as error:
-        if error.status == NO_RESPONSE:
-            raise CommandError(
-                f"cannot reach the API server at {client.url}: {describe_connection_error(error)}. Check that the "
-                "cluster runs and that your kubeconfig names it: `kubectl cluster-info` needs the same connection"
-            ) from None
-        if error.status == 401:
-            raise CommandError(f"{client.url} does not accept your credential; log in again") from None
-        if error.status == 403:
-            raise CommandError(f"you may not {action}: {error.message}. Ask for a role that may{advice}") from None
-        raise CommandError(f"the API server refused to {action}: {error}") from None
+        raise CommandError(describe_api_error(client, error, action, advice)) from None
+
+
+def describe_api_error(client: Client, error: ApiError, action: str, advice: str = "") -> str:
+    """Return the message of `api_errors`."""
+    if error.status == NO_RESPONSE:
+        return (
+            f"cannot reach the API server at {client.url}: {describe_connection_error(error)}. Check that the "
+            "cluster runs and that your kubeconfig names it: `kubectl cluster-info` needs the same connection"
+        )
+    if error.status == 401:
+        return f"{client.url} does not accept your credential; log in again"
+    if error.status == 403:
+        return f"you may not {action}: {error.message}. Ask for a role that may{advice}"
+    return f"the API server refused to {action}: {error}"
 
 
 _CONNECTION_ERRORS = {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
@@ -71,7 +71,7 @@ Examples:
 Exit status:
   0  success; notes on standard error list what is left to set
   2  invalid usage, a package that cannot run as a service, no response from Builder,
-     or a change that would harm the running workload
+     an error of the API server, or a change that would harm the running workload
 """
 
 
@@ -226,12 +226,14 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
 def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: str) -> Existing:
     """Return what the cluster has of a workload. Without a usable kubeconfig, nothing is known."""
     secret_name = workload.secret_name if workload.setup.passwords else workload.own_secret
-    with suppress(CommandError), connect(kubeconfig, context) as client:
-        namespace = workload.namespace or client.namespace
+    with ExitStack() as stack:
+        try:
+            client = stack.enter_context(connect(kubeconfig, context))
+        except CommandError:
+            return Existing()
         return read_existing(
-            client, namespace, workload.name, has_claims=bool(workload.storage), secret_name=secret_name
+            client, workload.namespace, workload.name, has_claims=bool(workload.storage), secret_name=secret_name
         )
-    return Existing()
 
 
 def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Description:

@@ -76,10 +76,10 @@ def complete(
 def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadOptions:
     """Keep the choice of hooks, because other hooks store their data and their accounts differently."""
     hooks = running.volume_at(HOOKS_FOLDER)
-    if hooks and workload.package_hooks:
+    if hooks and workload.plan and workload.plan.leader.hooks and not workload.setup.hooks:
         raise CommandError(
             f"{workload.name} runs the hooks in {HOOKS_FOLDER}, whose data the package's hooks may not start with. "
-            "Remove --package-hooks, or create another group with --name and --group"
+            "Use --topology leader without --package-hooks, or create another group with --name and --group"
         )
     if running and not hooks:
         return replace(workload, package_hooks=True)

@@ -10,6 +10,7 @@ import textwrap
 from collections.abc import Iterator, Sequence
 
 from webhook.annotations.variables import escape_references
+from webhook.cli.cluster.existing_workload import USER_TOML
 from webhook.cli.commands.new.model import (
     NamedPort,
     WorkloadOptions,
@@ -152,8 +153,8 @@ def _password_variables(workload: WorkloadOptions) -> Iterator[str]:
 
 
 def _secret(workload: WorkloadOptions) -> Iterator[str]:
-    if workload.config_secret == workload.secret_name:
-        yield "# Keep this Secret out of Git. The service reads user.toml, and clients read the other keys."
+    if USER_TOML in workload.secret_values:
+        yield "# Keep this Secret out of Git. user.toml is for the service, and the other keys are for clients."
     else:
         yield "# Keep this Secret out of Git. If you change a password here, the service follows."
     yield "apiVersion: v1"

@@ -73,7 +73,9 @@ def remaining_steps(
 
 def _password_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
     name, stored = workload.secret_name, existing.secret
-    if workload.secret_values:
+    if USER_TOML in workload.secret_values and workload.config_secret != name:
+        yield f"the manifest has the Secret {name}, so keep it out of Git. The service does not read its {USER_TOML}"
+    elif workload.secret_values:
         keys = list_names([password.key for password in workload.passwords])
         probe = ", and so may your readiness command" if workload.ready_command != workload.setup.ready_command else ""
         yield (
@@ -81,7 +83,7 @@ def _password_notes(description: Description, workload: WorkloadOptions, existin
             f"its key {keys}{probe}"
         )
         if stored.error:
-            yield f"the workload is new, so its passwords replace those of an existing Secret: {stored.error}"
+            yield f"if that Secret exists already, the manifest replaces its passwords: {stored.error}"
     elif needed := [text for key, text in _required_keys(workload).items() if key not in stored.values]:
         reason = f". It was not checked: {stored.error}" if stored.error else ""
         yield f"the manifest has no Secret. The pods start only if {name} exists, with {' and '.join(needed)}{reason}"
@@ -90,9 +92,15 @@ def _password_notes(description: Description, workload: WorkloadOptions, existin
         paths = {path: split_path(path) for path in workload.plan.password_settings}
         if public := [text for text, path in paths.items() if defaults.get(path) and path not in own]:
             yield (
-                f"the package's default for {list_names(public)} is public: before the first start, set your own in "
-                f"the key {USER_TOML} of a Secret, and add --secret NAME"
+                f"the package's default for {list_names(public)} is public: set your own in the key {USER_TOML} of a "
+                "Secret, and add --secret NAME. If the database exists, change the password there first"
             )
+        for password in workload.setup.passwords:
+            missing = [path for path in password.settings if split_path(path) not in own]
+            if 0 < len(missing) < len(password.settings):
+                yield f"the followers cannot log in to their leader: set {list_names(missing)} to the same password"
+        if kept := [text for text, path in paths.items() if path in workload.kept_settings and path in own]:
+            yield f"the manifest has {list_names(kept)} of the running workload, so keep it out of Git"
     if workload.needs_closed_gateway and not (workload.gateway_auth or existing.workload.option("gateway-auth-secret")):
         yield (
             "any pod can read the passwords from the Supervisor's gateway, unless a default closes it: add the "

@@ -79,6 +79,8 @@ def _config_secret(workload: WorkloadOptions, existing: Existing) -> str:
     running = existing.workload
     current = running.option("config-secret")
     if any(password.folder for password in workload.setup.passwords):
+        if current and any(current == _running_reference(password, running) for password in workload.passwords):
+            return workload.own_secret or current
         # The hooks read the password from a file, so user.toml is optional.
         has_file = USER_TOML in existing.secret.values and workload.secret_name in workload.passwords.values()
         return current or (workload.secret_name if has_file and not workload.config_map else "")
@@ -103,7 +105,9 @@ def _secret_values(workload: WorkloadOptions, existing: Existing) -> Mapping[str
     if any(_running_reference(password, existing.workload) for password in passwords):
         keys = [*(password.key for password in passwords), USER_TOML]
         return {key: stored.values[key] for key in keys if key in stored.values}
-    return {} if stored.error and not existing.is_new else _generate_missing(passwords, stored.values)
+    if (stored.error and not existing.is_new) or (existing.is_unreadable and not stored.values):
+        return {}
+    return _generate_missing(passwords, stored.values)
 
 
 def _generate_missing(passwords: Sequence[Password], stored: Mapping[str, str]) -> dict[str, str]:

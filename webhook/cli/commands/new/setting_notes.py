@@ -26,10 +26,14 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
     """Yield notes on settings that are kept, overridden, unused, or missing. Their values may be secret."""
     if kept := list_names([toml_key(path) for path in workload.kept_settings]):
         yield (
-            f"the running workload differs from this command in {kept}, and stays that way. To change it, edit its "
+            f"the running workload differs from a new one in {kept}, and stays that way. To change it, edit its "
             "annotation habitat.sh/config, or give --config a new value"
         )
     own, flags = workload.own_settings, parse_settings(workload.config_flags)
+    before = existing.workload.option("config"), existing.config.values.get(USER_TOML, "")
+    removed = [toml_key(path) for text in before for path in parse_settings(text) if path not in own]
+    if removed and not workload.has_unknown_settings:
+        yield f"the manifest removes {list_names(removed)} from the configuration of the running workload"
     in_file = parse_settings(workload.user_toml)
     if overridden := [toml_key(path) for path, value in flags.items() if in_file.get(path, value) != value]:
         source = workload.config_secret or workload.config_map
@@ -42,7 +46,8 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
     if not has_setting(own, durable):
         flag = config_flag(durable.path, durable.value)
         step = f"Add {flag} if the group is new, or has had it. Otherwise convert" if existing.doubt else "Convert"
-        yield f"without {durable.path}, a power failure loses {durable.loss}. {step} the data first: {link}"
+        condition = f"unless {USER_TOML} sets" if workload.has_unknown_settings else "without"
+        yield f"{condition} {durable.path}, a power failure loses {durable.loss}. {step} the data first: {link}"
     elif existing.doubt:
         yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
 

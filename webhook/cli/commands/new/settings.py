@@ -47,6 +47,13 @@ def with_settings(workload: WorkloadOptions, existing: Existing) -> WorkloadOpti
     last = _with_shared_passwords(last_setup, last_flags(running))
     printed = _values(last_setup.settings_for((running.last_applied or running).replicas)) | last
     edited = {path: live.get(path) for path in live | printed if live.get(path) != printed.get(path)}
+    # A password may come from an edit of the saved manifest, which looks like a flag that was removed.
+    passwords = map(split_path, workload.plan.password_settings if workload.plan and not workload.own_secret else ())
+    edited |= {path: live[path] for path in passwords if path in live}
+    # The user may have removed a setting because the group had another size.
+    for path in _values(setup.settings_for(workload.replicas)).keys() - _values(setup.settings_for(running.replicas)):
+        if path not in live:
+            edited.pop(path, None)
     changed = {path: value for path, value in _with_shared_passwords(setup, flags).items() if value != last.get(path)}
     merged = {path: value for path, value in (commanded | edited | changed).items() if value is not None}
 
