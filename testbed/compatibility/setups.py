@@ -20,7 +20,7 @@ from typing import Any
 from testbed.compatibility.behavior import Driver, running_driver
 from testbed.compatibility.sample_pods import Pod, sample_pods
 from testbed.compatibility.situations import Run
-from testbed.installation.chart import CONTROLLER, container
+from testbed.installation.chart import CONTROLLER, command_line, container
 from testbed.installation.manifests import parse
 from testbed.samples.harts import GLIBC, REDIS, SERVICE, Origins, supervisor
 from testbed.samples.ring_pods import injected_pod, stored
@@ -125,7 +125,7 @@ def _member(number: int, age: int, *, is_stuck: bool) -> Pod:
 
 def _patched_controller_facts(commands: _Commands, tree: Path) -> Iterator[str]:
     """Add a flag to the controller of install.yaml. If it accepts its settings, it stops at the missing kubeconfig."""
-    arguments = container(parse((tree / "deploy" / "install.yaml").read_text()), CONTROLLER)["args"]
+    arguments = command_line(container(parse((tree / "deploy" / "install.yaml").read_text()), CONTROLLER))
     numbers = (setting for setting in fields(ControllerSettings) if type(setting.default) in (int, float))
     for setting in numbers:
         for factor in (0.6, 1.2, 4):

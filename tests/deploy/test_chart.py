@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from testbed.compatibility.facts import RELEASES
 from testbed.installation import chart
 from testbed.installation.chart import CHART, CONTROLLER, RENDERED, SERVE, HelmError, Render, container, pods, template
 from testbed.installation.manifests import RENDERS, Document, install, named, parse, rendered
@@ -196,12 +197,24 @@ def test_schema_is_closed_except_for_kubernetes_types() -> None:
 def test_pods_have_valid_arguments_and_a_token_only_where_they_call_the_api(objects: list[Document]) -> None:
     for pod in pods(objects).values():
         [main] = pod["containers"]
-        role, *args = main["args"]
+        role, *args = chart.command_line(main)
         assert role == main["name"]
         assert pod["automountServiceAccountToken"] is (role != "image-builder" and "--namespaces=none" not in args)
         assert (pod["enableServiceLinks"], main["securityContext"]["readOnlyRootFilesystem"]) == (False, True)
         COMMANDS[role].make_context(role, args)  # raises for one that it does not know
     assert [d["automountServiceAccountToken"] for d in objects if d["kind"] == "ServiceAccount"] == [False, False]
+
+
+@pytest.mark.parametrize("release", sorted(folder.name for folder in RELEASES.iterdir()))
+def test_pinned_image_of_a_release_knows_every_flag(release: str) -> None:
+    """Pass a newer setting as a variable instead. Only `images.build` needs a release that has the image builder."""
+    facts = (RELEASES / release / "facts.txt").read_text()
+    for role in COMMANDS:
+        flags = set(re.findall(r'(?:- |")(--[a-z-]+)', (CHART / "templates" / f"{role}.yaml").read_text()))
+        known = set(re.findall(rf"^command habitat-webhook {role}: (\S+) takes", facts, re.MULTILINE))
+        assert flags
+        if known or role != "image-builder":
+            assert flags - known <= {"--follow-image-builder"}
 
 
 def test_selectors_find_the_pods_of_one_role(objects: list[Document]) -> None:
@@ -246,7 +259,8 @@ def test_lease_is_short_unless_the_user_sets_one_of_its_times(
 ) -> None:
     started = []
     monkeypatch.setattr("webhook.controller.run.run", started.append)
-    assert run(*container(install(), CONTROLLER)["args"], *flags, **variables).exit_code == 0
+    role = container(install(), CONTROLLER)
+    assert run(*role["args"], *flags, **chart.variables(role), **variables).exit_code == 0
     assert [(each.lease_duration, each.lease_renew, each.lease_retry) for each in started] == [expected]
 
 
@@ -273,18 +287,23 @@ def test_serve_may_only_read_namespaces_and_keyless_rings_and_write_events(name:
     write = {"apiGroups": ["events.k8s.io"], "resources": ["events"], "verbs": ["create", "patch"]}
     keyless = {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [KEYLESS], "verbs": ["list", "watch"]}
     assert permissions_of_serve(objects) == ([] if name == "minimal" else [watch, write, keyless])
-    assert (f"--keyless-rings={KEYLESS}" in container(objects, SERVE)["args"]) == (name != "minimal")
+    assert (f"--keyless-rings={KEYLESS}" in chart.command_line(container(objects, SERVE))) == (name != "minimal")
     assert "data" not in named(objects, "ConfigMap", KEYLESS), "an upgrade would reset the list"
 
 
 @pytest.mark.parametrize("secrets", [["default", "cache"], []])
 @pytest.mark.usefixtures("programs")
-def test_controller_reads_the_keys_of_the_named_rings_alone(secrets: list[str]) -> None:
+def test_controller_reads_the_keys_of_the_named_rings_alone(
+    secrets: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     objects = chart.render_with(rings_adoptKeys=secrets)
     role = named(objects, "ClusterRole", "habitat-webhook-controller")
     read = [r["resourceNames"] for r in role["rules"] if r["resources"] == ["secrets"] and r["verbs"] == ["get"]]
     assert read == ([[f"habitat-ring-{name}-key" for name in secrets]] if secrets else [])
-    assert f"--adopt-keys={','.join(secrets)}" in container(objects, CONTROLLER)["args"]
+    started, main = [], container(objects, CONTROLLER)
+    monkeypatch.setattr("webhook.controller.run.run", started.append)
+    run(*main["args"], **chart.variables(main))
+    assert [settings.adopted() for settings in started] == [set(secrets)]
 
 
 @pytest.mark.parametrize(("values", "writes"), [((), True), (("--set=serve.events=false",), False)])

@@ -210,7 +210,10 @@ Templates cannot tell defaults from the user's values, so the default requests o
 {{- toYaml $resources -}}
 {{- end }}
 
-{{/* Fields of a role's container. */}}
+{{/*
+Fields of a role's container. `settings` has the variables for settings that some release does not know: a pinned image of
+that release would exit on the flag, but ignores the variable. Like flags, they take precedence over the role's `env`.
+*/}}
 {{- define "habitat-webhook.container" -}}
 image: {{ include "habitat-webhook.image" .root | quote }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
@@ -220,7 +223,7 @@ securityContext:
   capabilities: {drop: [ALL]}
 resources:
   {{- include "habitat-webhook.resources" .role.resources | nindent 2 }}
-{{- with .role.env }}
+{{- with merge (dict) (.settings | default dict) (.role.env | default dict) }}
 env:
   {{- range $name, $value := . }}
   - {name: {{ $name }}, value: {{ $value | quote }}}

@@ -356,6 +356,9 @@ spec:
             requests:
               cpu: 50m
               memory: 96Mi
+          env:
+            - {name: HABITAT_WEBHOOK_ADOPT_KEYS, value: "default"}
+            - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -377,9 +380,6 @@ spec:
             - --cluster-domain=cluster.local
             - --ca-days=365
             - --leaf-days=30
-            # The standby has the Lease before a leader on the same dead node has had the time to step down.
-            - --short-lease
-            - --adopt-keys=default
             # The controller does not report pods of these namespaces as not injected.
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --log-level=info
