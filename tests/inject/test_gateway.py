@@ -21,6 +21,8 @@ BY_DEFAULT = in_shop(gateway_auth="managed")
 SECRET = "habitat-ring-default-gateway-token"
 REFERENCE = {"secretKeyRef": {"name": SECRET, "key": "token"}}
 CENSUS = {"exec": {"command": ["wget", "http://localhost:9631/census"]}}
+REWRITTEN = variable("ISTIO_KUBE_APP_PROBERS", '{"/app-health/app/readyz":{"httpGet":{"port":9631}}}')
+PROXY = {"name": "istio-proxy", "image": "i", "env": [REWRITTEN]}
 SIDECAR = {"name": "other", "image": "i", "startupProbe": {"httpGet": {"port": 9631}}}
 
 
@@ -36,6 +38,7 @@ SIDECAR = {"name": "other", "image": "i", "startupProbe": {"httpGet": {"port": 9
         ({}, {"livenessProbe": CENSUS}, "livenessProbe of app would get 401"),
         ({}, {"lifecycle": {"preStop": CENSUS}}, "preStop of app would get 401"),
         ({"container": "app"}, {"spec": {"initContainers": [SIDECAR]}}, "startupProbe of other would get 401"),
+        ({}, {"spec": {"initContainers": [PROXY]}}, "a probe that Istio has rewritten"),
     ],
 )
 def test_conflict_refuses_the_annotation_and_drops_the_default(

@@ -32,6 +32,9 @@ An empty token leaves the gateway open, and the kubelet only checks that it exis
 the Supervisor exits before it listens if it is empty, and otherwise ignores it unless there is an event stream.
 """
 
+_ISTIO_PROBES = "ISTIO_KUBE_APP_PROBERS"
+"""Istio moves probes into this variable of its proxy, as compact JSON (pkg/kube/inject/app_probe.go)."""
+
 _LOG_MODULES = ("habitat_core::env", "habitat_core", "")
 """The module that logs the token as a warning, followed by those from which it inherits its level."""
 _QUIET_LEVELS = ("off", "error")
@@ -110,7 +113,11 @@ def _logs_token(rust_log: str) -> bool:
 def _handlers_without_token(pod: Mapping[str, Any], spec: SupervisorSpec) -> Iterator[str]:
     """Yield the probes and lifecycle hooks of all containers that visibly query the gateway without its token."""
     address = re.compile(rf":{spec.options.http_port}\b")
+    moved_request = re.compile(rf'(?<!"tcpSocket":{{)"port":{spec.options.http_port}\b')
     for container in containers_of(pod):
+        for variable in sequence(container, "env"):
+            if variable.get("name") == _ISTIO_PROBES and moved_request.search(variable.get("value") or ""):
+                yield "a probe that Istio has rewritten"
         handlers = {name: mapping(container, name) for name in PROBES}
         handlers |= {name: mapping(mapping(container, "lifecycle"), name) for name in ("postStart", "preStop")}
         for name, handler in handlers.items():
