@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from testbed.controlplane.client import Cluster
-from testbed.installation.manifests import DEPLOY, as_text, parse
+from testbed.installation.manifests import DEPLOY, as_text, install, named, parse
 from testbed.manual.page import DOCS, commands, files
 from testbed.processes.command_line import inject, parse_yaml_stream, run
 from testbed.samples.ring_pods import stored
@@ -25,6 +25,7 @@ from testbed.servers.builder import fake_builder
 from testbed.services.replication import READY_COMMAND
 from tests.admission.workloads import warnings_at_apply
 from webhook.annotations.rings import Ring
+from webhook.objects.selectors import parse_selector
 from webhook.plans.catalog import find_plan
 from webhook.rings import service
 from webhook.rings.finding_codes import RingCode
@@ -157,6 +158,32 @@ def test_redis_group_replicates_and_refuses_writes_when_cut_off(name: str) -> No
 
 def test_sources_include_the_readme_and_the_quick_start() -> None:
     assert {"README.md-0", "README.md-1", "quick-start.md-0"} <= SOURCES.keys()
+
+
+@pytest.mark.parametrize(
+    ("namespace", "labels", "ports"),
+    [
+        ("shop", {"habitat.sh/service": "redis"}, {9638, 6379, 5432, 8080}),
+        ("shop", {}, {6379, 5432, 8080}),
+        ("habitat-webhook", None, {9631, 9638, 6379, 5432, 8080}),
+        ("other", {"habitat.sh/service": "redis"}, set()),
+    ],
+    ids=["member", "client", "controller", "stranger"],
+)
+def test_network_policy_admits_what_each_pod_needs(namespace: str, labels: dict | None, ports: set[int]) -> None:
+    [text] = re.findall(
+        r"^apiVersion: networking.*?(?=^```)", (DOCS / "rings.md").read_text(), re.MULTILINE | re.DOTALL
+    )
+    if labels is None:
+        labels = named(install(), "Deployment", "habitat-webhook-controller")["spec"]["template"]["metadata"]["labels"]
+
+    def admits(peer: dict[str, Any]) -> bool:
+        name, pods = "kubernetes.io/metadata.name", parse_selector(peer["podSelector"])
+        namespaces = peer.get("namespaceSelector", {"matchLabels": {name: "shop"}})
+        return parse_selector(namespaces).matches({name: namespace}) and pods.matches(labels)
+
+    rules = [rule for rule in parse(text)[0]["spec"]["ingress"] if any(map(admits, rule["from"]))]
+    assert {port["port"] for rule in rules for port in rule["ports"]} == ports
 
 
 def test_install_page_has_all_example_files() -> None:

@@ -83,6 +83,14 @@ def label_moves_when_the_leader_is_killed(ring: Ring) -> None:
     assert wait_for_labeled_leader(ring) == label_holders(ring, since)[-1]
 
 
+def closed_gateways_still_heal_and_fail_over(ring: Ring) -> None:
+    assert ring.start(3, topology="leader", **{"gateway-auth": "managed"}).healed
+    before = wait_for_labeled_leader(ring)
+    ring.nodes.kill(next(pod for pod in ring.pods() if pod.name == before))
+    wait_for_another_leader(ring, before)
+    assert ring.settle(3).healed
+
+
 def start_with_pre_stop_hook(ring: Ring) -> None:
     """Start a leader group whose grace period is long enough for the injected hook."""
     body = deployment(ring.namespace, ring.name, 3, ring=ring.name, topology="leader")
@@ -236,6 +244,7 @@ def statefulset_starts_pod_by_pod_and_scales_down_to_one(ring: Ring) -> None:
 
 TRIALS = (
     label_moves_when_the_leader_is_killed,
+    closed_gateways_still_heal_and_fail_over,
     leader_hands_over_when_its_pod_is_evicted,
     label_goes_to_the_new_pods_of_a_rollout,
     followers_have_their_label_before_and_after_a_switchover,
