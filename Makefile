@@ -18,6 +18,8 @@ GO_RUNTIME = GOGC=400 GOMAXPROCS=1
 TESTS = PYTHONDONTWRITEBYTECODE= $(BIN)/pytest -q
 PYTEST ?=
 DASHBOARD := deploy/chart/dashboards/habitat-webhook.json
+HOOKS := webhook/plans/postgresql/hooks
+SHELLCHECK_HOOK = $(BIN)/shellcheck --shell=busybox --external-sources --source-path=SCRIPTDIR/../config
 
 .DEFAULT_GOAL := help
 .SUFFIXES:
@@ -57,10 +59,12 @@ test-go: venv ## the tests that compile Go programs, promtool among them (fetche
 
 test-all: test test-cluster test-go test-node test-faults ## test, test-cluster, test-go, test-node, and test-faults
 
-lint: venv docs-check ## ruff, mypy --strict, the layers of the code, workflows, stale documentation
+lint: venv docs-check ## ruff, mypy --strict, ShellCheck, the layers of the code, workflows, stale documentation
 	@echo "  ruff check" && $(BIN)/ruff check -q .
 	@echo "  ruff format" && $(BIN)/ruff format -q --check .
 	@echo "  zizmor" && $(BIN)/zizmor --offline --quiet .github deploy/workflows/*.yaml >$(VENV)/zizmor.log || { cat $(VENV)/zizmor.log; exit 1; }
+	@echo "  shellcheck" && $(BIN)/shellcheck .ci/run .ci/image
+	@$(SHELLCHECK_HOOK) --check-sourced $(HOOKS)/run && $(SHELLCHECK_HOOK) $(HOOKS)/health-check $(HOOKS)/reconfigure
 	@echo "  mypy" && $(BIN)/mypy --no-error-summary
 	@echo "  import-linter" && $(BIN)/lint-imports --no-logo >$(VENV)/lint-imports.log || { cat $(VENV)/lint-imports.log; exit 1; }
 

@@ -55,7 +55,13 @@ if TYPE_CHECKING:
 
     from testbed.controlplane.client import Cluster
 
-SUITES = {"go": "go", "programs": "cluster", "image": "cluster", "docker_registry": "cluster", "postgresql": "cluster"}
+SUITES = {
+    "go": "go",
+    "programs": "cluster",
+    "image": "cluster",
+    "docker_registry": "cluster",
+    "empty_members": "cluster",
+}
 """The suite of each fixture. If a test uses several, the first one listed decides."""
 WORKER_INPUT = "controlplane_run"
 _shared_run = pytest.StashKey[SharedRun]()

@@ -18,7 +18,7 @@ from testbed.servers.builder import FakeBuilder
 from testbed.supervisor.startup.expansion import expand
 from tests.admission.workloads import warnings_at_apply
 from tests.images.commands.test_new import LEADER_GROUP, READY, generate, pod, run_new
-from tests.plans.postgresql_member import PLAN
+from tests.plans.postgresql.member import PLAN
 from webhook.plans import catalog
 
 RELEASE = "20261102120000"

@@ -1,88 +1,221 @@
-# Functions that query a server, for the hooks `run` and `health-check`.
-
-config='{{pkg.svc_config_path}}' var='{{pkg.svc_var_path}}' volume='{{pkg.svc_data_path}}'
-export PGDATA="$volume/pgdata" PGPASSFILE="$var/pgpass" PGDATABASE=postgres PGCONNECT_TIMEOUT=2
-LOCAL=$var
-
-# Set `now` to the seconds since the machine started.
-read_clock() {
-  IFS=. read -r now _ < /proc/uptime
-}
-
-# Set `connection` to the options for a host. A connection to a dead node fails after about 10 seconds.
-connect_to() {
-  connection="host=$1 keepalives_idle=4 keepalives_interval=2 keepalives_count=3 tcp_user_timeout=10000"
-}
-
-# Run psql on a host. A replication connection works even if clients that wait for a commit have taken all others.
-psql_on() {
-  connect_to "$1"
-  shift
-  psql -XAtqw -F ' ' -v ON_ERROR_STOP=1 -d "$connection replication=database" "$@"
-}
-
-# Set these variables for the server on a host, or fail if it does not answer. Further arguments are for psql.
-#   state     primary, or for a standby: replaying (its own log, so `lsn` is too low), detached, connecting,
-#             lagging, or streaming
-#   sender    the host that it streams from, or tries to
+# Observe members. These functions change no server and no data.
+#
+# An observation is one line with these fields. A field that does not apply is `-` or 0.
+#   host      the member's address
+#   state     one of the states in the run hook's table
+#   leader    the leader that it has accepted; earlier hooks do not say
+#   sender    the only host from which it can receive log, or `?` if that is not certain
+#   login     the login that worked
 #   system    the identifier that all copies of a database share
-#   timeline  the timeline, and `lsn` the end of the write-ahead log that it has stored on it, as a number
-#   rest      the output of the further arguments
-observe() {
-  state=
-  # The state comes first, so that the position of a detached standby is final. IDENTIFY_SYSTEM is the only way to
-  # learn the timeline of a standby that does not stream.
-  host=$1
-  shift
-  answer=$(psql_on "$host" -c "
-    SELECT CASE
-      WHEN NOT pg_is_in_recovery() THEN 'primary'
-      WHEN status = 'streaming' AND latest_end_lsn - pg_last_wal_replay_lsn() <= $max_lag_bytes THEN 'streaming'
-      WHEN status IS NOT NULL THEN 'lagging'
-      WHEN pg_last_wal_receive_lsn() IS NULL AND NOT EXISTS (
-        SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup' AND wait_event ~ '^Recovery(Wal|Retrieve)'
-      ) THEN 'replaying'
-      WHEN current_setting('primary_conninfo') = '' THEN 'detached'
-      ELSE 'connecting'
-    END, coalesce(sender_host, substring(current_setting('primary_conninfo') FROM 'host=([^ ]+)'), '-')
-    FROM pg_stat_get_wal_receiver()" -c IDENTIFY_SYSTEM "$@" 2> "$var/last-error") || return
-  { read -r state sender && read -r system timeline lsn _; } <<END
-$answer
-END
-  rest=${answer#*"$lsn $PGDATABASE"?}
-  to_number "$lsn"
-  lsn=$number
+#   timeline  its timeline
+#   lsn       the end of the log that it has stored, as a number
+#   oldest    the start of that log
+#   history   `/`, and TIMELINE,BRANCH,PROMOTION,WITNESSES/ for each earlier timeline (see `promote`)
+#   error     why its state is unknown
+
+observation_without_position() {
+  echo "$1 $2 ${3:--} ${4:--} - - 0 0 0 / $5"
 }
 
-# Set `number` to a log sequence number such as 0/3000148.
-to_number() {
-  number=$(((0x${1%/*} << 32) + 0x${1#*/}))
+# Print one value of pg_controldata.
+control_value() {
+  LC_ALL=C pg_controldata 2> /dev/null | sed -n "s/^$1: *//p"
 }
 
-# Observe this member's server, and record the time if it streams from the leader.
+# Convert a history file to the field `history`.
+parse_history() {
+  local first second third fourth promotion='' witnesses=''
+  printf /
+  while read -r first second third fourth; do
+    case $first in
+      '#') promotion=$third witnesses=$fourth ;;
+      [0-9]*)
+        printf '%s/' "$first,$(((0x${second%/*} << 32) + 0x${second#*/})),$promotion,$witnesses"
+        promotion='' witnesses=''
+        ;;
+    esac
+  done
+}
+
+history_file() {
+  printf '%s/pg_wal/%08X.history' "$PGDATA" "$1"
+}
+
+# Print the history that this member's recovery aims at. It may not have reached that timeline yet.
+newest_history() {
+  local file
+  for file in "$PGDATA"/pg_wal/*.history; do :; done
+  if [ -f "$file" ]; then parse_history < "$file"; else echo /; fi
+}
+
+# Print the position at which a segment file starts. The second argument is the size of segments.
+segment_start() {
+  echo $(((0x${1:8:8} << 32) + 0x${1:16:8} * $2))
+}
+
+segment_names() {
+  (cd "$PGDATA/pg_wal" && printf '%s\n' *) | grep -E '^[0-9A-F]+$'
+}
+
+# Print the end of a record, from the size of segments, and the record's length, start, and type.
+# Each page of 8 KiB starts with a header, which is longer at the start of a segment (access/xlog_internal.h).
+record_end() {
+  local size="$1" left=$((($2 + 7) / 8 * 8)) end room
+  end=$(lsn_number "$3")
+  while room=$((8192 - end % 8192)) && [ "$left" -gt "$room" ]; do
+    left=$((left - room)) end=$((end + room))
+    end=$((end + (end % size ? 24 : 40)))
+  done
+  end=$((end + left))
+  if [ "$4" = SWITCH ]; then end=$(((end + size - 1) / size * size)); fi
+  echo "$end"
+}
+
+# Print the fields from `system` to `history` without a server. The last segments can be recycled ones without records.
+position_in_files() {
+  local size names name last='' checkpoint start output record timeline
+  size=$(control_value 'Bytes per WAL segment') && [ "${size:-0}" -gt 0 ] && names=$(segment_names) || return
+  checkpoint=$(control_value 'Latest checkpoint location')
+  for name in $(echo "$names" | sort -r); do
+    [ "${last:0:8}" = "${name:0:8}" ] || last=$name
+    start=''
+    [ $(($(lsn_number "$checkpoint") / size * size)) != "$(segment_start "$name" "$size")" ] || start=$checkpoint
+    # The end of the log is an error for pg_waldump, so 1 is its usual exit code.
+    output=$({ pg_waldump -p "$PGDATA/pg_wal" ${start:+-s "$start"} "$name" "$last" 2> /dev/null; echo "exit $?"; } |
+      tail -n 2)
+    case $output in *'exit '[01]) ;; *) return 1 ;; esac
+    record=$(echo "$output" |
+      sed -nE 's|^rmgr:[^,]*/ *([0-9]+), tx:[^,]*, lsn: ([^,]+),[^,]*, desc: ([A-Z]*).*|\1 \2 \3|p')
+    [ -n "$record" ] || continue
+    timeline=$((0x${name:0:8}))
+    # shellcheck disable=SC2086 # The record has three words.
+    echo "$(control_value 'Database system identifier') $timeline $(record_end "$size" $record)" \
+      "$(segment_start "$(echo "$names" | sort -k 1.9 | head -n 1)" "$size")" \
+      "$(cat "$(history_file "$timeline")" 2> /dev/null | parse_history)"
+    return
+  done
+  return 1
+}
+
+# Do the same once, for a log that cannot grow. Each start, stop, and new upstream of the server removes the file.
+final_position_in_files() {
+  [ -s "$VAR/position" ] || position_in_files > "$VAR/position" || return
+  cat "$VAR/position"
+}
+
+# Print the id of the WAL receiver and the position up to which it has written, from its process title.
+receiver() {
+  local pid title
+  for pid in $(processes postgres "$PGDATA"); do
+    read -r title 2> /dev/null < "/proc/$pid/cmdline"
+    case $title in
+      *'('* | *'[local]'*) ;; # This is a client's session.
+      *': walreceiver '*'streaming '*/*) echo "$pid $(lsn_number "${title##* }")" ;;
+      *': walreceiver'*) echo "$pid 0" ;;
+    esac
+  done
+}
+
+# Observe a server with SQL, or print the error and fail.
+observe_server() {
+  local output fields
+  if ! output=$(query "$1" observe.sql -v "max_lag_bytes=$MAX_LAG_BYTES"); then
+    echo "$output"
+    return 1
+  fi
+  echo "$output" | { read -r fields && printf '%s ' "$1 $fields" && parse_history && echo; }
+}
+
 observe_self() {
-  observe "$LOCAL" || return
-  own_state=$state own_system=$system own_timeline=$timeline own_lsn=$lsn
-  if [ "$state $sender" = "streaming $leader" ]; then
-    read_clock
-    echo "$now" 1<> "$var/streamed"
+  local output
+  if [ -e "$VOLUME/rewinding" ]; then
+    observation_without_position "$ME" rewinding "$leader"
+  elif [ ! -d "$PGDATA/base" ]; then
+    observation_without_position "$ME" empty "$leader"
+  elif [ -z "$server" ]; then
+    output=$(final_position_in_files) && echo "$ME stopped $leader - - $output" && return
+    observation_without_position "$ME" unreadable "$leader"
+  elif [ ! -e "$PGDATA/standby.signal" ]; then
+    observation_without_position "$ME" primary "$leader"
+  elif output=$(observe_server "$VAR"); then
+    echo "$ME ${output#* }"
+  elif [ "$now" -lt $((started_at + 3)) ] || ! observe_closed_server; then
+    observation_without_position "$ME" closed "$leader" '?'
   fi
 }
 
-# Observe another member. Also set `oldest_lsn` to the start of its log, and `history` to its newest history file.
-observe_member() {
-  observe "$1" -c "
-    SELECT (('x' || substr(oldest, 1, 8))::bit(32)::bigint << 32)
-           + ('x' || substr(oldest, 9))::bit(32)::bigint * pg_size_bytes(current_setting('wal_segment_size')),
-           pg_read_file('pg_wal/' || history)
-    FROM (SELECT min(substr(name, 9)) FILTER (WHERE name ~ '^[0-9A-F]+\$') AS oldest,
-                 max(name) FILTER (WHERE name ~ '[.]history\$') AS history
-          FROM pg_ls_dir('pg_wal') AS name) AS files" || return
-  oldest_lsn=${rest%% *} history=${rest#* }
+observe_closed_server() {
+  local process received sender="${upstream:--}" position system timeline lsn rest
+  process=$(receiver)
+  received=${process#* }
+  # A follower that streams needs no decision, so its log is not read each second.
+  [ "$leader" = "$ME" ] || [ "${received:-0}" = 0 ] || return
+  if [ -n "$process" ] && [ -z "$upstream" ]; then sender='?'; fi
+  if [ "$sender" = - ]; then position=$(final_position_in_files); else position=$(position_in_files); fi || return
+  # The positions of running members include the beginning of an incomplete record, so this one has to.
+  echo "$position" | {
+    read -r system timeline lsn rest
+    echo "$ME closed $leader $sender - $system $timeline $((${received:-0} > lsn ? ${received:-0} : lsn)) $rest"
+  }
 }
 
-# Succeed if this member has streamed from its leader in the last five seconds.
-has_just_streamed() {
-  read_clock
-  read -r streamed 2> /dev/null < "$var/streamed" && [ $((now - streamed)) -le 5 ]
+# Observe another member, through its server or its stand-in.
+observe_member() {
+  local output='its Supervisor does not respond' page
+  if is_alive "$1" && output=$(observe_server "$1"); then
+    echo "$output"
+    return
+  fi
+  # The line breaks in the options of a session make httpd respond at once, and libpq reports the H of "HTTP".
+  case $output in
+    *'received H'*)
+      page=$(timeout 3 wget -Y off -qO - "http://$1:$PGPORT/observation" 2> /dev/null)
+      echo "$page" | grep -Ex "$1 [a-z]+ [0-9.]+ - - [0-9-]+( [0-9]+)+ /([0-9]+,[0-9]+,[0-9a-f-]*,[0-9]*/)* ?" && return
+      ;;
+  esac
+  observation_without_position "$1" unknown - '?' "$output"
+}
+
+# Observe the leader, or on the leader all other members, in parallel.
+observe_peers() {
+  local member
+  [ "$leader" = "$ME" ] || { observe_member "$leader" && return; }
+  for member in $(distinct "$MEMBERS"); do
+    [ "$member" = "$ME" ] || { observe_member "$member" > "$VAR/peer.$member" & }
+  done
+  wait
+  for member in $(distinct "$MEMBERS"); do
+    [ "$member" != "$ME" ] || continue
+    grep -E '/ ?$| unknown ' "$VAR/peer.$member" || observation_without_position "$member" unknown - '?' "$VAR is full"
+    rm -f "$VAR/peer.$member"
+  done
+}
+
+# Succeed if the log takes more room than is left on the volume.
+log_fills_volume() {
+  [ "$(log_megabytes)" -gt "$(free_megabytes)" ]
+}
+
+log_megabytes() {
+  du -sm "$PGDATA/pg_wal/" 2> /dev/null | cut -f 1
+}
+
+free_megabytes() {
+  echo $(($(stat -f -c '%a * %S' "$VOLUME") / 1048576))
+}
+
+is_alive() {
+  case " $ALIVE" in *" $1 "*) ;; *) return 1 ;; esac
+}
+
+# Print each address of a list once. A container that has restarted can be in the ring twice.
+distinct() {
+  echo "$1" | tr ' ' '\n' | grep . | sort -u
+}
+
+# Print the number of members that may have taken part in this member's last commits, or 0 if it is not known.
+group_size() {
+  local size
+  read -r size 2> /dev/null < "$VOLUME/group-size"
+  echo "${size:-0}"
 }

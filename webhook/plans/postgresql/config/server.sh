@@ -1,167 +1,140 @@
-# Functions that start and stop the server and replace its data, for the run hook.
+# Start, stop, attach, and promote this member's server.
 
-# This file exists while a rewind has left the data folder inconsistent.
-REWINDING="$volume/rewinding"
+# An archive command or a subscriber can delay a shutdown forever. After this time, it ends like a crash.
+STOP_SECONDS=20
 
-has_data() {
-  [ -f "$PGDATA/PG_VERSION" ] && [ ! -e "$REWINDING" ]
+# Kill the processes that have a name and a working directory, and wait until they have ended.
+kill_processes() {
+  local pids
+  while pids=$(processes "$1" "$2") && [ -n "$pids" ]; do
+    # shellcheck disable=SC2086 # Each id is an argument.
+    kill -KILL $pids 2> /dev/null
+    nap 0.05
+  done
 }
 
-# Clean up after a run hook or a container that was killed.
-recover() {
-  rm -f "$var/streamed"
-  if read -r orphan 2> /dev/null < "$PGDATA/postmaster.pid"; then
-    while [ "$(cat "/proc/$orphan/comm" 2> /dev/null)" = postgres ] && kill -QUIT "$orphan"; do sleep 0.2; done
-  fi
+kill_server() {
+  kill_processes postgres "$PGDATA"
   # In a new container, another process can have the id in these files, and PostgreSQL would refuse to start.
-  rm -f "$PGDATA/postmaster.pid" "/tmp/.s.PGSQL.$PGPORT.lock" "$var/.s.PGSQL.$PGPORT.lock"
-  if [ -d "$PGDATA.old" ] && [ ! -d "$PGDATA" ]; then mv "$PGDATA.old" "$PGDATA" || exit; fi
-  rm -rf "$PGDATA.old" "$PGDATA.new"
-}
-
-is_version_12() {
-  read -r version < "$PGDATA/PG_VERSION" && [ "$version" = 12 ]
-}
-
-write_replication_settings() {
-  {
-    if is_version_12; then
-      echo "wal_keep_segments = $((wal_keep_megabytes / 16))"
-    else
-      echo "wal_keep_size = ${wal_keep_megabytes}MB"
-    fi
-    if [ -n "$upstream" ]; then
-      echo "primary_conninfo = 'host=$upstream port=$PGPORT user=$PGUSER application_name=member'"
-    fi
-  } > "$var/replication.new" && mv "$var/replication.new" "$var/replication.conf"
+  rm -f "$PGDATA/postmaster.pid" "/tmp/.s.PGSQL.$PGPORT.lock" "$VAR/.s.PGSQL.$PGPORT.lock"
+  rm -f "$VAR/hung-since" "$VAR/position"
+  server='' upstream=''
+  : > "$VAR/upstream.conf"
 }
 
 # Start the server as a standby, even on the leader. Only a promotion makes it a primary, on a new timeline.
+# With the argument `off`, it accepts no connections before that, and needs no higher limits than the user's.
 start_server() {
+  stop_stand_in
+  rm -f "$VAR/position"
   # With fsGroup, the kubelet adds permissions for the group at each mount, which PostgreSQL refuses.
-  chmod 0700 "$PGDATA" && touch "$PGDATA/standby.signal" && write_replication_settings || exit
-  postgres -c "config_file=$config/postgresql.conf" &
-  server=$! primary=
+  chmod 0700 "$PGDATA"
+  touch "$PGDATA/standby.signal" || fail "$PGDATA is not writable, or the volume is full."
+  apply_settings
+  choose_limits "${1:-on}"
+  # shellcheck disable=SC2046 # Each line is an argument.
+  postgres --config-file="$VAR/postgresql.conf" --hot-standby="${1:-on}" $(cat "$VAR/raised-limits") &
+  server=$!
+  read_clock
+  started_at=$now maintained_at=0 has_opened=''
 }
 
 # Stop the server without waiting for its clients. A primary first sends the rest of its log to the followers.
 stop_server() {
+  local deadline
   [ -n "$server" ] || return 0
-  # A process that the shell has just started ignores this signal.
-  while kill -INT "$server" 2> /dev/null; do sleep 0.05; done
-  server= primary= upstream=
-}
-
-exit_if_server_ended() {
-  if [ -n "$server" ] && ! kill -0 "$server" 2> /dev/null; then
-    echo 'PostgreSQL has ended.'
-    exit 1
-  fi
-}
-
-# Make the standby stream from a host, or from none.
-stream_from() {
-  [ "$1" != "$upstream" ] || return 0
-  if is_version_12; then
-    # This version reads primary_conninfo only at its start.
-    stop_server
-    upstream=$1
-    start_server
-  else
-    upstream=$1
-    write_replication_settings && kill -HUP "$server"
-  fi
-}
-
-# Replace the data folder with the complete one beside it. The argument is a name under which to keep the old one.
-install_new_data() {
-  stop_server
-  if [ -d "$PGDATA" ]; then mv "$PGDATA" "${1:-$PGDATA.old}" || exit; fi
-  mv "$PGDATA.new" "$PGDATA" && sync "$volume" && rm -rf "$REWINDING" "$PGDATA.old" && sync "$volume" || exit
-  start_server
-}
-
-create_database() {
-  echo 'No other member has data. Creating a database.'
-  rm -rf "$PGDATA.new"
-  initdb --pgdata="$PGDATA.new" --username="$PGUSER" --encoding=UTF8 --locale=C --data-checksums \
-    --auth=reject > /dev/null || exit
-  install_new_data
-}
-
-# Take a base backup from a host. It is abandoned if the leader changes.
-copy_from() {
-  echo "Taking a base backup from $1."
-  rm -rf "$PGDATA.new"
-  connect_to "$1"
-  pg_basebackup --dbname="$connection" --no-password --pgdata="$PGDATA.new" --checkpoint=fast &
-  backup=$!
-  while kill -0 "$backup" 2> /dev/null; do
-    assignment_holds || kill "$backup"
-    sleep 0.2
+  report closed 'PostgreSQL is shutting down.'
+  deadline=$((now + STOP_SECONDS))
+  while is_running "$server" && [ "$now" -lt "$deadline" ] && [ ! -e "$VAR/hung-since" ]; do
+    # A process that the shell has just started ignores this signal.
+    kill -INT "$server" 2> /dev/null
+    nap 0.05
   done
-  if wait "$backup"; then install_new_data "$2"; else pause 5; fi
+  kill_server
 }
 
-# Undo the changes that a primary does not have. If that fails, the marker stays, and a base backup follows.
-rewind_from() {
-  echo "Rewinding to the history of $1."
-  # Before version 16, pg_rewind sees the new timeline only after a checkpoint.
-  connect_to "$1"
-  if ! psql -Xqw -d "$connection" -c CHECKPOINT; then
-    copy_from "$1"
+# Make the server read its configuration. Before it has written its pid file, the signal could end it.
+reload_server() {
+  while is_running "$server" && [ ! -s "$PGDATA/postmaster.pid" ]; do nap 0.05; done
+  [ -z "$server" ] || kill -HUP "$server" 2> /dev/null
+}
+
+# Make the standby stream from a host with a login, or from none. This starts or restarts it if necessary.
+set_upstream() {
+  local line='' current process name=member
+  # A member whose data is not consistent yet must confirm no commit.
+  [ ! -e "$VOLUME/rewinding" ] || name=rewinding
+  [ -z "$1" ] || line="primary_conninfo = '$(connection "$1" "$2") application_name=$name'"
+  read -r current < "$VAR/upstream.conf"
+  if [ "$line" != "$current" ]; then
+    # Version 12 reads the setting only at its start. A closed server cannot state that it has left a host.
+    if [ "$VERSION" = 12 ] || { [ -n "$upstream" ] && [ "$state" = closed ]; }; then stop_server; fi
+    upstream=$1
+    rm -f "$VAR/position"
+    echo "$line" | replace_file "$VAR/upstream.conf"
+    reload_server
+  elif [ -n "$1" ]; then
     return
   fi
-  stop_server
-  touch "$REWINDING" && sync "$REWINDING" "$volume" || exit
-  pg_rewind --target-pgdata="$PGDATA" --source-server="$connection" || return
-  # The folder is consistent when the server has replayed what the primary wrote meanwhile, and accepts connections.
-  upstream=$1
-  start_server
-  read_clock
-  rewind_deadline=$((now + 600))
-  until observe "$LOCAL"; do
-    exit_if_server_ended
-    if ! pause 1 || [ "$now" -ge "$rewind_deadline" ]; then
-      stop_server
-      return 1
+  # The receiver would go on confirming commits for as long as replay is blocked.
+  if [ -z "$1" ] || [ -n "$current" ]; then
+    process=$(receiver)
+    [ -z "$process" ] || kill -TERM "${process% *}" 2> /dev/null
+  fi
+  [ -n "$server" ] || start_server
+}
+
+unblock_replay() {
+  [ "$state" = closed ] || query "$VAR" unblock.sql > /dev/null
+}
+
+# Promote the server, which first replays all log that it has. The arguments are its timeline, and the number of
+# members whose commits it is known to have.
+promote() {
+  local unique file checked_at="$now"
+  echo 'Promoting PostgreSQL.'
+  if [ -s "$VAR/raised-limits" ]; then stop_server && start_server off; fi
+  # PostgreSQL copies this comment into the history of all later timelines. It tells apart two timelines with the same
+  # number, and tells a member that was absent whether its last commits can have been acknowledged.
+  read -r unique < /proc/sys/kernel/random/uuid
+  file=$(history_file "$1")
+  echo "# promotion $unique $2" >> "$file" || fail "$PGDATA is not writable, or the volume is full."
+  report "$state" 'PostgreSQL replays the rest of its log, and is then promoted.'
+  until [ ! -e "$PGDATA/standby.signal" ] && [ "$(control_value 'Database cluster state')" = 'in production' ]; do
+    is_running "$server" || return
+    leader_is_unchanged || { stop_server && start_server && return; }
+    # A server that is still starting refuses the request, or discards it.
+    pg_ctl promote --no-wait > /dev/null 2>&1
+    nap 0.05
+    if [ "$now" -gt $((checked_at + 1)) ]; then
+      unblock_replay
+      checked_at=$now
     fi
   done
-  rm "$REWINDING" && sync "$volume"
+  upstream='' maintained_at=0 roles=''
+  : > "$VAR/upstream.conf"
+  # A new database has no password yet.
+  [ "$1" = 1 ] || report primary
+  record_group_size anew
 }
 
-promote() {
-  echo 'Promoting PostgreSQL.'
-  # Two members can choose the same number for a new timeline. PostgreSQL copies the history file of the current
-  # timeline into that of the new one, so this comment tells them apart.
-  read -r unique < /proc/sys/kernel/random/uuid
-  echo "# promotion $unique" >> "$(printf '%s/pg_wal/%08X.history' "$PGDATA" "$own_timeline")"
-  pg_ctl promote --silent --timeout=86400 || exit
-  primary=true upstream= applied_password=
+# Publish an observation on PostgreSQL's port while no server runs, so that a leader never has to guess what this member
+# has. Any NetworkPolicy allows that port between members. Reading the log needs the password.
+run_stand_in() {
+  mkdir -p "$VAR/stand-in"
+  echo "$1" | replace_file "$VAR/stand-in/observation"
+  [ -z "$(processes httpd "$VAR/stand-in")" ] || return 0
+  ln -sfn "$PGDATA/pg_wal" "$VAR/stand-in/wal"
+  ls "$PGDATA/pg_wal" > "$VAR/stand-in/files" 2> /dev/null
+  echo "/wal:$(stand_in_login)" > "$VAR/httpd.conf" || return
+  # Some builds of the shell would run httpd themselves, under another process name.
+  "$(which httpd)" -p "$ME:$PGPORT" -h "$VAR/stand-in" -c "$VAR/httpd.conf"
 }
 
-# Apply changed files. The password file is the truth, so a new password never locks its owner out.
-apply_settings() {
-  password=$(cat "$password_file") && [ -n "$password" ] || {
-    echo "The password of $PGUSER is missing. Put it into $password_file, or set superuser.password."
-    [ -n "$server" ] && return
-    exit 1
-  }
-  settings="$password $wal_keep_megabytes $(cat "$config/postgresql.conf" "$config/pg_hba.conf")"
-  if [ "$settings" != "$applied_settings" ]; then
-    printf '%s\n' "$password" | sed 's/[\\:]/\\&/g; s/^/*:*:*:*:/' > "$PGPASSFILE.new"
-    chmod 0600 "$PGPASSFILE.new" && mv "$PGPASSFILE.new" "$PGPASSFILE"
-    if [ -n "$server" ]; then write_replication_settings && kill -HUP "$server"; fi
-    applied_settings=$settings
-  fi
-  if [ -n "$primary" ] && [ "$password" != "$applied_password" ]; then
-    # The followers need the password to connect, so this commit cannot wait for them.
-    psql_on "$LOCAL" -v "file=$password_file" <<'SQL' && applied_password=$password
-\set password `cat :'file'`
-SET synchronous_commit = local;
-SET log_statement = none;
-SET log_min_error_statement = panic;
-ALTER ROLE CURRENT_USER PASSWORD :'password';
-SQL
-  fi
+stop_stand_in() {
+  kill_processes httpd "$VAR/stand-in"
+}
+
+stand_in_login() {
+  echo "member:$(control_value 'Database system identifier' | cat - "$VAR/password" | sha256sum | cut -c 1-64)"
 }

@@ -1,0 +1,10 @@
+# The Supervisor renders this file whenever the group changes, even while it runs no hooks.
+role='{{#if svc.me.leader}}leader{{/if}}{{#if svc.me.follower}}follower{{/if}}'
+leader='{{#if svc.leader}}{{svc.leader.sys.ip}}{{/if}}'
+members='{{#eachAlive svc.members as |member|}}{{member.sys.ip}} {{/eachAlive}}'
+me='{{svc.me.sys.ip}}'
+synchronous='{{#if cfg.synchronous}}true{{else}}false{{/if}}'
+max_lag_bytes='{{cfg.max_lag_bytes}}'
+wal_keep_megabytes='{{cfg.wal_keep_megabytes}}'
+password_file='{{#if cfg.superuser.password}}{{pkg.svc_config_path}}/password{{else}}{{cfg.superuser.password_file}}{{/if}}'
+export PGUSER='{{cfg.superuser.name}}' PGPORT='{{cfg.port}}'

@@ -1,0 +1,135 @@
+# Create, extend, and replace this member's data. Beside pgdata, the volume can have:
+#   rewinding            a marker that pgdata is inconsistent, with the system and the history that supersede it
+#   group-size           see `record_group_size`
+#   last-good/           the settings with which the server has last run
+#   pgdata.new, .old     a copy that is being made, and the data that it replaces
+#   pgdata.SYSTEM.TIME   data that may have the only copy of a commit; only the user deletes it
+
+# Finish or undo a replacement that was interrupted.
+recover_data() {
+  local version
+  if [ -d "$PGDATA.old" ] && [ ! -d "$PGDATA" ]; then mv "$PGDATA.old" "$PGDATA" || exit; fi
+  rm -rf "$PGDATA.old" "$PGDATA.new"
+  if read -r version 2> /dev/null < "$PGDATA/PG_VERSION" && [ "$version" != "$VERSION" ]; then
+    fail "The data is from PostgreSQL $version, but the image has $VERSION. Undo the rollout, and use a dump."
+  fi
+}
+
+# Store the most members that this one has seen under its leader. The number cannot fall in a network partition. With
+# the argument `anew`, it falls to no less than three, because a member may only be away.
+record_group_size() {
+  local stored size alive
+  stored=$(group_size) alive=$(distinct "$ALIVE" | wc -l)
+  size=$stored
+  if [ "$1" = anew ] && [ "$size" -gt 3 ]; then size=3; fi
+  [ "$alive" -le "$size" ] || size=$alive
+  [ "$size" = "$stored" ] && return
+  echo "$size" | replace_file "$VOLUME/group-size" && sync "$VOLUME/group-size" "$VOLUME"
+}
+
+# Run a client whose time depends on the amount of data. It is ended if the leader changes.
+run_long() {
+  local pid
+  PGOPTIONS=$(session_options 600) "$@" > "$VAR/output" 2>&1 &
+  pid=$!
+  while is_running "$pid"; do
+    leader_is_unchanged || kill "$pid"
+    nap 0.1
+  done
+  wait "$pid" && return
+  cat "$VAR/output"
+  report "$state" "$1 has failed: $(head -n 1 "$VAR/output")"
+  return 1
+}
+
+# Replace the data with the complete copy beside it. The argument is `keep` or `discard`, for the old data.
+install_new_data() {
+  local old="$PGDATA.old"
+  stop_server
+  if [ "$1" = keep ]; then
+    old="$PGDATA.$(control_value 'Database system identifier').$(date +%Y%m%d%H%M%S)"
+    echo "This member may have commits that the leader lacks, so it keeps its data in $old."
+  fi
+  if [ -d "$PGDATA" ]; then mv "$PGDATA" "$old" || exit; else rm -f "$VOLUME/group-size"; fi
+  mv "$PGDATA.new" "$PGDATA" && sync "$VOLUME" && rm -rf "$VOLUME/rewinding" "$PGDATA.old" && sync "$VOLUME" || exit
+  start_server
+}
+
+create_database() {
+  announce 'No other member has data. Creating a database.'
+  rm -rf "$PGDATA.new"
+  initdb --pgdata="$PGDATA.new" --username="$SUPERUSER" --encoding=UTF8 --locale=C --data-checksums --auth=reject \
+    > /dev/null || fail "initdb has failed. The pod's log has the cause."
+  install_new_data discard
+}
+
+# Take a base backup from a host with a login. The last argument is that of `install_new_data`.
+copy_from() {
+  announce "Taking a base backup from $1."
+  rm -rf "$PGDATA.new"
+  if run_long pg_basebackup -d "$(connection "$1" "$2")" --no-password --pgdata="$PGDATA.new" --checkpoint=fast; then
+    install_new_data "$3"
+  else
+    rm -rf "$PGDATA.new"
+    # Each try costs the source a checkpoint, and a read of all its data.
+    if grep -q 'No space' "$VAR/output"; then pause 120; else pause 5; fi
+  fi
+}
+
+# Download log from a host's stand-in. The other arguments are this member's timeline and position, and the host's.
+fetch_from() {
+  local url size name start
+  stop_server
+  announce "Fetching the last log of $1."
+  url="http://$(stand_in_login)@$1:$PGPORT" size=$(control_value 'Bytes per WAL segment')
+  for name in $(timeout 3 wget -Y off -qO - "$url/files" | grep -Ex '[0-9A-F]+([.]history)?' | LC_ALL=C sort); do
+    [ $((0x${name:0:8})) -ge "$2" ] || continue
+    if [ "${#name}" = 24 ]; then
+      start=$(segment_start "$name" "$size")
+      [ $((start + size)) -gt "$3" ] && [ "$start" -lt "$4" ] || continue
+    fi
+    run_long timeout 60 wget -Y off -qO "$VOLUME/download" "$url/wal/$name" || { pause 5; break; }
+    sync "$VOLUME/download" && mv "$VOLUME/download" "$PGDATA/pg_wal/$name" && sync "$PGDATA/pg_wal" || exit
+  done
+  start_server
+}
+
+# Undo the changes that a primary does not have. If that fails, the marker stays, and a base backup follows.
+# The arguments are its host, a login, and the content of the marker.
+rewind_from() {
+  local primary segment
+  announce "Rewinding to the history of $1."
+  primary=$(connection "$1" "$2")
+  # Before version 16, pg_rewind sees the new timeline only after a checkpoint.
+  if ! run_long psql -Xqw -d "$primary" -c CHECKPOINT; then
+    copy_from "$1" "$2" discard
+    return
+  fi
+  stop_server
+  echo "$3" > "$VOLUME/rewinding" && sync "$VOLUME/rewinding" "$VOLUME" || exit
+  report rewinding "Rewinding to the history of $1."
+  finish_crash_recovery && run_long pg_rewind --target-pgdata="$PGDATA" --source-server="$primary" || return
+  # Replay begins at the last common checkpoint, which the primary may no longer have.
+  segment=$(sed -n 's/^START WAL LOCATION.*file ........\(.*\))$/\1/p' "$PGDATA/backup_label" 2> /dev/null)
+  segment_names | grep -q "$segment\$" || return
+  replay_after_rewind "$1" "$2" || { stop_server && return; }
+  rm "$VOLUME/rewinding" && sync "$VOLUME" && set_upstream "$1" "$2"
+}
+
+# pg_rewind needs a clean shutdown. Like Patroni, get one in single-user mode, without recycling any log.
+finish_crash_recovery() {
+  starts_with "$(control_value 'Database cluster state')" 'shut down' && return
+  rm -f "$PGDATA/standby.signal"
+  run_long postgres --single --config-file="$VAR/postgresql.conf" "--$(wal_keep_setting 1000000)" template1
+}
+
+# Stream from a primary, and succeed when this member has the log that the primary wrote during the rewind.
+replay_after_rewind() {
+  local needed process deadline=$((now + 600))
+  needed=$(lsn_number "$(control_value 'Minimum recovery ending location')")
+  set_upstream "$1" "$2"
+  until process=$(receiver) && [ -n "$process" ] && [ "${process#* }" -ge "$needed" ]; do
+    observe_server "$VAR" > /dev/null && return
+    is_running "$server" && pause 1 && [ "$now" -lt "$deadline" ] || return
+  done
+}
