@@ -95,7 +95,7 @@ def _ours(run: Run) -> Group:
 
 def _measure(run: Run, group: Group, operation: str, disturb: Callable[[], None]) -> None:
     result = Result(f"{run.scenario.name}/{operation}")
-    with group.writes(PER_SECOND) as result.traffic:
+    with group.writes(PER_SECOND, group.workload.address("-leader")) as result.traffic:
         time.sleep(1)
         disturb()
         group.judge_recovery(result)

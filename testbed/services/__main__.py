@@ -32,6 +32,7 @@ from testbed.services import (
     new_again,
     operations,
     outage,
+    postgresql_lifecycle,
     restarts,
     schedule,
     upgrade,
@@ -59,6 +60,7 @@ from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, restarts, edits, new_again, upgrade)
+MODULES += (postgresql_lifecycle,)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,

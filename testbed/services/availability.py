@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import signal
 import time
 from collections.abc import Callable, Iterator
 
 from testbed.services import containers, nodes
 from testbed.services.clients import Traffic, client, redis
+from testbed.services.databases import other_clients
 from testbed.services.group import POLL_SECONDS, Group, Setup, with_failure, without_failure
 from testbed.services.nodes import FAILING, SECOND, THIRD, Failure
 from testbed.services.packages import FENCED, POSTGRESQL, RECONFIGURING_REDIS, REDIS_SNAPSHOT
@@ -17,7 +19,7 @@ from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import Pod, until
 
 PER_SECOND = 5
-FAILOVER_SECONDS, CRASH_LOOP_SECONDS, READ_SECONDS = 16, 20, 20
+FAILOVER_SECONDS, CRASH_LOOP_SECONDS, READ_SECONDS, HUNG_SECONDS = 16, 20, 20, 60
 SYNCHRONOUS_FAILOVER_SECONDS = 21
 """The target for PostgreSQL is 0.7 of Patroni's time. Its leader lock expires after 30 s by default."""
 KUBELET_SECONDS, PAIR_SECONDS = 10, 20
@@ -67,7 +69,7 @@ def _cut_off(run: Run, group: Group, result: Result, failure: Failure) -> None:
 
 
 def _open_switchover(run: Run, group: Group, result: Result) -> None:
-    with _one_writer(group, result):
+    with other_clients(group.database, group.workload), _one_writer(group, result):
         run.product.run("switchover", group.workload.reference, "-n", group.workload.namespace)
         group.judge_recovery(result)
 
@@ -123,6 +125,20 @@ def _crash_loop(run: Run, group: Group, result: Result) -> None:
         group.judge_recovery(result)
 
 
+def _hung_leader(_: Run, group: Group, result: Result) -> None:
+    """Stop all processes of the leader's database, and never continue them."""
+    leader = group.workload.leader()
+    with group.writes(PER_SECOND) as result.traffic:
+        containers.kill(leader, group.database.PROGRAM, signal.SIGSTOP)
+        group.judge_recovery(result)
+    result.require(group.workload.leader().uid != leader.uid, "the same pod still leads")
+    _require_gap(result, HUNG_SECONDS)
+    if not result.misses:
+        # A member that was replaced for its health does not take over for that reason within an hour.
+        group.delete_pod(leader)
+        group.settle()
+
+
 def _scenarios() -> list[Scenario]:
     spread = Setup(RECONFIGURING_REDIS, (FAILING, SECOND, THIRD))
     fenced = Setup(RECONFIGURING_REDIS, spread.layout, FENCED)
@@ -147,6 +163,7 @@ def _scenarios() -> list[Scenario]:
         ),
         without_failure("availability/crash-loop", Setup(RECONFIGURING_REDIS), _crash_loop),
         without_failure("availability/postgresql/direct-clients", Setup(POSTGRESQL, volumes=True), _open_switchover),
+        without_failure("availability/postgresql/hung-leader", Setup(POSTGRESQL, volumes=True), _hung_leader),
     ]
 
 

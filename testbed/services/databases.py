@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from testbed.services import postgresql, replication
+from testbed.services.application import application
 from testbed.services.clients import FAILURES, Traffic
 from testbed.services.packages import POSTGRESQL
 from testbed.services.workload import Pod, Workload
@@ -35,6 +36,12 @@ class Database(Protocol):
 
 def database_of(package: str) -> Database:
     return postgresql if package == POSTGRESQL else replication
+
+
+def other_clients(database: Database, workload: Workload) -> contextlib.AbstractContextManager[None]:
+    """Return a context in which an application uses the group, if there is one for this database and a follower."""
+    has_application = database is postgresql and workload.spec["replicas"] > 1
+    return application(workload) if has_application else contextlib.nullcontext()
 
 
 def has_entries(database: Database, pod: Pod, key: str, entries: int) -> bool:

@@ -14,7 +14,7 @@ from pathlib import Path
 from testbed.controlplane.client import WaitError
 from testbed.services import nodes, replication
 from testbed.services.clients import Traffic, client
-from testbed.services.databases import Database, database_of, has_entries, lost_writes
+from testbed.services.databases import Database, database_of, has_entries, lost_writes, other_clients
 from testbed.services.nodes import Failure
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
@@ -132,9 +132,10 @@ class Group:
 
     @contextlib.contextmanager
     def writes(self, per_second: float, address: str = "") -> Iterator[Traffic]:
-        """Write to an address during the block, by default through the leader's Service."""
+        """Write to an address during the block, or by default to the leader's Service, beside other clients."""
+        others = contextlib.nullcontext() if address else other_clients(self.database, self.workload)
         address, key = address or self.workload.address("-leader"), uuid.uuid4().hex
-        with client(functools.partial(self.database.add, address, key), per_second) as traffic:
+        with others, client(functools.partial(self.database.add, address, key), per_second) as traffic:
             self.clients[key] = traffic
             yield traffic
 

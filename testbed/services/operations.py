@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 
 from testbed.services import containers, replication
 from testbed.services.clients import FAILURES, Redis, Traffic, client
-from testbed.services.databases import Database, database_of, has_entries, lost_writes
+from testbed.services.databases import Database, database_of, has_entries, lost_writes, other_clients
 from testbed.services.packages import POSTGRESQL, RECONFIGURING_REDIS, REDIS
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
@@ -104,6 +104,7 @@ def _measure(run: Run, database: Database, group: Workload, name: str) -> None:
     _fill(database, group, entries)
     key, kept_key, kept = uuid.uuid4().hex, uuid.uuid4().hex, None
     with contextlib.ExitStack() as clients:
+        clients.enter_context(other_clients(database, group))
         traffic = clients.enter_context(
             client(functools.partial(database.add, address, key), PER_SECOND / database.COST)
         )

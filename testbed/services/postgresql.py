@@ -1,16 +1,15 @@
-"""Query the members of a PostgreSQL group. The messages are those of the chapter "Frontend/Backend Protocol"."""
+"""Query the members of a PostgreSQL group."""
 
 from __future__ import annotations
 
-import base64
 import contextlib
-import functools
-import hashlib
-import hmac
+import os
 import socket
-import struct
-import uuid
-from collections.abc import Generator, Sequence
+import threading
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import psycopg
 
 from testbed.services.clients import BULK_TIMEOUT_SECONDS, FAILURES, TIMEOUT_SECONDS, ResponseError
 from testbed.services.packages import POSTGRESQL_PORT
@@ -20,44 +19,44 @@ PROGRAM, COST, SYNCHRONOUS = "postgres", 4, True
 OPTIONS = ["--restricted"]
 USER, PASSWORD = "admin", "a test's: pass\\word"
 
-_PROTOCOL_VERSION, _SASL, _SASL_CONTINUE = 3 << 16, 10, 11
-_salted = functools.cache(hashlib.pbkdf2_hmac)
+
+def connection_string(address: str, timeout: float = 10) -> str:
+    """Return the options for libpq. A kept connection to a dead node fails after ten seconds."""
+    login = {"host": address, "port": POSTGRESQL_PORT, "user": USER, "password": PASSWORD, "dbname": "postgres"}
+    limits = {"keepalives_idle": 2, "keepalives_interval": 2, "tcp_user_timeout": 10_000}
+    return psycopg.conninfo.make_conninfo(
+        gssencmode="disable", connect_timeout=int(min(timeout, 10)), **login, **limits
+    )
+
+
+@contextlib.contextmanager
+def session(address: str, timeout: float) -> Iterator[psycopg.Connection[Any]]:
+    """Open a connection, and cut it after a time. Canceling a commit that waits would make it look acknowledged."""
+    try:
+        connection = psycopg.connect(connection_string(address, timeout), autocommit=True)
+        with contextlib.closing(connection), socket.socket(fileno=os.dup(connection.fileno())) as duplicate:
+
+            def cut() -> None:
+                with contextlib.suppress(OSError):
+                    duplicate.shutdown(socket.SHUT_RDWR)
+
+            timer = threading.Timer(timeout, cut)
+            timer.start()
+            try:
+                yield connection
+            finally:
+                timer.cancel()
+                timer.join()
+    except psycopg.Error as error:
+        raise ResponseError(str(error)) from error
 
 
 def sql(address: str, statement: str, timeout: float = TIMEOUT_SECONDS) -> list[str]:
-    """Run a statement over a new connection, and return the first column. It returns only after the commit."""
-    with socket.create_connection((address, POSTGRESQL_PORT), timeout) as server, server.makefile("rb") as stream:
-
-        def send(kind: bytes, body: bytes) -> None:
-            server.sendall(kind + struct.pack("!i", len(body) + 4) + body)
-
-        send(b"", struct.pack("!i", _PROTOCOL_VERSION) + f"user\0{USER}\0database\0postgres\0\0".encode())
-        rows, scram, sent = [], _scram(), False
-        while len(header := stream.read(5)) == 5:
-            kind, body = header[:1], stream.read(int.from_bytes(header[1:]) - 4)
-            if kind == b"E":
-                raise ResponseError(body.replace(b"\0", b" ").decode())
-            if kind == b"R" and (step := int.from_bytes(body[:4])) in (_SASL, _SASL_CONTINUE):
-                send(b"p", next(scram) if step == _SASL else scram.send(body[4:].decode()))
-            elif kind == b"D":
-                rows.append(body[6 : 6 + int.from_bytes(body[2:6], signed=True)].decode())
-            elif kind == b"Z":
-                send(*((b"X", b"") if sent else (b"Q", f"{statement}\0".encode())))
-                if sent:
-                    return rows
-                sent = True
-        raise ResponseError("the connection was closed")
-
-
-def _scram() -> Generator[bytes, str]:
-    """Yield the client's two messages of SCRAM-SHA-256 (RFC 5802). The server's challenge comes between them."""
-    first = f"n=,r={uuid.uuid4().hex}"
-    challenge = yield b"SCRAM-SHA-256\0" + struct.pack("!i", len(first) + 3) + f"n,,{first}".encode()
-    fields = dict(field.split("=", 1) for field in challenge.split(","))
-    salted = _salted("sha256", PASSWORD.encode(), base64.b64decode(fields["s"]), int(fields["i"]))
-    key, final = hmac.digest(salted, b"Client Key", "sha256"), f"c=biws,r={fields['r']}"
-    signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},{final}".encode(), "sha256")
-    yield f"{final},p=".encode() + base64.b64encode(bytes(a ^ b for a, b in zip(key, signature, strict=True)))
+    """Run a statement over a new connection, and return the first column as text. It returns only after the commit."""
+    with session(address, timeout) as connection:
+        result = connection.execute(statement).pgresult
+        assert result is not None
+        return [(result.get_value(row, 0) or b"").decode() for row in range(result.ntuples)]
 
 
 def prepare(workload: Workload) -> None:
