@@ -23,13 +23,13 @@ connection() {
 # The user can drop or lock a database, and data of earlier hooks lacks ACCOUNT, so there are several logins.
 # A replication connection works even if clients that wait for a commit have taken all others.
 query() {
-  local host="$1" file="$2" login output error='' has_timed_out='' refused=''
+  local host="$1" file="$2" login output error='' has_timed_out='' refused='' replication=database
   shift 2
   for login in "postgres/$ACCOUNT" "template1/$ACCOUNT" "postgres/$SUPERUSER" "template1/$SUPERUSER"; do
     [ "${login#*/}" != "$refused" ] || continue
     if output=$(LC_ALL=C PGOPTIONS=$(session_options 4) timeout 8 psql -XAtqw -F ' ' -f "$CONFIG/$file" \
       -v ON_ERROR_STOP=1 -v VERBOSITY=terse -v "login=$login" "$@" \
-      -d "$(connection "$host" "$login") replication=database sslmode=disable gssencmode=disable" 2>&1); then
+      -d "$(connection "$host" "$login") replication=$replication sslmode=disable gssencmode=disable" 2>&1); then
       echo "$output"
       return
     fi
@@ -38,6 +38,8 @@ query() {
       *'the database system is'*) break ;;
       *timeout* | '') if [ -z "$has_timed_out" ] && leader_is_unchanged; then has_timed_out=true; else break; fi ;;
       *'authentication failed'* | *'FATAL:  role'*) refused=${login#*/} ;;
+      # Early releases such as 12.3 refuse a semicolon within a statement on a replication connection.
+      *'syntax error'*) replication=false ;;
       *FATAL* | *ERROR*) ;;
       *) break ;;
     esac
