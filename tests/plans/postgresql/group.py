@@ -48,11 +48,16 @@ def populate(members: list[Member]) -> None:
 
 def discard_log(member: Member) -> None:
     """Make a primary remove the log that it has written so far."""
-    member.settings["wal_keep_megabytes"] = "0"
+    settings, keeps_log = member.settings, "SELECT setting <> '0' FROM pg_settings WHERE name ~ '^wal_keep_'"
+    member.settings = settings | {"wal_keep_megabytes": "0"}
     member.configure()
-    member.wait_for_result("SELECT setting FROM pg_settings WHERE name ~ '^wal_keep_'", "0")
+    member.wait_for_result(keeps_log, "f")
     for _ in range(3):
         member.run(f"{UNCONFIRMED}SELECT txid_current(), pg_switch_wal(); CHECKPOINT")
+    # Otherwise, the checkpoint of one base backup could remove the log that follows another.
+    member.settings = settings
+    member.configure()
+    member.wait_for_result(keeps_log, "t")
 
 
 def diverge(leader: Member, *followers: Member) -> None:
