@@ -8,7 +8,6 @@ import signal
 import subprocess
 import threading
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
 from testbed.services import postgresql
@@ -103,15 +102,18 @@ def application(workload: Workload) -> Iterator[None]:
         shop.sql(_SCHEMA)
     shop.rows = shop.count_rows()
     transfers, clients = shop.rows["pgbench_history"], (shop.transfer, shop.read, shop.migrate, shop.import_batch)
-    with ThreadPoolExecutor(len(clients)) as pool:
-        futures = [pool.submit(shop.repeat, client) for client in clients]
-        try:
-            until("all clients of the application", lambda: len(shop.active) == len(clients), 60)
-            yield
-        finally:
-            shop.stop.set()
-    for future in futures:
-        future.result()
+    # An interrupt does not unwind a scenario, so other threads would keep the program from ending.
+    threads = [threading.Thread(target=shop.repeat, args=(client,), daemon=True) for client in clients]
+    for thread in threads:
+        thread.start()
+    try:
+        until("all clients of the application", lambda: len(shop.active) == len(clients), 60)
+        yield
+        assert all(thread.is_alive() for thread in threads), "a client of the application has crashed"
+    finally:
+        shop.stop.set()
+        for thread in threads:
+            thread.join()
     found = shop.count_rows()
     assert shop.rows["pgbench_history"] > transfers, "pgbench committed nothing, so the test proves nothing"
     assert all(found[name] >= rows for name, rows in shop.rows.items()), f"lost commits: {found} of {shop.rows}"
