@@ -154,6 +154,9 @@ def test_neither_a_former_leaders_slot_nor_an_absent_follower_keeps_the_log(empt
     a.run("SELECT pg_create_logical_replication_slot('subscriber', 'pgoutput')")
     segment = a.sql("SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots")
     c.stop()
+    a.stop()  # It sends all of its log. A rewind would remove the slot.
+    a.tell(b, [a, b])
+    a.start()
     elect(b, a)
     discard_log(b)
 
