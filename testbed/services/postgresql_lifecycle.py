@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import os
 import re
@@ -35,10 +36,10 @@ def _run_new_again(run: Run) -> None:
     run.product.cluster.apply(run.product.run("new", *line, *_OPTIONS))
 
 
-def _roll_out(group: Group, name: str, change: Callable[[], object]) -> Result:
+def _roll_out(group: Group, name: str, change: Callable[[], object], address: str = "") -> Result:
     result = Result(name)
     group.fill()
-    with group.writes(PER_SECOND) as result.traffic:
+    with group.writes(PER_SECOND, address) as result.traffic:
         change()
         group.workload.wait_for_rollout()
         group.judge_recovery(result)
@@ -55,9 +56,9 @@ def _new_hooks(run: Run) -> None:
     result = _roll_out(group, f"{run.scenario.name}/rollout", lambda: _run_new_again(run))
     result.require(hooks().isdisjoint(released), "a pod still has the old hooks")
     run.record(result)
-    result = _roll_out(
-        group, f"{run.scenario.name}/undo", lambda: workload.kubectl("rollout", "undo", workload.reference)
-    )
+    # The old hooks cannot start a follower during the application's savepoints, so only the plain client runs.
+    undo = functools.partial(workload.kubectl, "rollout", "undo", workload.reference)
+    result = _roll_out(group, f"{run.scenario.name}/undo", undo, workload.address("-leader"))
     result.require(hooks() == released, "a pod still has the new hooks")
     run.record(result)
 
