@@ -119,7 +119,7 @@ def _bind(run: Run) -> None:
     group.workload.kubectl("patch", f"secret/{group.workload.name}-passwords", "-p", json.dumps(secret))
     result = _roll_out(group, run.scenario.name, lambda: _run_new_again(run))
     run.product.builder.publish(BINDING_WEB, "pkg_exports=([port]=port)", f"port = {HTTP_PORT}\n", (HTTP_PORT,))
-    shop = run.new(BINDING_WEB, "--replicas=1")
+    shop = run.new(BINDING_WEB, "--replicas=1", "--restricted")
     shop.annotations.update({"habitat.sh/bind": "database:postgresql15.default", "habitat.sh/gateway-auth": "managed"})
     (pod,) = shop.start().pods()
     result.require(http_get(pod.address, HTTP_PORT).decode() == postgresql.PASSWORD, "the bind lacks the password")

@@ -143,9 +143,6 @@ decide_as_leader() {
     replaying) echo unblock && return ;;
     *) [ "$own_lsn" != 0 ] || { echo unblock && return; } ;;
   esac
-  if [ "$own_state" = streaming ] && [ "$now" -lt $((changed_at + SHUTDOWN_SECONDS)) ]; then
-    echo 'wait This member leads, and receives the last log of the former leader.' && return
-  fi
   # A member that has lost its volume may have had the second copy of a commit.
   [ "$(group_size)" != 0 ] || witnesses=0
 
@@ -179,6 +176,11 @@ decide_as_leader() {
 
 # Print the action that gets the peer's newer commits, or fail if there is none. The argument is their relation.
 catch_up() {
+  if [ "$own_state $own_sender $peer_state" = "streaming $peer unknown" ]; then
+    [ "$now" -lt $((changed_at + SHUTDOWN_SECONDS)) ] || return
+    echo 'wait This member leads, and receives the last log of the former leader.'
+    return
+  fi
   if [ "$peer_state" = primary ] && [ "$1" != missing ]; then
     [ "$now" -lt $((changed_at + STEP_DOWN_SECONDS)) ] || return
     echo "wait This member leads, and waits for the former leader $peer to step down."
