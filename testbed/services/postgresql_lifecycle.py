@@ -115,6 +115,8 @@ def _shared_memory(run: Run) -> None:
 def _bind(run: Run) -> None:
     """Follow "Bind to PostgreSQL" in docs/postgresql.md."""
     group = Group.create(run, _SETUP)
+    template = {"metadata": {"annotations": {"habitat.sh/gateway-auth": "managed"}}}
+    group.workload.kubectl("patch", group.workload.reference, "-p", json.dumps({"spec": {"template": template}}))
     secret = {"stringData": {"user.toml": f"[superuser]\npassword = {json.dumps(postgresql.PASSWORD)}\n"}}
     group.workload.kubectl("patch", f"secret/{group.workload.name}-passwords", "-p", json.dumps(secret))
     result = _roll_out(group, run.scenario.name, lambda: _run_new_again(run))
