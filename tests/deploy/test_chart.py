@@ -207,14 +207,19 @@ def test_pods_have_valid_arguments_and_a_token_only_where_they_call_the_api(obje
 
 @pytest.mark.parametrize("release", sorted(folder.name for folder in RELEASES.iterdir()))
 def test_pinned_image_of_a_release_knows_every_flag(release: str) -> None:
-    """Pass a newer setting as a variable instead. Only `images.build` needs a release that has the image builder."""
+    """Pass a newer setting as a variable instead. Only `images.build` needs a release that has the image builder.
+
+    Version 0.1.0 has never started with a later chart. The flags that it lacks stay flags, because a user's patch that
+    sets `env` would remove variables, and new pods of keyless rings would then get a key.
+    """
+    since_second_release = {"--adopt-keys", "--keyless-rings"} if release == "d3daaa0" else set()
     facts = (RELEASES / release / "facts.txt").read_text()
     for role in COMMANDS:
         flags = set(re.findall(r'(?:- |")(--[a-z-]+)', (CHART / "templates" / f"{role}.yaml").read_text()))
         known = set(re.findall(rf"^command habitat-webhook {role}: (\S+) takes", facts, re.MULTILINE))
         assert flags
         if known or role != "image-builder":
-            assert flags - known <= {"--follow-image-builder"}
+            assert flags - known <= {"--follow-image-builder"} | since_second_release
 
 
 def test_selectors_find_the_pods_of_one_role(objects: list[Document]) -> None:

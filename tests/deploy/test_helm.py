@@ -11,7 +11,7 @@ import pytest
 from cryptography import x509
 
 from testbed.controlplane.client import Cluster
-from testbed.installation.chart import CHART, NAMESPACE, RELEASE, command_line, helm
+from testbed.installation.chart import CHART, NAMESPACE, RELEASE, helm
 from testbed.manual.documented import run
 from testbed.processes.controller import FAST_LEASE_FLAGS, controller
 from testbed.processes.inpod import InPod
@@ -81,7 +81,7 @@ def test_installation_with_other_names_works_and_gets_its_ca_back(release: Insta
     helm("install", RELEASE, str(CHART), *HELM_FLAGS, *names, kubeconfig=cluster.kubeconfig)
     deployment = cluster.get("deployment/hab-controller", "-n", NAMESPACE)
     [container] = deployment["spec"]["template"]["spec"]["containers"]
-    flags = [arg for arg in command_line(container) if arg.startswith(("--service=", "--keyless-rings="))]
+    flags = [arg for arg in container["args"] if arg.startswith(("--service=", "--keyless-rings="))]
     pod = InPod(tmp_path / "serviceaccount", cluster, NAMESPACE, "rings")
     with controller(tmp_path, pod, *FAST_LEASE_FLAGS, "--certificates=managed", *flags) as process:
 

@@ -1,13 +1,7 @@
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "controller" "role" .Values.controller "name" (printf "%s-controller" $name) }}
 {{- /* The standby has the Lease before a leader on the same dead node has had the time to step down. */}}
-{{- $settings := dict "HABITAT_WEBHOOK_SHORT_LEASE" "true" }}
-{{- /* An empty variable counts as unset, so a comma stands for the empty list. */}}
-{{- $_ := set $settings "HABITAT_WEBHOOK_ADOPT_KEYS" (join "," .Values.rings.adoptKeys | default ",") }}
-{{- if .Values.fullnameOverride }}
-  {{- $_ = set $settings "HABITAT_WEBHOOK_KEYLESS_RINGS" (printf "%s-keyless-rings" $name) }}
-{{- end }}
-{{- $_ = set $scope "settings" $settings }}
+{{- $_ := set $scope "settings" (dict "HABITAT_WEBHOOK_SHORT_LEASE" "true") }}
 {{- $days := .Values.certificates.managed }}
 {{- if lt (int $days.caDays) (mul 3 (int $days.leafDays) | int) }}
   {{- fail (printf "certificates.managed.caDays is %d and leafDays is %d: a CA must be valid at least three times as long as the certificate. Set caDays to %d or more, or lower leafDays." (int $days.caDays) (int $days.leafDays) (mul 3 (int $days.leafDays))) }}
@@ -66,10 +60,12 @@ spec:
             {{- end }}
             {{- if .Values.fullnameOverride }}
             - --service={{ $name }}
+            - --keyless-rings={{ $name }}-keyless-rings
             {{- end }}
             {{- with .Values.rings.shared }}
             - --shared-rings={{ join "," . }}
             {{- end }}
+            - --adopt-keys={{ join "," .Values.rings.adoptKeys }}
             {{- if ne .Values.rings.gossip "managed" }}
             - --gossip={{ .Values.rings.gossip }}
             {{- end }}

@@ -1,9 +1,6 @@
 {{- $ := . }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "admission" "role" .Values.serve "name" $name }}
-{{- if eq (include "habitat-webhook.serveUsesTheAPI" .) "true" }}
-  {{- $_ := set $scope "settings" (dict "HABITAT_WEBHOOK_KEYLESS_RINGS" (printf "%s-keyless-rings" $name)) }}
-{{- end }}
 {{- $delay := int .Values.serve.shutdownDelay }}
 {{- $drain := int .Values.serve.drainTimeout }}
 {{- if and (eq .Values.admission.failurePolicy "Fail") (lt (int .Values.serve.replicas) 2) (not .Values.serve.allowSingleReplica) }}
@@ -87,6 +84,9 @@ spec:
             - --events
             {{- end }}
             - --own-namespace={{ .Release.Namespace }}
+            {{- if eq (include "habitat-webhook.serveUsesTheAPI" .) "true" }}
+            - --keyless-rings={{ $name }}-keyless-rings
+            {{- end }}
             - --cluster-domain={{ .Values.clusterDomain }}
             {{- with .Values.rings.shared }}
             - --shared-rings={{ join "," . }}

@@ -600,7 +600,6 @@ spec:
               cpu: 50m
               memory: 96Mi
           env:
-            - {name: HABITAT_WEBHOOK_ADOPT_KEYS, value: "default"}
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
             - {name: HTTPS_PROXY, value: "http://proxy.example.com:3128"}
             - {name: NO_PROXY, value: "10.96.0.1"}
@@ -625,6 +624,7 @@ spec:
             - --cluster-domain=cluster.local
             - --ca-days=365
             - --leaf-days=30
+            - --adopt-keys=default
             - --follow
             - --follow-builder=https://bldr.example.com
             - --follow-target=x86_64-linux
@@ -731,8 +731,6 @@ spec:
             requests:
               cpu: 50m
               memory: 96Mi
-          env:
-            - {name: HABITAT_WEBHOOK_KEYLESS_RINGS, value: "habitat-webhook-keyless-rings"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -756,6 +754,7 @@ spec:
             - --namespaces=watch
             - --events
             - --own-namespace=habitat-webhook
+            - --keyless-rings=habitat-webhook-keyless-rings
             - --cluster-domain=cluster.local
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --policy-config-map=habitat-webhook-policy

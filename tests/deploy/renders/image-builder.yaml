@@ -652,7 +652,6 @@ spec:
               cpu: 50m
               memory: 96Mi
           env:
-            - {name: HABITAT_WEBHOOK_ADOPT_KEYS, value: "default"}
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
@@ -675,6 +674,7 @@ spec:
             - --cluster-domain=cluster.local
             - --ca-days=365
             - --leaf-days=30
+            - --adopt-keys=default
             - --follow
             - --follow-builder=https://bldr.habitat.sh
             - --follow-target=x86_64-linux
@@ -896,8 +896,6 @@ spec:
             requests:
               cpu: 50m
               memory: 96Mi
-          env:
-            - {name: HABITAT_WEBHOOK_KEYLESS_RINGS, value: "habitat-webhook-keyless-rings"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -921,6 +919,7 @@ spec:
             - --namespaces=watch
             - --events
             - --own-namespace=habitat-webhook
+            - --keyless-rings=habitat-webhook-keyless-rings
             - --cluster-domain=cluster.local
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --policy-config-map=habitat-webhook-policy

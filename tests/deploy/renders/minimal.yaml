@@ -357,7 +357,6 @@ spec:
               cpu: 50m
               memory: 96Mi
           env:
-            - {name: HABITAT_WEBHOOK_ADOPT_KEYS, value: "default"}
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
@@ -380,6 +379,7 @@ spec:
             - --cluster-domain=cluster.local
             - --ca-days=365
             - --leaf-days=30
+            - --adopt-keys=default
             # The controller does not report pods of these namespaces as not injected.
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --log-level=info

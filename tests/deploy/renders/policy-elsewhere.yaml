@@ -543,7 +543,6 @@ spec:
               cpu: 50m
               memory: 96Mi
           env:
-            - {name: HABITAT_WEBHOOK_ADOPT_KEYS, value: "default"}
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
@@ -566,6 +565,7 @@ spec:
             - --cluster-domain=cluster.local
             - --ca-days=365
             - --leaf-days=30
+            - --adopt-keys=default
             # The controller does not report pods of these namespaces as not injected.
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --log-level=info
@@ -655,8 +655,6 @@ spec:
             requests:
               cpu: 50m
               memory: 96Mi
-          env:
-            - {name: HABITAT_WEBHOOK_KEYLESS_RINGS, value: "habitat-webhook-keyless-rings"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -680,6 +678,7 @@ spec:
             - --namespaces=watch
             - --events
             - --own-namespace=habitat-webhook
+            - --keyless-rings=habitat-webhook-keyless-rings
             - --cluster-domain=cluster.local
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --policy-config-map=our-policy

@@ -601,7 +601,6 @@ spec:
               cpu: 50m
               memory: 96Mi
           env:
-            - {name: HABITAT_WEBHOOK_ADOPT_KEYS, value: "default"}
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
@@ -625,6 +624,7 @@ spec:
             - --ca-days=365
             - --leaf-days=30
             - --shared-rings=shared.infra
+            - --adopt-keys=default
             - --gossip=none
             - --watch-secrets
             # The controller does not report pods of these namespaces as not injected.
@@ -716,8 +716,6 @@ spec:
             requests:
               cpu: 50m
               memory: 96Mi
-          env:
-            - {name: HABITAT_WEBHOOK_KEYLESS_RINGS, value: "habitat-webhook-keyless-rings"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -741,6 +739,7 @@ spec:
             - --namespaces=watch
             - --events
             - --own-namespace=habitat-webhook
+            - --keyless-rings=habitat-webhook-keyless-rings
             - --cluster-domain=cluster.local
             - --shared-rings=shared.infra
             - --policy=/etc/habitat-webhook/policy/policy.yaml

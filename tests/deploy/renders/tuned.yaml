@@ -572,7 +572,6 @@ spec:
               cpu: 50m
               memory: 96Mi
           env:
-            - {name: HABITAT_WEBHOOK_ADOPT_KEYS, value: "default"}
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
@@ -595,6 +594,7 @@ spec:
             - --cluster-domain=corp.example.com
             - --ca-days=90
             - --leaf-days=7
+            - --adopt-keys=default
             # The controller does not report pods of these namespaces as not injected.
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --excluded-namespaces=backup,kube-system
@@ -695,8 +695,6 @@ spec:
             requests:
               cpu: 50m
               memory: 96Mi
-          env:
-            - {name: HABITAT_WEBHOOK_KEYLESS_RINGS, value: "habitat-webhook-keyless-rings"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -720,6 +718,7 @@ spec:
             - --namespaces=watch
             - --events
             - --own-namespace=habitat-webhook
+            - --keyless-rings=habitat-webhook-keyless-rings
             - --cluster-domain=corp.example.com
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --policy-config-map=habitat-webhook-policy
