@@ -49,7 +49,7 @@ def replicates(pods: Sequence[Pod]) -> bool:
     if len(leaders) != 1 or not all(pod.ready for pod in pods):
         return False
     try:
-        members = {pod.address: info(pod.address, "replication", "persistence") for pod in pods}
+        members = {pod.address: info(pod.address) for pod in pods}
     except FAILURES:
         return False
     master = members.pop(leaders[0])
