@@ -107,7 +107,8 @@ def test_role_takes_variables_and_annotations_that_override_common_ones(role: st
     own = {f"{role}_deploymentAnnotations": {"a": "own"}, f"{role}_env": {"HTTPS_PROXY": "http://proxy:3128"}}
     documents = render_with(**own, commonAnnotations={"a": "common"})
     assert [d["metadata"]["name"] for d in documents if d["metadata"]["annotations"] == {"a": "own"}] == [ROLES[role]]
-    assert container(documents, ROLES[role])["env"] == [{"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
+    ours = [{"name": "HABITAT_WEBHOOK_SHORT_LEASE", "value": "true"}] if role == "controller" else []
+    assert container(documents, ROLES[role])["env"] == [*ours, {"name": "HTTPS_PROXY", "value": "http://proxy:3128"}]
 
 
 def test_null_is_as_good_as_empty() -> None:
