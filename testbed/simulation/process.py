@@ -62,6 +62,7 @@ class Process(Supervisor):
     def lose_power(self) -> list[Port]:
         """Return its ports, which drop packets from now on, and stay open when the process ends."""
         ports, self._ports = self._ports, []
+        self.service.lose_power()
         for port in ports:
             port.drop_packets()
         return ports
@@ -86,7 +87,7 @@ class Process(Supervisor):
         status = response_status(self.command, Request(path, GATEWAY_PORT, method=method, headers=headers), self.state)
         if status is None:  # The gateway does not listen yet.
             return
-        content = {"status": "OK" if self.state == "ok" else "UNKNOWN", "stdout": "", "stderr": ""}
+        content = {"status": "OK" if self.state == "ok" else "UNKNOWN", "stdout": "", "stderr": ""} | self.health
         if path in ("/butterfly", "/census", "/services"):
             content = getattr(self, path[1:])()
         body = json.dumps(content if status not in (401, 404) else "").encode()

@@ -51,6 +51,8 @@ class Package:
     synchronous: bool = False
     """Whether the leader acknowledges a write only when a follower has it. That needs `prints_position`."""
     prints_position: bool = False
+    fenced_by_followers: bool = False
+    """Whether it behaves as `fencing` describes. That needs `synchronous`, and both hooks."""
     restart_delay: float = 0.0
     """The Supervisor's --service-min-backoff-period. It delays only the restart after a crash."""
 
@@ -64,11 +66,22 @@ HEALTHY = Package()
 """A service that listens at once, never crashes, and takes a new leader without a restart."""
 
 
+@dataclass(eq=False, frozen=True, slots=True)
+class Promotion:
+    """The start of a timeline: the number of entries before it, and of the members that had left the former leader."""
+
+    position: int
+    witnesses: int
+
+
 @dataclass(eq=False, slots=True)
 class Storage:
     """A place that holds entries: a volume, the file system of a container, or the memory of a process."""
 
     entries: set[Hashable] = field(default_factory=set)
+    history: tuple[Promotion, ...] = ()
+    group_size: int = 0
+    """Only a service that is fenced by its followers stores its history, and the most members that it has seen."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -214,6 +227,10 @@ class Service:
         self.crashes += 1
         self._end()
 
+    def lose_power(self) -> None:
+        """Keep the end of the process from resetting the connections of its followers."""
+        self._followers = []
+
     def _end(self) -> None:
         self._killed = True
         self._source = self._copying_since = None
@@ -287,12 +304,15 @@ class Service:
             prompt = [f for f in self._followers if f.lag_seconds == f.package.lag_seconds and f._upstream() is self]
             if not prompt:
                 return False
-            prompt[0].entries |= {*self.entries, entry}
+            prompt[0].entries.update(self.entries, [entry])
+        self._append(entry)
+        return True
+
+    def _append(self, entry: Hashable) -> None:
         self.entries.add(entry)
         for follower in self._followers:
             follower._receives_until = max(follower._receives_until, self.clock.now + follower.lag_seconds)
             self.clock.at(follower._receives_until, follower._receive, self, entry)
-        return True
 
     def _receive(self, source: Service, entry: Hashable) -> None:
         if self._source is not source:

@@ -14,12 +14,14 @@ The model includes each behavior that can break a ring:
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from random import Random
 from typing import Any
 
 from testbed.supervisor.running import gateway
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.election import Election
+from testbed.supervisor.running.fencing import FencingService
 from testbed.supervisor.running.frames import read
 from testbed.supervisor.running.gossip import ALIVE, PUSH_SECONDS, SERVICE, SUSPECT, Gossip, Known, Network
 from testbed.supervisor.running.peersfile import parse
@@ -75,7 +77,8 @@ class Supervisor(Gossip):
         self.running = True
         self.on_ended: list[Callable[[], None]] = []
         """These are called when the process ends, as its kernel then closes its connections."""
-        self.service = Service(
+        fencing = partial(FencingService, peers=self._peers_in_group, reach=self._service_at)
+        self.service = (fencing if package.fenced_by_followers else Service)(
             clock,
             package,
             identity,
@@ -265,6 +268,15 @@ class Supervisor(Gossip):
     def _members_of(self, group: str) -> list[str]:
         live = (identity for identity, known in self.members.items() if known.health <= SUSPECT)
         return [identity for identity in live if self.groups.get(identity) == group]
+
+    def _peers_in_group(self) -> dict[str, int]:
+        """Return the health of the other members in svc.members, by address."""
+        members = (self.members[identity] for identity in self._members_of(self.group))
+        return {known.address: known.health for known in members if known.address != self.address}
+
+    def _service_at(self, address: str) -> Service | None:
+        other = self.network.reach(self.address, address)
+        return other.service if other is not None and other.service.package.fenced_by_followers else None
 
     def _log_service(self, component: str, line: str) -> None:
         self._log(f"{self.group}({component}): {line}")
