@@ -1,4 +1,4 @@
-"""Measure both designs at every scale, and print one table: `python -m bench.rings`."""
+"""Measure the controller at every scale, and print one table: `python -m bench.rings`."""
 
 from __future__ import annotations
 
@@ -7,12 +7,10 @@ import json
 import re
 import signal
 import sys
-from collections.abc import Iterator
 
 from bench.__main__ import FAILURES
 from bench.machine import describe_machine
 from bench.report import document, table
-from bench.rings.environment import OURS, REFERENCE, Design
 from bench.rings.figures import section
 from bench.rings.run import Result, measure
 from bench.rings.scale import Scale
@@ -46,14 +44,14 @@ def main() -> int:
     results: list[Result] = []
     exit_code = 0
     try:
-        for design, scale in _plan(arguments):
-            results.append(_measure(design, scale))
+        for scale in arguments.scale or (QUICK if arguments.quick else FULL):
+            results.append(_measure(scale))
     except FAILURES as error:
         print(f"bench: {error}", file=sys.stderr)
         exit_code = 1
     except KeyboardInterrupt:
         exit_code = 130
-    if results:  # Print partial results too, because a whole run takes 20 minutes.
+    if results:  # Print partial results too, because a whole run takes about 10 minutes.
         sections = [section(results)]
         print(
             json.dumps(document(sections, machine), indent=2)
@@ -63,17 +61,10 @@ def main() -> int:
     return exit_code
 
 
-def _plan(arguments: argparse.Namespace) -> Iterator[tuple[Design, Scale]]:
-    for scale in arguments.scale or (QUICK if arguments.quick else FULL):
-        yield OURS, scale
-        if not arguments.alone:
-            yield REFERENCE, scale
-
-
-def _measure(design: Design, scale: Scale) -> Result:
+def _measure(scale: Scale) -> Result:
     run = RunDirectory()  # If this run is killed, a later one removes the directory.
     try:
-        return measure(design, scale, run.path)
+        return measure(scale, run.path)
     finally:
         run.remove()
 
@@ -93,7 +84,7 @@ def scale(text: str) -> Scale:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="python -m bench.rings",
-        description="Measure the cost of distributing peers, compared with one ConfigMap per ring.",
+        description="Measure the cost of distributing peers.",
     )
     parser.add_argument("--quick", action="store_true", help="use small scales, as a smoke test")
     parser.add_argument(
@@ -104,7 +95,7 @@ def _parser() -> argparse.ArgumentParser:
         help="measure PODS pods in RINGS rings (default: 1), created at about RATE per second (default: unlimited), "
         "instead of the default scales; may be repeated",
     )
-    parser.add_argument("--alone", action="store_true", help="skip the reference design")
+    parser.add_argument("--alone", action="store_true", help=argparse.SUPPRESS)  # Older scripts may still pass it.
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     return parser
 

@@ -1,46 +1,29 @@
-"""Start a control plane with the shipped roles and empty Deployments, and run either design on it."""
+"""Start a control plane with the shipped roles and empty Deployments, and run the controller on it."""
 
 from __future__ import annotations
 
 import contextlib
 import json
-import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.rings import naive
 from bench.rings.observer import PodTimeline
 from bench.rings.scale import NAMESPACE, Scale, deployment
-from testbed import ROOT
 from testbed.controlplane.client import wait_for
 from testbed.controlplane.cluster import ControlPlane, RunningControlPlane
-from testbed.controlplane.processes import ProcessError, spawn, tail
 from testbed.installation import audit
 from testbed.installation.manifests import as_text
 from testbed.installation.rights import PLAIN, shipped
-from testbed.processes.controller import controller
+from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.inpod import InPod
 from testbed.rings.installation import ACCOUNT, USER
-from testbed.rings.installation import NAMESPACE as OURS_NAMESPACE
+from testbed.rings.installation import NAMESPACE as SYSTEM_NAMESPACE
 from webhook.kube.client import Client
 
-_NAIVE = "naive-controller"
-_NAIVE_PERMISSIONS = (
-    ("pods", "list,watch"),
-    ("configmaps", "create,update"),
-)
 _DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
 _START_SECONDS = 30.0
-
-
-@dataclass(frozen=True, slots=True)
-class RunningController:
-    """The process of a controller, and the file with its output."""
-
-    pid: int
-    log: Path
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,23 +51,10 @@ class Environment:
         with ThreadPoolExecutor(8) as pool:
             list(pool.map(lower_cost, victims))
 
-    def writes(self, user: str) -> list[audit.Call]:
-        """Return a user's writes so far. Lease renewals are omitted, because they depend on time and not on pods."""
+    def writes(self) -> list[audit.Call]:
+        """Return the controller's writes so far, without Lease renewals, which depend on time and not on pods."""
         verbs = ("create", "update", "patch", "delete")
-        return [c for c in audit.calls(self.directory, user) if c.verb in verbs and c.resource != "leases"]
-
-
-@dataclass(frozen=True, slots=True)
-class Design:
-    """A way to distribute peers."""
-
-    name: str
-    user: str
-    """The user name of its controller in the audit log."""
-    config_maps: bool
-    """Whether it publishes peers in ConfigMaps instead of pod annotations."""
-    start: Callable[[Environment], contextlib.AbstractContextManager[RunningController]]
-    """Runs its controller for the duration of a `with` block."""
+        return [c for c in audit.calls(self.directory, USER) if c.verb in verbs and c.resource != "leases"]
 
 
 @contextlib.contextmanager
@@ -93,7 +63,7 @@ def start_environment(directory: Path, scale: Scale) -> Iterator[Environment]:
 
     This raises the errors of ControlPlane, and KubectlError.
     """
-    flags = audit.flags(directory, *(design.user for design in DESIGNS))
+    flags = audit.flags(directory, USER)
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(
             ControlPlane(nodes=scale.nodes, apiserver_flags=flags, controllers_flags=scale.flags)
@@ -107,43 +77,9 @@ def start_environment(directory: Path, scale: Scale) -> Iterator[Environment]:
 
 
 @contextlib.contextmanager
-def _run_ours(environment: Environment) -> Iterator[RunningController]:
+def run_controller(environment: Environment) -> Iterator[ControllerProcess]:
     """Run the controller as it is shipped, with its own token and permissions."""
-    pod = InPod(environment.directory / "serviceaccount", environment.cluster, OURS_NAMESPACE, ACCOUNT)
+    pod = InPod(environment.directory / "serviceaccount", environment.cluster, SYSTEM_NAMESPACE, ACCOUNT)
     with controller(environment.directory / "controller", pod) as process:
         wait_for("the controller to lead", lambda: process.leads, seconds=_START_SECONDS)
-        yield RunningController(process.pid, process.output)
-
-
-@contextlib.contextmanager
-def _run_reference(environment: Environment) -> Iterator[RunningController]:
-    """Run the reference controller with the permissions that it needs."""
-    cluster = environment.cluster
-    cluster.kubectl("create", "serviceaccount", _NAIVE, f"--namespace={NAMESPACE}")
-    for resource, verbs in _NAIVE_PERMISSIONS:
-        name = f"{_NAIVE}-{resource}"
-        cluster.kubectl("create", "clusterrole", name, f"--verb={verbs}", f"--resource={resource}")
-        account = f"--serviceaccount={NAMESPACE}:{_NAIVE}"
-        cluster.kubectl("create", "clusterrolebinding", name, f"--clusterrole={name}", account)
-    log = environment.directory / "naive.log"
-    command = [sys.executable, "-m", naive.__name__, str(cluster.kubeconfig_for(NAMESPACE, _NAIVE))]
-    process = spawn(command, log=log, cwd=ROOT)
-
-    def ready() -> bool:
-        if process.poll() is not None:
-            raise ProcessError(f"the reference controller has exited:\n{tail(log)}")
-        return log.exists() and naive.READY in log.read_text()
-
-    try:
-        wait_for("the reference controller to sync", ready, seconds=_START_SECONDS)
-        yield RunningController(process.pid, log)
-    finally:
-        process.terminate()
-        process.wait()
-
-
-OURS = Design("habitat-webhook", USER, config_maps=False, start=_run_ours)
-REFERENCE = Design(
-    "one ConfigMap per ring", f"system:serviceaccount:{NAMESPACE}:{_NAIVE}", config_maps=True, start=_run_reference
-)
-DESIGNS = (OURS, REFERENCE)
+        yield process

@@ -1,4 +1,4 @@
-"""Format the results as a table that has, for each scale, our row, the reference's row, and their ratio."""
+"""Format the results as a table with one row for each scale."""
 
 from __future__ import annotations
 
@@ -6,19 +6,16 @@ from collections.abc import Sequence
 
 from bench import targets
 from bench.report import Section, Verdict, at_most
-from bench.rings.environment import OURS
 from bench.rings.run import Result
 
 _MB_PER_MIB = 1.048576
 """The number of megabytes in a mebibyte."""
 
-_FILE_SECONDS = {True: 79.0, False: 0.17}
-"""The maximum delay from a write to the file that a Supervisor reads, by whether the design uses ConfigMaps. On an
-idle kubelet, a ConfigMap takes 64 to 79 s and an annotation 5 to 170 ms (testbed/supervisor.md#kubelet)."""
+_FILE_SECONDS = 0.17
+"""The longest time that an idle kubelet takes to write an annotation to its file (testbed/supervisor.md#kubelet)."""
 
 _COLUMNS = (
     "pods",
-    "design",
     "pods/s",
     "p50 s",
     "p99 s",
@@ -40,8 +37,8 @@ pods/s: how fast pods got their addresses. All programs of the cluster share thi
 p50, p99: seconds from a pod's address to its peers, as a third process sees both. The first pod of each ring is left
 out, because it has no peers.
 
-+file: p99 until the Supervisor can read it from a file: 0.17 s more for an annotation, 79 s for a ConfigMap
-(testbed/supervisor.md#kubelet). This part is calculated, because simulated nodes have no files.
++file: p99 until the Supervisor can read it from a file: 0.17 s more (testbed/supervisor.md#kubelet). This part is
+calculated, because simulated nodes have no files.
 
 writes: the controller's requests in the API server's audit log, without those for its Lease.
 
@@ -57,36 +54,27 @@ with the pods that are in the most lists.
 
 
 def section(results: Sequence[Result]) -> Section:
-    """Return the table. For each scale, `results` has ours and then the reference, if that was measured."""
-    table = Section("e", "rings: distributing peers on a real API server", _COLUMNS, text_columns=2)
+    table = Section("e", "rings: distributing peers on a real API server", _COLUMNS, text_columns=1)
     table.notes = [" ".join(note.split()) for note in _NOTES.split("\n\n")]
     interrupted = [run for run in results if run.cuts]
     if interrupted:
-        counts = "; ".join(f"{run.scale} pods, {run.design.name}: {run.cuts} times" for run in interrupted)
+        counts = "; ".join(f"{run.scale} pods: {run.cuts} times" for run in interrupted)
         busy = "The API server was too busy and closed the benchmark's own watch, so these times are rough"
         table.notes.append(f"{busy}: {counts}.")
-    ours = results[0]
     for result in results:
-        labels = [str(result.scale), result.design.name]
         cells = [format(value, spec) for value, spec in _figures(result)]
-        if result.design is OURS:
-            ours = result
-            table.add([*labels, *cells], _verdicts(result), result.document())
-        else:
-            table.add([*labels, *cells], (), result.document())
-            ratios = _ratios(ours, result)
-            table.add(["", "ours in terms of it", *ratios], (), {"ours in terms of it": ratios})
+        table.add([str(result.scale), *cells], _verdicts(result), result.document())
     return table
 
 
 def _figures(result: Result) -> list[tuple[float, str]]:
-    """Return the value and the format of each column after the first two."""
+    """Return the value and the format of each column after the first."""
     up, pods = result.up, result.scale.pods
     figures: list[tuple[float, str]] = [
         (up.pods_a_second, ".0f"),
         (result.wait_percentile(50), ".3f"),
         (result.wait_percentile(99), ".3f"),
-        (result.wait_percentile(99) + _FILE_SECONDS[result.design.config_maps], ".2f"),
+        (result.wait_percentile(99) + _FILE_SECONDS, ".2f"),
         (up.cost.writes / pods, ".2f"),
         (up.cost.list_bytes / 1024, ",.0f"),
         (up.cost.cpu_seconds, ".2f"),
@@ -97,15 +85,6 @@ def _figures(result: Result) -> list[tuple[float, str]]:
     for recovery in (result.any_tenth, result.worst_tenth):
         figures += [(recovery.seconds, ".2f"), (recovery.cost.writes, ",.0f")]
     return figures
-
-
-def _ratios(ours: Result, reference: Result) -> list[str]:
-    pairs = zip(_figures(ours), _figures(reference), strict=True)
-    return [_ratio(a / b) if b else "" for (a, _), (b, _) in pairs]
-
-
-def _ratio(value: float) -> str:
-    return f"{value:.0f}×" if value >= 10 else f"{value:.2g}×"
 
 
 def _verdicts(result: Result) -> list[Verdict]:

@@ -1,6 +1,6 @@
 """Observe from the outside when each pod gets its address, and when its peers are published.
 
-The watches run in the benchmark's own process, so they add no load to either controller.
+The watches run in the benchmark's own process, so they add no load to the controller.
 """
 
 from __future__ import annotations
@@ -23,10 +23,6 @@ from webhook.rings.peers import PEERS_PER_POD
 from webhook.rings.service import RING_LABEL
 from webhook.runtime.log import Log
 
-CONFIG_MAP_LABEL = "bench.habitat.sh/ring"
-ADDRESSES = "peers"
-"""The key in the reference's ConfigMap. Its value has one address per line."""
-
 Peers = tuple[str, ...]
 
 
@@ -43,16 +39,6 @@ class ObservedPod:
     gone: bool
 
 
-@dataclass(frozen=True, slots=True)
-class ObservedConfigMap:
-    """A ConfigMap of the reference design."""
-
-    ring: str
-    addresses: frozenset[str]
-    size: int
-    """The size of its addresses in bytes."""
-
-
 @dataclass(slots=True)
 class PodTimeline:
     """A pod, and when it reached each stage. Times are from time.monotonic(), or None until then."""
@@ -60,71 +46,42 @@ class PodTimeline:
     pod: ObservedPod
     address_at: float | None = None
     published_at: float | None = None
-    """When it got its first peers, or when a ConfigMap first had its address."""
+    """When it got its first peers."""
     listed_at: float | None = None
     """When it got its current peer list."""
     deleted_at: float | None = None
 
 
 class Observer:
-    """Watches pods, and with `config_maps` also the ConfigMaps of the reference design.
+    """Watches pods. It needs a client of its own, because it counts that client's watches."""
 
-    It needs a client of its own, because it counts that client's watches.
-    """
-
-    def __init__(self, client: Client, *, config_maps: bool) -> None:
-        self._config_maps = config_maps
-        self.client = client
+    def __init__(self, client: Client) -> None:
         self.watches = 0
         client.on_call = self._count_watch
         self._lock = threading.Lock()
         self._timelines: dict[str, PodTimeline] = {}
-        self._by_address: dict[str, PodTimeline] = {}
-        self._content: dict[str, frozenset[str]] = {}
-        self._content_at: dict[str, float] = {}
         self.addresses = 0
         self.published = 0
         self.lists = 0
         self.list_bytes = 0
         log = Log("error", sys.stderr.buffer)
-        self._informers: list[Informer[Any]] = [
-            Informer(client, "/api/v1/pods", _pod, self.on_pod, name="pods", labels=RING_LABEL, log=log)
-        ]
-        if config_maps:
-            self._informers.append(
-                Informer(
-                    client,
-                    "/api/v1/configmaps",
-                    _config_map,
-                    self.on_config_map,
-                    name="configmaps",
-                    labels=CONFIG_MAP_LABEL,
-                    log=log,
-                )
-            )
+        self._informer = Informer(client, "/api/v1/pods", _pod, self.on_pod, name="pods", labels=RING_LABEL, log=log)
 
     def __enter__(self) -> Self:
-        for informer in self._informers:
-            informer.start()
-            if not informer.wait_synced(30.0):
-                raise BenchError(
-                    f"the watch on {informer.name} did not start within 30 s; see standard error for the cause"
-                )
+        self._informer.start()
+        if not self._informer.wait_synced(30.0):
+            raise BenchError("the watch on pods did not start within 30 s; see standard error for the cause")
         return self
 
     def __exit__(self, *_: object) -> None:
-        for informer in self._informers:
-            informer.stop()
+        self._informer.stop()
 
     @property
     def cuts(self) -> int:
-        """How often a watch was restarted, which delays events. This raises BenchError if events were lost."""
-        for informer in self._informers:
-            if informer.relists:
-                raise BenchError(
-                    f"the watch on {informer.name} lost events, so the times are unknown; run the benchmark again"
-                )
-        return self.watches - len(self._informers)
+        """How often the watch was restarted, which delays events. This raises BenchError if events were lost."""
+        if self._informer.relists:
+            raise BenchError("the watch on pods lost events, so the times are unknown; run the benchmark again")
+        return self.watches - 1
 
     def _count_watch(self, verb: str, resource: str, status: int) -> None:
         del resource, status
@@ -142,40 +99,19 @@ class Observer:
                     and timeline.deleted_at is None
                 ):
                     timeline.deleted_at = now
-                    self._by_address.pop(timeline.pod.address, None)
                 return
             timeline = self._timelines.setdefault(new.uid, PodTimeline(new))
             before, timeline.pod = timeline.pod, new
             if new.address and timeline.address_at is None:
                 timeline.address_at = now
                 self.addresses += 1
-                self._by_address[new.address] = timeline
-                if new.address in self._content.get(new.ring, ()):
-                    self._record_published(timeline, now)
             if new.peers and (timeline.listed_at is None or new.peers != before.peers):
                 timeline.listed_at = now
                 self.lists += 1
                 self.list_bytes += len("\n".join(new.peers))
-                if not self._config_maps:
-                    self._record_published(timeline, now)
-
-    def on_config_map(self, _: ObservedConfigMap | None, new: ObservedConfigMap | None) -> None:
-        now = time.monotonic()
-        if new is None:
-            return
-        with self._lock:
-            added = new.addresses - self._content.get(new.ring, frozenset())
-            self._content[new.ring], self._content_at[new.ring] = new.addresses, now
-            self.lists += 1
-            self.list_bytes += new.size
-            for address in added:
-                if (timeline := self._by_address.get(address)) is not None and timeline.pod.ring == new.ring:
-                    self._record_published(timeline, now)
-
-    def _record_published(self, timeline: PodTimeline, now: float) -> None:
-        if timeline.published_at is None:
-            timeline.published_at = now
-            self.published += 1
+                if timeline.published_at is None:
+                    timeline.published_at = now
+                    self.published += 1
 
     # -- queries ------------------------------------------------------------------------------------------------------
     def live(self) -> list[PodTimeline]:
@@ -199,18 +135,11 @@ class Observer:
         return waits
 
     def has_converged(self) -> bool:
-        """Return whether every peer list is full and names only live pods, or every ConfigMap names exactly those."""
-        if self._config_maps:
-            return all(
-                self._content.get(ring) == frozenset(timeline.pod.address for timeline in timelines)
-                for ring, timelines in by_ring(self.live()).items()
-            )
+        """Return whether every peer list is full and names only live pods."""
         return all(_lists_are_full(timelines) for timelines in by_ring(self.live()).values())
 
     def converged_at(self) -> float:
         """Return the time of the last write. Call this only after the peers have converged."""
-        if self._config_maps:
-            return max(self._content_at.values())
         return max(timeline.listed_at or 0.0 for timeline in self.live())
 
     def most_listed(self, ring: str, count: int) -> list[PodTimeline]:
@@ -221,7 +150,7 @@ class Observer:
 
     def is_connected(self) -> bool:
         """Return whether the peer lists of each ring form a connected graph."""
-        return self._config_maps or all(
+        return all(
             connected({timeline.pod.address: list(timeline.pod.peers) for timeline in timelines})
             for timelines in by_ring(self.live()).values()
         )
@@ -259,8 +188,3 @@ def _pod(raw: dict[str, Any]) -> ObservedPod:
         peers=tuple(line for line in peers_text.split("\n") if line),
         gone="deletionTimestamp" in metadata,
     )
-
-
-def _config_map(raw: dict[str, Any]) -> ObservedConfigMap:
-    text = raw["data"][ADDRESSES]
-    return ObservedConfigMap(raw["metadata"]["labels"][CONFIG_MAP_LABEL], frozenset(text.split()), len(text))

@@ -1,4 +1,4 @@
-"""Measure one design at one scale: create all pods, and then twice delete a tenth of them at once.
+"""Measure one scale: create all pods, and then twice delete a tenth of them at once.
 
 The names of the fields of `Result` and its parts are keys of the JSON output.
 """
@@ -15,7 +15,7 @@ from typing import Any
 
 from bench.errors import BenchError
 from bench.process import CpuClock, memory, peak_memory
-from bench.rings.environment import Design, Environment, start_environment
+from bench.rings.environment import Environment, run_controller, start_environment
 from bench.rings.observer import Observer, PodTimeline, by_ring
 from bench.rings.scale import Scale
 from bench.summary import percentile
@@ -74,10 +74,9 @@ class Recovery:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The result of one design at one scale."""
+    """The result at one scale."""
 
     scale: Scale
-    design: Design
     up: ScaleUp
     any_tenth: Recovery
     """The recovery after deleting random pods."""
@@ -99,30 +98,28 @@ class Result:
     def document(self) -> dict[str, Any]:
         """Return the result as JSON, with percentiles instead of the time of each pod."""
         waits = {"p50_s": self.wait_percentile(50), "p99_s": self.wait_percentile(99), "most_s": max(self.up.waits)}
-        fields = asdict(self) | {"design": self.design.name}
+        fields = asdict(self) | {"design": "habitat-webhook"}
         fields["up"] = waits | {name: value for name, value in fields["up"].items() if name != "waits"}
         return fields
 
 
-def measure(design: Design, scale: Scale, directory: Path) -> Result:
-    """Measure a design on a new control plane. `directory` must be empty."""
+def measure(scale: Scale, directory: Path) -> Result:
+    """Measure the controller on a new control plane. `directory` must be empty."""
     with (
         start_environment(directory, scale) as environment,
-        design.start(environment) as running,
+        run_controller(environment) as running,
         contextlib.closing(Client.connect(environment.cluster.kubeconfig, user_agent="bench-observer")) as client,
-        Observer(client, config_maps=design.config_maps) as observer,
-        Progress(f"{design.name}, {scale} pods") as progress,
+        Observer(client) as observer,
+        Progress(f"{scale} pods") as progress,
     ):
         replicas = {name: count for name, (_, count) in scale.deployments().items()}
-        run = _Run(environment, design, running.pid, running.log, observer, progress, replicas)
+        run = _Run(environment, running.pid, running.output, observer, progress, replicas)
         at_start = memory(running.pid).resident
         up = run.scale_up()
         at_scale = memory(running.pid).resident
         any_tenth = run.delete_a_tenth(worst=False)
         worst_tenth = run.delete_a_tenth(worst=True)
-        return Result(
-            scale, design, up, any_tenth, worst_tenth, at_start, at_scale, peak_memory(running.pid), observer.cuts
-        )
+        return Result(scale, up, any_tenth, worst_tenth, at_start, at_scale, peak_memory(running.pid), observer.cuts)
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,7 +127,6 @@ class _Run:
     """One run of the benchmark."""
 
     environment: Environment
-    design: Design
     pid: int
     log: Path
     observer: Observer
@@ -145,7 +141,7 @@ class _Run:
         self.environment.resize(self.replicas)
 
         def all_have_peers() -> bool:
-            self.progress.label = f"{self.design.name}: {observer.addresses:,} of {self.environment.scale} pods"
+            self.progress.label = f"{observer.addresses:,} of {self.environment.scale} pods"
             return observer.addresses == observer.published == pods and observer.has_converged()
 
         self._wait("every pod to have peers", all_have_peers)
@@ -166,7 +162,7 @@ class _Run:
             self.replicas[timeline.pod.app] -= 1
         phase = _Phase(self)
         self.environment.resize(self.replicas)
-        self.progress.label = f"{self.design.name}: {len(victims):,} of {self.environment.scale} pods die"
+        self.progress.label = f"{len(victims):,} of {self.environment.scale} pods die"
         self._wait("a tenth of the pods to die", lambda: len(observer.deleted()) - before >= len(victims))
         self._wait("all peer lists to be correct again", observer.has_converged)
         cost = phase.end()
@@ -216,7 +212,7 @@ class _Phase:
 
     def __init__(self, run: _Run) -> None:
         self._run = run
-        self._writes = len(run.environment.writes(run.design.user))
+        self._writes = len(run.environment.writes())
         self._list_bytes = run.observer.list_bytes
         self._clocks = [CpuClock(pid) for pid in (run.pid, run.environment.cluster.processes["kube-apiserver"].pid)]
 
@@ -224,6 +220,6 @@ class _Phase:
         """Wait until the writes have stopped, and return the cost."""
         self._run.wait_until_quiet()
         cpu_seconds, server_seconds = (clock.seconds() for clock in self._clocks)
-        writes = self._run.environment.writes(self._run.design.user)[self._writes :]
+        writes = self._run.environment.writes()[self._writes :]
         refused = sum(not 200 <= call.code < 300 for call in writes)
         return Cost(len(writes), refused, self._run.observer.list_bytes - self._list_bytes, cpu_seconds, server_seconds)

@@ -9,8 +9,7 @@ import pytest
 
 from bench.rings import figures
 from bench.rings.__main__ import scale
-from bench.rings.environment import OURS, REFERENCE, Design
-from bench.rings.observer import ObservedConfigMap, ObservedPod, Observer
+from bench.rings.observer import ObservedPod, Observer
 from bench.rings.run import Cost, Recovery, Result, ScaleUp
 from bench.rings.scale import Scale, deployment
 from testbed.servers.scripted import scripted
@@ -40,7 +39,7 @@ def test_deployments_of_a_scale_have_all_its_pods(size: Scale) -> None:
 def observer(tmp_path: Path) -> Observer:
     with scripted(lambda request: request.hang_up()) as server:
         client = Client.connect(server.kubeconfig(tmp_path / "config"))
-    return Observer(client, config_maps=False)
+    return Observer(client)
 
 
 def pod(name: str, address: str = "", *peers: str, gone: bool = False, ring: str = "a") -> ObservedPod:
@@ -74,23 +73,10 @@ def test_peer_lists_are_correct_if_they_are_full_and_all_peers_are_live(observer
     assert len(observer.deleted()) == 1
 
 
-def test_reference_has_published_a_pod_when_its_config_map_has_the_address(observer: Observer) -> None:
-    reference = Observer(observer.client, config_maps=True)
-    reference.on_pod(None, pod("1", "10.0.0.1"))
-    reference.on_config_map(None, ObservedConfigMap("a", frozenset({"10.0.0.1", "10.0.0.2"}), 17))
-    assert not reference.has_converged()
-    reference.on_pod(None, pod("2", "10.0.0.2"))  # The watch on ConfigMaps can be the faster one.
-    assert reference.published == 2
-    assert reference.waits() == [0.0]
-    assert reference.has_converged()
-    assert reference.list_bytes == 17
-
-
-def result(design: Design, wait: float) -> Result:
+def result(wait: float) -> Result:
     cost = Cost(writes=120, refused=0, list_bytes=2048, cpu_seconds=0.5, server_seconds=3.0)
     return Result(
         scale=Scale(100),
-        design=design,
         up=ScaleUp(pods_a_second=40.0, waits=[wait] * 99, cost=cost),
         any_tenth=Recovery(10, 0.1, 0.0, cost),
         worst_tenth=Recovery(10, 0.1, 1.5, cost),
@@ -101,14 +87,13 @@ def result(design: Design, wait: float) -> Result:
     )
 
 
-def test_table_has_the_reference_beside_ours_and_the_ratio_below() -> None:
-    section = figures.section([result(OURS, 0.1), result(REFERENCE, 0.05)])
-    assert [row[1] for row in section.rows] == [OURS.name, REFERENCE.name, "ours in terms of it"]
+def test_table_has_a_row_and_verdicts_for_each_result() -> None:
+    section = figures.section([result(0.1), result(1.5)])
     column = section.columns.index("p99 s")
-    assert [row[column] for row in section.rows] == ["0.100", "0.050", "2×"]
+    assert [row[column] for row in section.rows] == ["0.100", "1.500"]
     assert {len(row) for row in section.rows} == {len(section.columns)}
     assert [verdict.met for verdict in section.verdicts[0]] == [True, True, True, True]
-    assert section.verdicts[1:] == [[], []]
+    assert not section.verdicts[1][0].met
 
 
 def test_scale_is_read_as_it_is_written() -> None:
