@@ -48,7 +48,7 @@ BINDING_WEB = f"acme/shop/1.0.0/{RELEASE}"
 """It binds to PostgreSQL, and serves the password that it has received."""
 POSTGRESQL_FOLDER = Path("/usr/lib/postgresql/15")
 _POSTGRESQL_PROGRAMS = ("postgres", "initdb", "pg_ctl", "psql", "pg_basebackup", "pg_rewind")
-_POSTGRESQL_PROGRAMS += ("pg_controldata", "pg_waldump")
+_POSTGRESQL_PROGRAMS += ("pg_controldata", "pg_waldump", "pg_dump", "pg_dumpall")
 _POSTGRESQL_EXPORTS = "port=port\nsuperuser_name=superuser.name\nsuperuser_password=superuser.password"
 _POSTGRESQL_MODULES = ("plpgsql", "dict_snowball", "libpqwalreceiver")
 
