@@ -79,11 +79,12 @@ class Member:
     def log(self) -> str:
         return (self.folder / "log").read_text()
 
-    def tell(self, leader: Member, members: Sequence[Member]) -> None:
-        """Render the files as a Supervisor does that has learned the result of an election."""
+    def tell(self, leader: Member, members: Sequence[Member], *, finished: bool = True) -> None:
+        """Render the files as a Supervisor does. It keeps the last result while the next election is not finished."""
         me = {"leader": leader is self, "follower": leader is not self, "sys": {"ip": self.address}}
         alive = [{"sys": {"ip": member.address}} for member in members]
         self._census = {"me": me, "leader": {"sys": {"ip": leader.address}}, "members": alive}
+        self._census["election_is_finished"] = finished
         self.configure()
 
     def configure(self, **parameters: object) -> None:

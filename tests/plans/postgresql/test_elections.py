@@ -21,6 +21,7 @@ from tests.plans.postgresql.group import (
     populate,
 )
 from tests.plans.postgresql.member import PLAN, Member
+from webhook.rings.gossip.reported import parse_position
 
 
 def test_switchovers_and_a_restart_need_no_base_backup(postgresql: list[Member]) -> None:
@@ -87,6 +88,31 @@ def test_successor_waits_for_a_member_that_still_confirms_commits(postgresql: li
     assert "Promoting" not in b.log
     elect(b, c)
     assert_rows([b, c], "first second third")
+
+
+def test_followers_report_a_frozen_leader_and_fence_it_while_the_ring_takes_it_for_alive(postgresql) -> None:
+    a, b, c = postgresql
+
+    def reported(member):
+        return parse_position({"stdout": member.health().stdout})
+
+    for member in postgresql:
+        member.wait("its role", lambda member=member: (p := reported(member)) and p.fencing and not p.detached)
+    a.send(signal.SIGSTOP, a.folder)
+    for member in (b, c):
+        member.wait("the end of its stream", lambda member=member: (p := reported(member)) and p.detached)
+    b.tell(b, postgresql)
+    b.wait_for_health(2, f"{c.address} has not left the former leader")
+    assert reported(b).detached
+    c.tell(b, postgresql)
+    b.wait_for_result("SELECT pg_is_in_recovery()", "f")
+    insert(b, "second")
+
+    a.send(signal.SIGCONT, a.folder)
+    with pytest.raises(subprocess.TimeoutExpired):
+        a.sql("INSERT INTO rows VALUES ('never acknowledged')", timeout=2)
+    elect(b, a, c)
+    assert_rows(postgresql, "first second")
 
 
 def test_timelines_with_the_same_number_are_told_apart(postgresql: list[Member]) -> None:
@@ -183,7 +209,11 @@ def test_leader_waits_for_a_silent_member_whose_commits_survive_a_forced_promoti
     b.wait_for_health(2, f"{c.address} does not answer")
     assert "Promoting" not in b.log
 
-    elect(b)  # The ring has declared the others dead, and the user has forced this member to lead.
+    b.tell(b, [b], finished=False)  # The ring has declared the others dead.
+    b.wait_for_health(2, "waits for the result of an election")
+    assert "Promoting" not in b.log
+
+    elect(b)  # The user has forced this member to lead.
     c.tell(b, [b, c])
     c.start()
     elect(b, c)

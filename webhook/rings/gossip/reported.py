@@ -23,7 +23,7 @@ _MAX_TERM = 2**63
 """No group reaches this term, and the controller can still add to it."""
 
 _POSITION = re.compile(r"^position: ([0-9]{1,40})$", re.MULTILINE)
-_SYNCHRONOUS = re.compile(r"^synchronous: true$", re.MULTILINE)
+_STATEMENT = re.compile(r"^(synchronous|fencing|detached): true$", re.MULTILINE)
 
 _HEALTH = {"Alive": Health.ALIVE, "Suspect": Health.SUSPECT, "Confirmed": Health.CONFIRMED, "Departed": Health.DEPARTED}
 
@@ -62,6 +62,10 @@ class Position:
     value: int
     synchronous: bool = False
     """Whether the leader acknowledges a write only when a follower has it."""
+    fencing: bool = False
+    """Whether a new leader accepts writes only when the others have left the last leader, and it has their data."""
+    detached: bool = False
+    """Whether it neither accepts writes nor receives those of the elected leader."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,7 +205,7 @@ def parse_position(health: Any) -> Position | None:
     """
     output = health.get("stdout") if isinstance(health, dict) and health.get("status") != "UNKNOWN" else None
     if isinstance(output, str) and (position := _POSITION.search(output)):
-        return Position(int(position[1]), synchronous=bool(_SYNCHRONOUS.search(output)))
+        return Position(int(position[1]), **dict.fromkeys(_STATEMENT.findall(output), True))
     return None
 
 

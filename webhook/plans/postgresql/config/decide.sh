@@ -9,8 +9,8 @@
 # For example, A leads B and C, and stops answering. B is elected, and is promoted as soon as C is a witness. It records
 # two witnesses in its history, from which A later learns that it can rewind. If C does not answer either, B waits.
 #
-# A leader does not wait for members that the ring has declared dead. The controller waits for those, unless the user
-# forces a leader. B then records one witness, so A and C keep their data when they return.
+# A leader does not wait for members that the ring has declared dead. The controller keeps the election open for those,
+# unless the user forces a leader. B then records one witness, so A and C keep their data when they return.
 
 # A former leader that is shutting down gets this long to send the rest of its log, which spares it a rewind.
 SHUTDOWN_SECONDS=2
@@ -159,7 +159,7 @@ decide_as_leader() {
     fi
   done
 
-  if [ "$ROLE" != leader ]; then
+  if [ "$ROLE $ELECTION" != 'leader finished' ]; then
     echo 'wait This member waits for the result of an election.' # Its Supervisor may not know the other members.
   elif [ "$doubts" != 0 ] && ! can_ignore "$doubts" "$witnesses"; then
     echo "wait This member leads, but is not promoted while another may have, or still confirm, newer commits.$doubt" \

@@ -176,17 +176,22 @@ observe_member() {
   observation_without_position "$1" unknown - '?' "$output"
 }
 
-# Observe the leader, or on the leader all other members, in parallel.
+# Observe the leader, or on the leader all other members, in parallel. A change of the leader ends the wait.
 observe_peers() {
-  local member
-  [ "$leader" = "$ME" ] || { observe_member "$leader" && return; }
-  for member in $(distinct "$MEMBERS"); do
-    [ "$member" = "$ME" ] || { observe_member "$member" > "$VAR/peer.$member" & }
+  local members="$leader" member awaited='' doubted='' pid
+  [ "$leader" != "$ME" ] || members=$(distinct "$MEMBERS" | grep -vxF "$ME")
+  for member in $members; do
+    observe_member "$member" > "$VAR/peer.$member" &
+    if [ "$member" = "$lost_leader" ] && is_changing; then doubted=$!; else awaited="$awaited $!"; fi
   done
-  wait
-  for member in $(distinct "$MEMBERS"); do
-    [ "$member" != "$ME" ] || continue
-    grep -E '/ ?$| unknown ' "$VAR/peer.$member" || observation_without_position "$member" unknown - '?' "$VAR is full"
+  for pid in ${awaited:-$doubted}; do
+    while is_running "$pid" && leader_is_unchanged; do nap 0.03; done
+  done
+  # A large ring takes long to suspect a dead leader, and the other members are usually proof enough.
+  for _ in 1 2 3 4 5 6; do ! is_running "$doubted" || nap 0.05; done
+  for member in $members; do
+    grep -E '/ ?$| unknown ' "$VAR/peer.$member" ||
+      observation_without_position "$member" unknown - '?' "it is slow, or $VAR is full"
     rm -f "$VAR/peer.$member"
   done
 }

@@ -17,7 +17,9 @@ CROSS JOIN LATERAL (
     WHEN NOT pg_is_in_recovery() THEN 'primary'
     WHEN status = 'streaming' AND latest_end_lsn - pg_last_wal_replay_lsn() <= :max_lag_bytes THEN 'streaming'
     WHEN status = 'streaming' THEN 'lagging'
-    WHEN status IS NOT NULL THEN 'connecting'
+    -- A receiver has no status until it has connected.
+    WHEN status IS NOT NULL OR wait_event = CASE WHEN :SERVER_VERSION_NUM < 130000 THEN 'RecoveryWalAll'
+                                                 ELSE 'RecoveryWalStream' END THEN 'connecting'
     WHEN wait_event = CASE WHEN :SERVER_VERSION_NUM < 130000 THEN 'RecoveryWalStream'
                            ELSE 'RecoveryRetrieveRetryInterval' END THEN 'idle'
     ELSE 'replaying'
