@@ -32,6 +32,8 @@ from testbed.services.workload import Pod, Workload, host_volumes, until
 VERSION = "4.1.5"
 LAYOUT = (FAILING, SECOND, THIRD)
 PER_SECOND = 5
+APPLICATION_PODS = 6
+"""An application that binds to a database must be in its ring."""
 
 _gaps: dict[str, list[float]] = defaultdict(list)
 
@@ -90,7 +92,7 @@ def _patroni(run: Run) -> Group:
 
 
 def _ours(run: Run) -> Group:
-    return Group.create(run, Setup(POSTGRESQL, LAYOUT, volumes=True))
+    return Group.create(run, Setup(POSTGRESQL, LAYOUT, volumes=True, application_pods=APPLICATION_PODS))
 
 
 def _measure(run: Run, group: Group, operation: str, disturb: Callable[[], None]) -> None:

@@ -29,6 +29,7 @@ from testbed.services import (
     cuts,
     data,
     edits,
+    fencing,
     gateway,
     new_again,
     operations,
@@ -60,7 +61,7 @@ from testbed.services.scenario import Options, Run, Scenario, matches
 from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
-MODULES = (operations, cuts, web, volume, outage, data, availability, restarts, edits, new_again, upgrade)
+MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, restarts, edits, new_again, upgrade)
 MODULES += (gateway, postgresql_lifecycle)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (

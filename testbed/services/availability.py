@@ -49,7 +49,7 @@ def _direct_writes(group: Group, pod: Pod, clients: contextlib.ExitStack) -> Tra
 
 
 @contextlib.contextmanager
-def _one_writer(group: Group, result: Result) -> Iterator[None]:
+def one_writer(group: Group, result: Result) -> Iterator[None]:
     """Write to all pods during the block, and require that the leader stops accepting before another pod begins."""
     leader = group.workload.leader()
     with contextlib.ExitStack() as clients:
@@ -64,12 +64,12 @@ def _one_writer(group: Group, result: Result) -> Iterator[None]:
 
 
 def _cut_off(run: Run, group: Group, result: Result, failure: Failure) -> None:
-    with _one_writer(group, result):
+    with one_writer(group, result):
         _node_fails(run, group, result, failure)
 
 
 def _open_switchover(run: Run, group: Group, result: Result) -> None:
-    with other_clients(group.database, group.workload), _one_writer(group, result):
+    with other_clients(group.database, group.workload), one_writer(group, result):
         run.product.run("switchover", group.workload.reference, "-n", group.workload.namespace)
         group.judge_recovery(result)
 

@@ -16,6 +16,7 @@ from testbed.services import nodes, replication
 from testbed.services.clients import Traffic, client
 from testbed.services.databases import Database, database_of, has_entries, lost_writes, other_clients
 from testbed.services.nodes import Failure
+from testbed.services.packages import WEB
 from testbed.services.results import Result
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import LEADER, REPLICAS, Pod, Workload, host_volumes, until
@@ -42,6 +43,8 @@ class Setup:
     volumes: bool = False
     replicas: int = REPLICAS
     ready_command: bool = True
+    application_pods: int = 0
+    """The number of web servers that share the ring."""
 
 
 @dataclass
@@ -71,6 +74,8 @@ class Group:
             run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
         database.prepare(workload)
         workload.apply()
+        if setup.application_pods:
+            run.new(WEB["healthy"], "--restricted", f"--replicas={setup.application_pods}").start()
         group = cls(workload, setup.layout, replicas, database)
         group.settle()
         return group

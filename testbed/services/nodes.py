@@ -54,30 +54,31 @@ def reserved(product: Product) -> Iterator[None]:
         cluster.restore()
 
 
+def controllers(product: Product) -> list[Pod]:
+    return [Pod(raw) for raw in Installation(product.cluster, 0.0).pods("controller").values()]
+
+
 def _move_active_controller(product: Product) -> None:
     """Replace controller pods until the active one runs on the failing worker, and a standby on another."""
     cluster = product.cluster
     failing, *others = (worker.name for worker in workers(product))
 
-    def controllers() -> list[Pod]:
-        return [Pod(raw) for raw in Installation(cluster, 0.0).pods("controller").values()]
-
     def replace(pod: Pod) -> None:
         cluster.administer("DELETE", f"/api/v1/namespaces/{NAMESPACE}/pods/{pod.name}")
 
-    if all(pod.node != failing for pod in controllers()):
+    if all(pod.node != failing for pod in controllers(product)):
         # With all workers cordoned, the scheduler leaves the replacement pending.
         cluster.kubectl("cordon", *others)
         try:
-            replace(next(pod for pod in controllers() if not product.lease_holder().startswith(pod.name)))
-            pending = until("a pending controller", lambda: [pod for pod in controllers() if not pod.node], 60)
+            replace(next(pod for pod in controllers(product) if not product.lease_holder().startswith(pod.name)))
+            pending = until("a pending controller", lambda: [pod for pod in controllers(product) if not pod.node], 60)
             bind(product, pending[0], FAILING)
         finally:
             cluster.kubectl("uncordon", *others)
 
     def moved() -> bool:
         product.wait_until_running()
-        (active,) = (pod for pod in controllers() if product.lease_holder().startswith(pod.name))
+        (active,) = (pod for pod in controllers(product) if product.lease_holder().startswith(pod.name))
         if active.node != failing:
             replace(active)
         return active.node == failing
@@ -145,9 +146,15 @@ def sit_out(run: Run, operation: str, began: float) -> None:
     sleep_until(began + OUTAGE_SECONDS)
 
 
+def _boot_if_off(worker: Worker) -> None:
+    if not worker.running:
+        worker.boot()
+
+
 POWER_OFF = Failure("powered off", Worker.power_off, Worker.boot)
 POWER_OFF_WITH_CONTROLLER = Failure("powered off with the controller", Worker.power_off, Worker.boot, True)
 POWER_FAILURE = Failure("power failure", Worker.power_off, Worker.boot, indexes=(FAILING, SECOND, THIRD))
+TWO_WORKERS_OFF = Failure("both powered off", Worker.power_off, _boot_if_off, indexes=(FAILING, SECOND))
 CUT = Failure("cut off", Worker.cut, Worker.reconnect)
 CUT_WITH_CONTROLLER = Failure("cut off with the controller", Worker.cut, Worker.reconnect, True)
 KUBELET_HANGS = Failure("kubelet hangs", Worker.hang_kubelet, Worker.resume_kubelet)
