@@ -125,7 +125,7 @@ def _running_ring(run: Run) -> None:
     redis.kubectl("label", "namespace", run.namespace, "pod-security.kubernetes.io/enforce=restricted")
     replication.prepare(redis)
     app.annotations["habitat.sh/bind"] = "cache:redis.default"
-    app.container["env"] = [{"name": "RUST_LOG", "value": "info,habitat_core::env=off"}]
+    app.container["env"] = [{"name": "RUST_LOG", "value": "info"}]  # At this level, a Supervisor would log its token.
     for workload in (redis, app):
         workload.annotations.pop(GATEWAY_AUTH, None)
         workload.apply()
@@ -164,7 +164,7 @@ def _empty_token(run: Run) -> None:
         return pod if pod and pod.restarts and "running" not in pod.container["state"] else None
 
     log = workload.kubectl("logs", until("the Supervisor to exit", restarted, 90).name)
-    result.require("--event-stream-token" in log, "the Supervisor has exited for another reason")
+    result.require("workers must be greater than 0" in log, "the Supervisor has exited for another reason")
     run.record(result)
 
 

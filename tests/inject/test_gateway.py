@@ -11,7 +11,8 @@ import pytest
 from testbed.samples.pods import a_pod, env, from_secret, in_shop, injected, patched, problems, variable, with_redis
 from webhook.annotations.context import Layer
 from webhook.annotations.demands import Action, Demand, ValueSet
-from webhook.inject import InjectionContext, Rules, inject
+from webhook.annotations.variables import resolve_env
+from webhook.inject import InjectionContext, Rules, inject, uninject
 from webhook.inject.gateway import GUARD_VARIABLE
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE as TOKEN
 from webhook.rings.pods import ring_pod
@@ -20,6 +21,12 @@ MANAGED = with_redis(gateway_auth="managed")
 BY_DEFAULT = in_shop(gateway_auth="managed")
 SECRET = "habitat-ring-default-gateway-token"
 REFERENCE = {"secretKeyRef": {"name": SECRET, "key": "token"}}
+EVENT_STREAM = with_redis(
+    event_stream_url="a.example.com:4222",
+    event_stream_application="a",
+    event_stream_environment="e",
+    event_stream_token_secret="s",
+)
 CENSUS = {"exec": {"command": ["wget", "http://localhost:9631/census"]}}
 REWRITTEN = variable("ISTIO_KUBE_APP_PROBERS", '{"/app-health/app/readyz":{"httpGet":{"port":9631}}}')
 PROXY = {"name": "istio-proxy", "image": "i", "env": [REWRITTEN]}
@@ -34,6 +41,7 @@ SIDECAR = {"name": "other", "image": "i", "startupProbe": {"httpGet": {"port": 9
         ({}, {"env": [variable(TOKEN, "")]}, f"env sets {TOKEN}"),
         ({}, {"env": [from_secret(TOKEN)]}, f"env sets {TOKEN}"),
         ({}, {"env": [{"name": TOKEN, "valueFrom": REFERENCE}, {"name": TOKEN}]}, f"env sets {TOKEN}"),
+        ({}, {"env": [variable(GUARD_VARIABLE, "4")]}, f"env sets {GUARD_VARIABLE}"),
         ({}, {"readinessProbe": {"httpGet": {"port": "hab-http"}}}, "readinessProbe of app would get 401"),
         ({}, {"livenessProbe": CENSUS}, "livenessProbe of app would get 401"),
         ({}, {"lifecycle": {"preStop": CENSUS}}, "preStop of app would get 401"),
@@ -96,31 +104,51 @@ def test_rule_that_masks_env_from_never_empties_the_token() -> None:
     assert (env(container)[TOKEN], outcome.warnings) == (REFERENCE, ())
 
 
-def test_token_is_never_sent_to_an_event_stream() -> None:
-    stream = with_redis(
-        event_stream_url="a.example.com:4222", event_stream_application="a", event_stream_environment="e"
-    )
-    assert env(injected(a_pod(MANAGED))[0])[GUARD_VARIABLE] == REFERENCE
-    assert GUARD_VARIABLE not in env(injected(a_pod(MANAGED | stream, envFrom=[{"secretRef": {"name": "s"}}]))[0])
-    assert GUARD_VARIABLE not in env(injected(a_pod(MANAGED, args=["--config-files=/sup.toml"]))[0])
+@pytest.mark.parametrize(("token", "threads"), [("", "+0"), ("12", "12+0")])
+@pytest.mark.parametrize(("annotations", "args"), [({}, []), (EVENT_STREAM, []), ({}, ["--config-files=/sup.toml"])])
+def test_only_an_empty_token_gives_the_gateway_zero_threads(
+    annotations: dict[str, str], args: list[str], token: str, threads: str
+) -> None:
+    entries = injected(a_pod(MANAGED | annotations, args=args))[0]["env"]
+    resolved = [variable(entry["name"], token) if entry.get("valueFrom") == REFERENCE else entry for entry in entries]
+    assert resolve_env(resolved, "shop")[GUARD_VARIABLE] == threads
 
 
-@pytest.mark.parametrize("level", ["warn", "INFO", "habitat_core", "error,habitat_core::env=debug", "app=off,trace/x"])
-def test_log_level_that_shows_the_token_is_refused_but_keeps_a_default(level: str) -> None:
-    variables = [variable("RUST_LOG", level)]
-    assert "append ,habitat_core::env=off" in problems(a_pod(MANAGED, env=variables))[0]
-    container, outcome = injected(a_pod(env=variables), BY_DEFAULT)
-    assert TOKEN in env(container)
-    assert "RUST_LOG" in outcome.advice[0]
+@pytest.mark.parametrize("annotations", [MANAGED, with_redis()])
+@pytest.mark.parametrize(
+    ("own", "expected"),
+    [
+        *(
+            (variable("RUST_LOG", level), f"{level},habitat_core::env=off")
+            for level in ("warn", "INFO", "habitat_core", "error,habitat_core::env=debug")
+        ),
+        (variable("RUST_LOG", "app=off,trace/x$"), "app=off,trace,habitat_core::env=off/x$$"),
+        (variable("RUST_LOG", "$(LEVEL)"), "habitat_core::env=off,$(RUST_LOG)"),
+        (from_secret("RUST_LOG"), "habitat_core::env=off,$(RUST_LOG)"),
+    ],
+)
+def test_log_level_that_may_show_the_token_is_overridden(
+    annotations: dict[str, str], own: dict[str, Any], expected: str
+) -> None:
+    original = a_pod(annotations, env=[own])
+    pod = patched(original, BY_DEFAULT)
+    entries = pod["spec"]["containers"][0]["env"]
+    assert [entry for entry in entries if entry["name"] == "RUST_LOG"] == [own, variable("RUST_LOG", expected)]
+    assert inject(pod, BY_DEFAULT).operations == []
+    assert uninject(pod) == original
+
+
+@pytest.mark.parametrize(("level", "expected"), [("debug", "debug,habitat_core::env=off"), ("error", "error")])
+def test_override_follows_an_edited_log_level(level: str, expected: str) -> None:
+    pod = patched(a_pod(MANAGED, env=[variable("RUST_LOG", "info")]))
+    pod["spec"]["containers"][0]["env"][0]["value"] = level
+    assert env(patched(pod)["spec"]["containers"][0])["RUST_LOG"] == expected
 
 
 @pytest.mark.parametrize("level", ["", "error", "app=debug", "app", "info,habitat_core::env=off", "habitat_core=loud"])
-def test_log_level_that_hides_the_token_is_accepted(level: str) -> None:
-    assert not injected(a_pod(MANAGED, env=[variable("RUST_LOG", level)]))[1].warnings
-
-
-def test_unknown_log_level_gets_a_warning() -> None:
-    assert "RUST_LOG may write" in injected(a_pod(MANAGED, env=[from_secret("RUST_LOG")]))[1].advice[0]
+def test_log_level_that_hides_the_token_stays(level: str) -> None:
+    own = variable("RUST_LOG", level)
+    assert [entry for entry in injected(a_pod(MANAGED, env=[own]))[0]["env"] if entry["name"] == "RUST_LOG"] == [own]
 
 
 def test_probes_keep_their_timing() -> None:
@@ -130,16 +158,10 @@ def test_probes_keep_their_timing() -> None:
         assert closed[name] == still_open[name]
 
 
-def test_probe_bypasses_a_proxy_and_fails_with_an_empty_token(tmp_path: Path) -> None:
+def test_probe_bypasses_a_proxy(tmp_path: Path) -> None:
     (tmp_path / "wget").write_text('#!/bin/sh\necho "proxy=$http_proxy $*"\n')
     (tmp_path / "wget").chmod(0o755)
     command = injected(a_pod(MANAGED))[0]["livenessProbe"]["exec"]["command"]
-
-    def probe(token: str) -> subprocess.CompletedProcess[str]:
-        variables = {"PATH": str(tmp_path), "http_proxy": "proxy", TOKEN: token}
-        return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
-
-    assert probe("t").stdout == "proxy= -q -O /dev/null --header Authorization: Bearer t http://127.0.0.1:9631/\n"
-    empty = probe("")
-    assert empty.returncode
-    assert "is empty" in empty.stderr
+    variables = {"PATH": str(tmp_path), "http_proxy": "proxy", TOKEN: "t"}
+    output = subprocess.check_output(command, env=variables, text=True)
+    assert output == "proxy= -q -O /dev/null --header Authorization: Bearer t http://127.0.0.1:9631/\n"

@@ -303,7 +303,8 @@ class _Injection:
                 self.command_line = command_line_sums(command, merged_args)
         token = self._managed_token(spec, target, own_settings, ring) if spec.has_managed_token else ()
         variables = env.desired_variables(spec, ring_service, key_secret, home, token)
-        env.write(patch, target, own_settings.env, variables, collector)
+        overrides = gateway.log_overrides(own_settings) if token else []
+        env.write(patch, target, own_settings.env, variables, collector, overrides=overrides)
 
         # Add what Kubernetes needs to run it.
         ports.write(patch, target, spec, collector)
@@ -325,10 +326,9 @@ class _Injection:
         is_forced = any("gateway-auth" in layer.values for layer in self.context.rules.forced)
         is_default = not is_forced and gateway.GATEWAY_AUTH not in self.annotations
         gateway.check(self.pod, spec, own_settings, secret, self.collector)
-        gateway.check_log_level(own_settings, self.collector, is_default=is_default)
         if is_default:
             gateway.check_default(target, spec, self.collector)
-        return gateway.desired_variables(spec, own_settings, secret)
+        return gateway.desired_variables(secret)
 
     def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> Record:
         """Record in the pod what was written into it."""

@@ -85,13 +85,19 @@ def has_pod_ip(container: Mapping[str, Any], collector: ProblemCollector) -> boo
 
 
 def write(
-    patch: Patch, target: Target, own_names: Collection[str], desired: list[Variable], collector: ProblemCollector
+    patch: Patch,
+    target: Target,
+    own_names: Collection[str],
+    desired: list[Variable],
+    collector: ProblemCollector,
+    *,
+    overrides: list[Variable],
 ) -> None:
-    """Append the variables that the container does not set itself. `own_names` are the names of those that it sets."""
+    """Append the desired variables that are not among the container's `own_names`, and all `overrides`."""
     missing = [variable for variable in desired if variable["name"] not in own_names]
     if len(missing) < len(desired):
         _warn_about_differences(target.container, desired, collector)
-    patch.append(target.container, target.path, "env", missing)
+    patch.append(target.container, target.path, "env", missing + overrides)
 
 
 def _warn_about_differences(container: Mapping[str, Any], desired: list[Variable], collector: ProblemCollector) -> None:

@@ -14,7 +14,7 @@ from webhook.annotations.container import ContainerSettings
 from webhook.annotations.keys import PREFIX
 from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
-from webhook.annotations.variables import is_unresolved
+from webhook.annotations.variables import escape_references, is_unresolved
 from webhook.inject import probes, startup
 from webhook.inject.env import Variable, from_secret
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
@@ -25,11 +25,12 @@ from webhook.objects.raw import containers_of, mapping, sequence
 GATEWAY_AUTH = PREFIX + "gateway-auth"
 TOKEN_ENTRY = "token"  # noqa: S105 -- the key in a Secret
 
-GUARD_VARIABLE = "HAB_AUTOMATE_AUTH_TOKEN"
+GUARD_VARIABLE = "HAB_SUP_HTTP_THREADS"
+_GUARD = {"name": GUARD_VARIABLE, "value": f"$({GATEWAY_TOKEN_VARIABLE})+0"}
 """The variable that stops a Supervisor whose token is empty.
 
-An empty token leaves the gateway open, and the kubelet only checks that it exists. This variable gets the same value:
-the Supervisor exits before it listens if it is empty, and otherwise ignores it unless there is an event stream.
+An empty token leaves the gateway open, and the kubelet only checks that it exists. This value is a number only if the
+token is empty. The Supervisor ignores any other text, and a gateway with zero threads fails before it opens its port.
 """
 
 _ISTIO_PROBES = "ISTIO_KUBE_APP_PROBERS"
@@ -37,22 +38,14 @@ _ISTIO_PROBES = "ISTIO_KUBE_APP_PROBERS"
 
 _LOG_MODULES = ("habitat_core::env", "habitat_core", "")
 """The module that logs the token as a warning, followed by those from which it inherits its level."""
+_HIDE_TOKEN = f"{_LOG_MODULES[0]}=off"
 _QUIET_LEVELS = ("off", "error")
 _LEVELS = (*_QUIET_LEVELS, "warn", "info", "debug", "trace")
 
 
-def desired_variables(spec: SupervisorSpec, container: ContainerSettings, secret: str) -> list[Variable]:
-    """Return the variables that refer to the Secret with the token."""
-    may_stream_events = (
-        spec.options.event_stream_url
-        or spec.options.event_stream_token_secret
-        or container.config_file_field
-        or "--event-stream-url" in container.command.flags
-        or container.command.may_have("--event-stream-url")
-        or GUARD_VARIABLE in container.env
-    )
-    names = [GATEWAY_TOKEN_VARIABLE] if may_stream_events else [GATEWAY_TOKEN_VARIABLE, GUARD_VARIABLE]
-    return [from_secret(name, TOKEN_ENTRY, secret) for name in names]
+def desired_variables(secret: str) -> list[Variable]:
+    """Return the variable with the token, followed by its guard."""
+    return [from_secret(GATEWAY_TOKEN_VARIABLE, TOKEN_ENTRY, secret), dict(_GUARD)]
 
 
 def check(
@@ -64,9 +57,9 @@ def check(
         collector.add_problem(GATEWAY_AUTH, what, f"set {PREFIX}gateway-auth-secret instead")
     if spec.options.gateway_auth_secret:
         collector.add_problem(GATEWAY_AUTH, "gateway-auth-secret is also set", "set only one")
-    reference = from_secret(GATEWAY_TOKEN_VARIABLE, TOKEN_ENTRY, secret)
-    if any(entry["name"] == GATEWAY_TOKEN_VARIABLE and entry != reference for entry in container.env_entries):
-        collector.add_problem(GATEWAY_AUTH, f"env sets {GATEWAY_TOKEN_VARIABLE}", "remove the variable")
+    for variable in desired_variables(secret):
+        if any(entry["name"] == variable["name"] and entry != variable for entry in container.env_entries):
+            collector.add_problem(GATEWAY_AUTH, f"env sets {variable['name']}", "remove the variable")
     for handler in _handlers_without_token(pod, spec):
         allowed = f'remove it, or run a command that sends "Authorization: Bearer ${GATEWAY_TOKEN_VARIABLE}"'
         collector.add_problem(GATEWAY_AUTH, f"{handler} would get 401 from the gateway", allowed)
@@ -86,24 +79,25 @@ def check_default(target: Target, spec: SupervisorSpec, collector: ProblemCollec
         collector.add_problem(GATEWAY_AUTH, "the image's wget may not support TLS", allowed)
 
 
-def check_log_level(container: ContainerSettings, collector: ProblemCollector, *, is_default: bool) -> None:
-    """Report a level at which the Supervisor logs its token. A default stays, because an open gateway is worse."""
-    value, remedy = container.env.get("RUST_LOG", ""), f"append ,{_LOG_MODULES[0]}=off to it"
-    if value is None or is_unresolved(value):
-        if not (value or "").endswith(f",{_LOG_MODULES[0]}=off"):
-            collector.advise(f"env RUST_LOG may write the gateway's token to the log: {remedy}")
-    elif _logs_token(value):
-        what = "env RUST_LOG writes the gateway's token to the log"
-        if is_default:
-            collector.advise(f"{what}: {remedy}")
-        else:
-            collector.add_problem(GATEWAY_AUTH, what, remedy)
+def log_overrides(container: ContainerSettings) -> list[Variable]:
+    """Return a second RUST_LOG that keeps the token out of the log, if the container's own may not.
+
+    The kubelet uses the last entry of a name. The user's entry stays as it is, so that the injection can be removed.
+    """
+    value = container.env.get("RUST_LOG", "")
+    directives, slash, pattern = (value or "").partition("/")
+    if is_unresolved(value):
+        # The unknown text may end with a /pattern, after which the Supervisor reads no directive.
+        is_needed, override = _HIDE_TOKEN not in directives.split(","), f"{_HIDE_TOKEN},$(RUST_LOG)"
+    else:
+        is_needed, override = _logs_token(directives), escape_references(f"{directives},{_HIDE_TOKEN}{slash}{pattern}")
+    return [{"name": "RUST_LOG", "value": override}] if is_needed else []
 
 
-def _logs_token(rust_log: str) -> bool:
+def _logs_token(directives: str) -> bool:
     """Read RUST_LOG as the Supervisor does (components/sup/src/logger/env_logger_compatibility.rs)."""
     levels = {"": "error"}
-    for directive in filter(None, rust_log.partition("/")[0].split(",")):
+    for directive in filter(None, directives.split(",")):
         module, _, level = ("", "", directive) if directive.lower() in _LEVELS else directive.partition("=")
         if (level := level.strip().lower() or "trace") in _LEVELS:
             levels[module] = level

@@ -32,10 +32,9 @@ GATEWAY_TOKEN_VARIABLE = "HAB_SUP_GATEWAY_AUTH_TOKEN"  # noqa: S105 -- the name 
 UNPROBED_FLAGS = {"--http-disable": "turns off the gateway", "--ca-certs": "requires client certificates"}
 """The flags with which no probe can query the gateway, and why."""
 
-# The probe fails if the token is empty. BusyBox would send the token to a proxy, because its wget ignores no_proxy.
+# BusyBox would send the token to a proxy, because its wget ignores no_proxy.
 # The Supervisor's package depends on BusyBox, so an image has its wget even if that is not on the PATH.
-_MANAGED_TOKEN_SETUP = f"""\
-: "${{{GATEWAY_TOKEN_VARIABLE}:?is empty}}"
+_WGET_SETUP = """\
 unset http_proxy https_proxy
 for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
 """
@@ -165,7 +164,7 @@ def _managed_token_action(name: str, container: Fields, spec: SupervisorSpec) ->
     """Return a command that sends the token. An httpGet could only send one that is written in the pod."""
     request = _wget_command(spec, _health_path(spec) if name == "readiness" else "/", has_token=True)
     shell = startup.expected_shell(container) or "/bin/sh"
-    return {"exec": {"command": [shell, "-c", _MANAGED_TOKEN_SETUP + request]}}
+    return {"exec": {"command": [shell, "-c", _WGET_SETUP + request]}}
 
 
 def _wget_command(spec: SupervisorSpec, route: str, *, has_token: bool) -> str:

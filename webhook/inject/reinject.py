@@ -98,7 +98,8 @@ class Merge:
         key, was_injected = LIST_KEYS[name], injected_entry_test(name, self.old_record)
         old_sums, new_sums = self.old_record.members(name), self.new_record.members(name)
         injected = {item[key]: item for item in desired.get(name) or () if item.get(key) in new_sums}
-        user_entries = (item for item in desired.get(name) or () if item.get(key) not in new_sums)
+        # An injected variable can have the name of one of the user's, which it follows.
+        user_entries = iter([item for item in desired.get(name) or () if item is not injected.get(item.get(key))])
         merged: list[Any] = []
         insert_at = None
         for item in current[name]:

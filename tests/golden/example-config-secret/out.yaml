@@ -38,7 +38,7 @@ spec:
         habitat.sh/gateway-auth: managed
         # Accepts Chef's license for this pod.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"1784b1754b1df9a7","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_AUTOMATE_AUTH_TOKEN"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,487934899],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2700165793,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[680498128,1012835923],"lifecycle":[1063273896],"volumes":[310005190,3846790771],"volumeMounts":[3796152453,550353942],"labels":[2487451466,4031141910,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"1784b1754b1df9a7","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_SUP_HTTP_THREADS"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-peers"],"volumeMounts":["/hab/user/redis/config","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1188276438,3767843031,2225209023,3350609346,2159628089,530401600],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2729373214,1563110872],"startupProbe":[2150150638,4174605796],"livenessProbe":[2045021143,1012835923],"lifecycle":[1063273896],"volumes":[310005190,3846790771],"volumeMounts":[3796152453,550353942],"labels":[2487451466,4031141910,1052860110,2511422538]}}'
     spec:
       containers:
         - name: redis
@@ -94,18 +94,14 @@ spec:
                 secretKeyRef:
                   name: habitat-ring-secret-gateway-token
                   key: token
-            - name: HAB_AUTOMATE_AUTH_TOKEN
-              valueFrom:
-                secretKeyRef:
-                  name: habitat-ring-secret-gateway-token
-                  key: token
+            - name: HAB_SUP_HTTP_THREADS
+              value: $(HAB_SUP_GATEWAY_AUTH_TOKEN)+0
           readinessProbe:
             exec:
               command:
                 - /bin/sh
                 - "-c"
                 - |-
-                  : "${HAB_SUP_GATEWAY_AUTH_TOKEN:?is empty}"
                   unset http_proxy https_proxy
                   for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
                   exec wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/services/redis/default/health"
@@ -144,7 +140,6 @@ spec:
                 - /bin/sh
                 - "-c"
                 - |-
-                  : "${HAB_SUP_GATEWAY_AUTH_TOKEN:?is empty}"
                   unset http_proxy https_proxy
                   for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
                   exec wget -q -O /dev/null --header "Authorization: Bearer $HAB_SUP_GATEWAY_AUTH_TOKEN" "http://127.0.0.1:9631/"
