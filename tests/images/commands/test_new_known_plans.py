@@ -132,21 +132,22 @@ FOLLOWS = "slaveof 10.0.0.1 7000"
         (f"# slaveof <masterip> <masterport>{FOLLOWS}", MASTER, False),  # Supervisor 2 renders this.
     ],
 )
+@pytest.mark.parametrize("pong", ["PONG", "LOADING Redis is loading the dataset in memory"])
 def test_redis_is_ready_only_in_the_role_of_its_configuration(
-    line: str, info: str, is_ready: bool, builder: FakeBuilder, tmp_path: Path
+    pong: str, line: str, info: str, is_ready: bool, builder: FakeBuilder, tmp_path: Path
 ) -> None:
     (tmp_path / "redis/config").mkdir(parents=True)
-    config = f"port 7000\n# slaveof <masterip> <masterport>\n{line}\n# requirepass foobared\nrequirepass a*b\n"
+    config = f"port 7000\n# slaveof <masterip> <masterport>\n{line}\n# requirepass foobared\nrequirepass a*b c\n"
     (tmp_path / "redis/config/redis.config").write_text(config)
     client = tmp_path / "redis-cli"
     client.write_text(
-        f"#!/bin/sh\ncase $* in '-p 7000 -a a*b ping') echo PONG ;; '-p 7000 -a a*b info'*) echo '{info}' ;; esac"
+        f"#!/bin/sh\n[ \"$* $(xargs)\" = '-p 7000 -a a*b c ping info' ] && echo '{pong}' && echo '{info}'"
     )
     client.chmod(0o755)
     *shell, script = pod(generate(builder, *LEADER_GROUP)[0])[1]["containers"][0]["readinessProbe"]["exec"]["command"]
     command = [*shell, expand(script, {}).replace("/hab/svc", str(tmp_path))]
     result = subprocess.run(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, check=False)
-    assert (result.returncode == 0) == is_ready
+    assert (result.returncode == 0) == (is_ready and pong == "PONG")
 
 
 @pytest.mark.parametrize(("package", "effect"), [("core/mysql", "lose all data"), ("core/postgresql", "standbys")])
