@@ -5,23 +5,28 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import shlex
 import statistics
 import time
 from pathlib import Path
 
 from testbed.installation.chart import NAMESPACE
+from testbed.manual.page import commands
 from testbed.node.pods import secret
 from testbed.services import containers, replication
 from testbed.services.clients import REDIS_PASSWORD, ResponseError, client, http_get
 from testbed.services.databases import lost_writes
 from testbed.services.evidence import GATEWAY_PORT, gateway_token, query_gateway
-from testbed.services.group import Group
+from testbed.services.group import Group, Setup
 from testbed.services.packages import HTTP_PORT, PUBLIC_REDIS, WEB
+from testbed.services.product import tree_of
 from testbed.services.results import Result
 from testbed.services.scenario import LABELS, Run, Scenario
 from testbed.services.workload import REPLICAS, Pod, Workload, until
 from webhook.inject.gateway import GATEWAY_AUTH
 
+BEFORE_TOKENS = "2baf9306"
+"""The last release without the managed token."""
 PER_SECOND = 10
 HANDOVER_SECONDS = 15
 """All writes that fail in a rollout must fall into one such period. The plan restarts Redis for a new role."""
@@ -179,6 +184,41 @@ def _foreign_token(run: Run) -> None:
     run.record(Result("gateway/foreign-token", time.time() - began, note="time until status reports it"))
 
 
+def _follow(run: Run, page: str, heading: str) -> None:
+    """Run the kubectl commands of a section of the manual in the scenario's namespace."""
+    for command in commands(page)[heading]:
+        run.product.cluster.kubectl(*(run.namespace if word == "shop" else word for word in shlex.split(command)[1:]))
+
+
+def _judge_procedure(run: Run, group: Group, result: Result) -> None:
+    """Require that the data is there, and that the controller can replace the leader."""
+    group.settle()
+    group.delete_pod(group.workload.leader())
+    group.judge_recovery(result)
+    run.record(result)
+
+
+def _procedures(run: Run) -> None:
+    """Rotate the token, and remove it for a rollback, with the commands of the manual."""
+    group = Group.create(run, Setup(PUBLIC_REDIS, volumes=True, ready_command=False))
+    token = gateway_token(group.workload.leader())
+    assert token, "`new` has not closed the gateway"
+    if run.options.selects("gateway/rotation"):
+        group.fill()
+        _follow(run, "rings.md", "Rotate a key")
+        result = Result("gateway/rotation")
+        result.require(all(_is_refused(pod, "/", token) for pod in group.pods()), "the old token still works")
+        _judge_procedure(run, group, result)
+    if run.options.selects("gateway/rollback"):
+        group.fill()
+        _follow(run, "security.md", "Remove the token before a rollback")
+        result = Result("gateway/rollback")
+        result.require(not any(map(gateway_token, group.pods())), "a pod still has the token")
+        run.cleanup.callback(run.product.roll_back, run.product.revision())
+        run.product.install(tree_of(BEFORE_TOKENS))
+        _judge_procedure(run, group, result)
+
+
 def _cpu_seconds(pod: Pod) -> float:
     """Return the CPU time of the runtime's shim and all its descendants: the container, its probes, and runc."""
 
@@ -229,4 +269,5 @@ SCENARIOS = [
     Scenario("gateway/empty-token", ["gateway/empty-token"], _empty_token),
     Scenario("gateway/foreign-token", ["gateway/foreign-token"], _foreign_token),
     Scenario("gateway/cost", ["gateway/cost"], _cost),
+    Scenario("gateway/procedures", ["gateway/rotation", "gateway/rollback"], _procedures, exclusive=True),
 ]
