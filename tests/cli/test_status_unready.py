@@ -22,6 +22,7 @@ from webhook.cli.cluster.installation import connect
 from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.rings import startup
 from webhook.diagnosis.rings.causes import Cause
+from webhook.diagnosis.rings.reported import FlaggedPods
 from webhook.diagnosis.rings.safeguards import read_safeguards
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.rings.pods import ring_pod
@@ -110,7 +111,7 @@ def test_pod_logs_are_cached_until_the_pod_is_ready(api: FakeApiServer) -> None:
     with connect(api.kubeconfig, "") as client:
         logs = PodLogs(client)
         for pods, reads in (([pod], 1), ([pod], 1), ([], 1), ([pod], 2)):
-            causes = [reason.cause for reason in logs.examine(pods, time.time())[0].values()]
+            causes = [reason.cause for reason in logs.examine(pods, time.time(), FlaggedPods())[0].values()]
             assert (causes, len(api.requests)) == ([Cause.UNKNOWN_BIND] * len(pods), reads)
 
 
@@ -124,7 +125,7 @@ def test_log_of_a_supervisor_that_waits_is_soon_read_again(api: FakeApiServer, m
         logs = PodLogs(client)
         for seconds, reads in ((0, 1), (1, 1), (5, 2)):
             monkeypatch.setattr(pod_logs, "time", Mock(monotonic=Mock(return_value=started_at + seconds)))
-            logs.examine([pod], time.time())
+            logs.examine([pod], time.time(), FlaggedPods())
             assert len(api.requests) == reads
 
 

@@ -18,6 +18,7 @@ from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import Healer
 from webhook.rings.healing.health import NameSample
 from webhook.rings.healing.service_state import CrashingPods, GroupState
+from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS
 from webhook.rings.observation.crash_loops import CrashCounter
 from webhook.rings.service import SERVICE_STATE_LENGTH
 
@@ -72,6 +73,19 @@ def test_healer_finds_a_crash_loop_within_half_a_minute(exits_after: float, read
         assert lab.clock.now < 28
         result = healer.heal(pods, NOW + lab.clock.now)
     assert result.supervisors[0].crash_loop.hook == "run"
+
+
+def test_warning_of_a_health_check_reaches_the_state_and_leaves_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    response = {"sys": {"member_id": "a", "hostname": "h"}}
+    client, member = ModelClient(Lab(1).listening.get), pod(1, has_leader_topology=False, ready=True, running_since=NOW)
+    monkeypatch.setattr(client, "identify", lambda _: parse_identity([response]))
+    healer, named = Healer(client), []
+    for number, health in enumerate(("Ok", "Warning", "Critical")):
+        response["health_check"] = health
+        result = healer.heal([member], NOW + number * ROUTINE_CHECK_SECONDS)
+        text = service_state.to_text(service_state.summarize_services(member.ring, result.supervisors, {}))
+        named.append(service_state.from_text(text)[member.service_group].warning.first)
+    assert named == [(), (member.name,), ()]
 
 
 def test_state_of_many_groups_fits_and_keeps_the_crash_loops() -> None:

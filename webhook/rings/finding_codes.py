@@ -210,6 +210,12 @@ class RingCode(FindingKind, Enum):
             "Otherwise, set that annotation to none."
         ),
     )
+    HEALTH_WARNING = (
+        "HealthCheckWarning",
+        Severity.NOTE,
+        "The health-check hook of a service exits with 1, which is a warning. Its pod stays Ready.",
+        "Correct what the hook reports in kubectl logs POD. The note can remain for a few minutes afterwards.",
+    )
     NO_HEALTH_CHECK = (
         "NoHealthCheck",
         Severity.NOTE,

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from webhook.controller.missing_shell import pods_without_shell
 from webhook.diagnosis.rings.causes import Cause, UnreadyReason
 from webhook.diagnosis.rings.log_patterns import reason_from_log
+from webhook.diagnosis.rings.reported import FlaggedPods
 from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog, parse_log
 from webhook.diagnosis.rings.startup import (
@@ -86,19 +87,13 @@ class PodLogs:
         """The uids of the pods that have no shell by namespace, with the monotonic time at which they were read."""
 
     def examine(
-        self,
-        pods: Collection[ObservedPod],
-        now: float,
-        crashing: Collection[str] = (),
-        unmonitored: Collection[str] = (),
-        quoted: Collection[str] = (),
+        self, pods: Collection[ObservedPod], now: float, flagged: FlaggedPods, quoted: Collection[str] = ()
     ) -> tuple[dict[str, UnreadyReason], dict[str, ServiceLog]]:
         """Return why pods are not ready, and the logs of running containers that were read, both by pod uid.
 
-        `now` is the API server's time. `crashing` has the uids of the pods that the controller reports in a crash loop,
-        and `unmonitored` those of the pods whose crash loops it would not notice. `quoted` has one pod of each outage.
+        `now` is the API server's time. `quoted` has the uid of one pod of each outage.
         """
-        self._refresh(dict(islice(_select_logs(pods, now, crashing, unmonitored, quoted).items(), MAX_LOGS)))
+        self._refresh(dict(islice(_select_logs(pods, now, flagged, quoted).items(), MAX_LOGS)))
         reasons, logs = {}, {}
         for pod in pods:
             _, log = self._cache.get(_cache_key(pod, now), (0.0, LogUnavailable.MISSING))
@@ -157,11 +152,7 @@ class PodLogs:
 
 
 def _select_logs(
-    pods: Iterable[ObservedPod],
-    now: float,
-    crashing: Collection[str],
-    unmonitored: Collection[str],
-    quoted: Collection[str],
+    pods: Iterable[ObservedPod], now: float, flagged: FlaggedPods, quoted: Collection[str]
 ) -> dict[CacheKey, _LogRequest]:
     """Return the logs that are worth reading, the most important first.
 
@@ -175,11 +166,13 @@ def _select_logs(
         if pod.safeguards is None or member.terminating_or_finished or member.node_lost:  # The kubelet serves logs.
             continue
         could_loop = member.running_since is not None and now - member.running_since >= _MIN_CRASH_LOOP_SECONDS
-        if member.uid in crashing or (member.uid in quoted and member.has_started):
+        if member.uid in flagged.crashing or (member.uid in quoted and member.has_started):
             priority = 0
         elif stage in (Stage.EXITED, Stage.UNREADY):
             priority = 1
-        elif not could_loop or (member.ready and member.uid not in unmonitored):
+        elif member.ready and member.uid in flagged.warning:
+            priority = 3
+        elif not could_loop or (member.ready and member.uid not in flagged.unmonitored):
             continue
         elif not member.ready or now - (member.ready_since or 0.0) < STABLE_SECONDS:
             priority = 2

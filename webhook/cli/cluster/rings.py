@@ -31,7 +31,7 @@ from webhook.diagnosis.rings.examine import build_report, managed_keys, rings_wi
 from webhook.diagnosis.rings.leaders import has_majority_on_one_node
 from webhook.diagnosis.rings.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.rings.report import RingReport, Scope
-from webhook.diagnosis.rings.reported import crashing_and_unmonitored
+from webhook.diagnosis.rings.reported import flagged_pods
 from webhook.diagnosis.rings.safeguards import read_safeguards
 from webhook.diagnosis.rings.services import Budgets, Evidence
 from webhook.diagnosis.rings.serving import visible_outages
@@ -129,8 +129,7 @@ class RingReader:
         now, pods = self.now, [pod.member for pod in objects.pods]
         services = objects.services or ()
         quoted = [outage.pods[0] for outage in islice(visible_outages(pods, services, self.scope, now), MAX_LOGS)]
-        crashing, unmonitored = crashing_and_unmonitored(pods, services)
-        reasons, logs = self._logs.examine(objects.pods, now, crashing, unmonitored, {pod.uid for pod in quoted})
+        reasons, logs = self._logs.examine(objects.pods, now, flagged_pods(pods, services), {pod.uid for pod in quoted})
         reasons |= self._missing_mounts(objects.pods, now)
         safeguards = {pod.member.uid: pod.safeguards for pod in objects.pods if pod.safeguards}
         evidence = Evidence(reasons, logs, safeguards, now=now, probe_failures=self._probe_failures(quoted))

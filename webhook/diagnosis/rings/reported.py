@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from webhook.annotations.rings import Ring
@@ -64,19 +64,34 @@ def _with_refused_token(ring: Ring, health: RingHealth, pods: Iterable[RingPod])
     return health
 
 
-def crashing_and_unmonitored(pods: Iterable[RingPod], services: Iterable[RingService]) -> tuple[set[str], set[str]]:
-    """Return the uids of the pods that the controller reports in a crash loop, and of those that it cannot monitor."""
+@dataclass(frozen=True, slots=True)
+class FlaggedPods:
+    """The uids of the pods whose logs can add to the controller's report, even while they are Ready."""
+
+    crashing: set[str] = field(default_factory=set)
+    warning: set[str] = field(default_factory=set)
+    """The pods whose health check warns."""
+    unmonitored: set[str] = field(default_factory=set)
+    """The pods whose crash loops the controller would not notice."""
+
+
+def flagged_pods(pods: Iterable[RingPod], services: Iterable[RingService]) -> FlaggedPods:
+    """Return the pods that the controller's report names, or does not cover."""
     reports = {
         service.ring_of(raw): (read_service_state(raw), read_health(raw) or RingHealth())
         for raw in services
         if service.ring_of(raw)
     }
-    crashing, unmonitored = set(), set()
+    flagged = FlaggedPods()
     for pod in pods:
         state, health = reports.get(pod.ring) or ({}, RingHealth())
         group = state.get(pod.service_group)
         if group is None or health.unreachable or health.refused_token:  # the report names only a few of these pods
-            unmonitored.add(pod.uid)
-        if group and group.crashing and pod.ring and short_name(pod, pod.ring.namespace) in group.crashing.pods.first:
-            crashing.add(pod.uid)
-    return crashing, unmonitored
+            flagged.unmonitored.add(pod.uid)
+        if group and pod.ring:
+            name = short_name(pod, pod.ring.namespace)
+            if group.crashing and name in group.crashing.pods.first:
+                flagged.crashing.add(pod.uid)
+            if name in group.warning.first:
+                flagged.warning.add(pod.uid)
+    return flagged

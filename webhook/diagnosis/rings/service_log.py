@@ -23,7 +23,7 @@ MAX_OUTPUT_LENGTH = 200
 _TIMESTAMP = re.compile(r"(\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ?", re.ASCII)
 _OUTPUT = re.compile(r"[\w.@-]+(?:\([OE]\)| hook\[(?:init|run)\]:\(HK\)): ?", re.ASCII)
 _HEALTH_OUTPUT = re.compile(r"[\w.@-]+ hook\[health[-_]check\]:\(HK\): ?", re.ASCII)
-_FOR_CONTROLLER = ("position: ", "synchronous: ")
+_FOR_CONTROLLER = ("position: ", "synchronous: ", "fencing: ", "detached: ")
 _FATAL = re.compile(r"\b(?:fatal|panic|panicked|emerg|critical)\b", re.IGNORECASE)
 _ERROR = re.compile(r"(?:error|exception)\b|\b(?:failed|cannot|could not|denied|invalid|unrecognized)\b", re.IGNORECASE)
 _DETAIL = re.compile(r"\b(?:DETAIL|HINT):")
@@ -141,9 +141,16 @@ def _excerpt(output: Iterable[str]) -> list[str]:
 
 
 def _last_check(output: Sequence[str]) -> list[str]:
-    """Return the lines of the last health check. The log does not separate checks, so it ends where a line repeats."""
+    """Return the lines of the last health check.
+
+    The log does not separate checks. Unless the last two are equal, one ends where a line repeats with any numbers.
+    """
+    messages = [line for line in output if line.strip() and not line.startswith(_FOR_CONTROLLER)]
+    for count in range(1, MAX_OUTPUT_LINES + 1):
+        if messages[-count:] == messages[-2 * count : -count]:
+            return messages[-count:]
     lines: dict[str, str] = {}
-    for line in (line for line in reversed(output) if line.strip() and not line.startswith(_FOR_CONTROLLER)):
+    for line in reversed(messages):
         pattern = _NUMBER.sub("", line)
         if pattern in lines or len(lines) == MAX_OUTPUT_LINES:
             break

@@ -108,6 +108,7 @@ class ServiceExaminer:
     def _risks(self) -> Iterator[Finding]:
         """Yield notes about groups that work, but that a rollout or a drain can damage."""
         for group, pods in sorted(self._groups.items()):
+            yield from self._check_warnings(group, pods)
             yield from self._check_health_checks(group, pods)
             stateful = [pod for pod in pods if self._evidence.may_keep_data(pod)]
             yield from self._check_replication(group, stateful)
@@ -166,6 +167,20 @@ class ServiceExaminer:
     def _note(self, code: RingCode, pods: Sequence[RingPod], message: str) -> Iterator[Finding]:
         if pods:
             yield self._finding(code, pods, message)
+
+    def _check_warnings(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note for each different warning that the health checks of Ready pods print."""
+        reported = self._state[group].warning if group in self._state else NameSample()
+        pods_by_output: dict[tuple[str, ...], list[RingPod]] = defaultdict(list)
+        for pod in pods:
+            if pod.ready and self._name(pod) in reported.first:
+                pods_by_output[self._evidence.logs.get(pod.uid, ServiceLog()).health_output].append(pod)
+        message = f"the health check of {group} passes with a warning"
+        if reported.count > len(reported.first):
+            message += f" ({reported.count} pods have one)"
+        for output, affected in pods_by_output.items():
+            excerpt = LogExcerpt(full_name(affected[0]), output) if output else None
+            yield replace(self._finding(RingCode.HEALTH_WARNING, affected, message), health_check=excerpt)
 
     def _check_health_checks(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         if group in self._state and HEALTH_HOOK not in self._state[group].hooks:

@@ -80,6 +80,8 @@ class SupervisorIdentity:
     crashes: Crashes | None = None
     process: Process | None = None
     """This is None while it reports no service, and for a Supervisor that does not report the end of a process."""
+    has_warning: bool = False
+    """Whether the last health check has passed with a warning."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,7 +188,12 @@ def parse_identity(services: Any) -> SupervisorIdentity | None:
             declared_hooks = mapping(service, "hooks")
             hooks = frozenset(hook for hook in OPTIONAL_HOOKS if declared_hooks.get(hook.replace("-", "_")) is not None)
             return SupervisorIdentity(
-                member_id, hostname[:_MAX_NAME_LENGTH], hooks, _crashes(service), _process(service)
+                member_id,
+                hostname[:_MAX_NAME_LENGTH],
+                hooks,
+                _crashes(service),
+                _process(service),
+                has_warning=service.get("health_check") == "Warning",
             )
     return None
 

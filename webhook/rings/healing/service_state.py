@@ -1,4 +1,4 @@
-"""Summarize the services of a ring: which hooks they have, and which of them keep restarting or do not listen.
+"""Summarize the services of a ring: which hooks they have, and which of them keep restarting, warn, or do not listen.
 
 The controller writes the summary into the annotation habitat.sh/service-state of the ring's Service, where `status` and
 `doctor` read it. This module does no I/O.
@@ -45,6 +45,8 @@ class GroupState:
     """The Ready pods that refuse connections on every port, although earlier pods of their workload listened."""
     never_open: NameSample = field(default_factory=NameSample)
     """The other Ready pods that refuse connections on every port."""
+    warning: NameSample = field(default_factory=NameSample)
+    """The pods whose health check warns. Its output may be secret, so only their logs have it."""
 
 
 ServiceState = Mapping[str, GroupState]
@@ -65,6 +67,7 @@ def summarize_services(
             _crashing(ring, members),
             closed=pod_names((s.pod for s in members if closed_ports.get(s.pod.uid)), ring),
             never_open=pod_names((s.pod for s in members if closed_ports.get(s.pod.uid) is False), ring),
+            warning=pod_names((s.pod for s in members if s.has_warning), ring),
         )
         for name, members in groups.items()
     }
@@ -90,7 +93,7 @@ def to_text(state: ServiceState) -> str:
                 "hook": crashing.hook,
                 "crashes": crashing.crashes,
             }
-        for key, pods in ("closed", group.closed), ("neverOpen", group.never_open):
+        for key, pods in ("closed", group.closed), ("neverOpen", group.never_open), ("warning", group.warning):
             if pods:
                 fields[key] = names_to_json(pods)
         length += len(orjson.dumps({name: fields}))
@@ -121,4 +124,5 @@ def _read_group(fields: Mapping[str, Any]) -> GroupState:
         CrashingPods(pods, hook, read_count(crashing.get("crashes"))) if is_valid else None,
         closed=read_names(fields, "closed"),
         never_open=read_names(fields, "neverOpen"),
+        warning=read_names(fields, "warning"),
     )

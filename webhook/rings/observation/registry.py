@@ -232,7 +232,9 @@ class SupervisorRegistry:
     def supervisors(self) -> list[LiveSupervisor]:
         """The Supervisors that have identified themselves, the oldest first."""
         identified = (
-            LiveSupervisor(c.pod, c.member_id, c.identity.hooks, crash_loop=c.crashes.loop)
+            LiveSupervisor(
+                c.pod, c.member_id, c.identity.hooks, crash_loop=c.crashes.loop, has_warning=c.identity.has_warning
+            )
             for c in self._containers.values()
             if c.identity is not None
         )

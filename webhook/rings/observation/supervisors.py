@@ -25,6 +25,8 @@ class LiveSupervisor:
     census: Census = Census.UNKNOWN
     position: Position | None = None
     """What its `health-check` hook has printed, if this round has read that."""
+    has_warning: bool = False
+    """Whether that hook passed with a warning when its service was last checked."""
 
     @property
     def has_suitability_hook(self) -> bool:
