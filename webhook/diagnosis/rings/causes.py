@@ -160,6 +160,12 @@ class Cause(FindingKind, Enum):
         "A Secret, ConfigMap or claim that the pod needs is missing, or lacks a key. The pod starts once it exists.",
         "Create it, or correct the annotation that names it. " + _DESCRIBE,
     )
+    TOKEN_EMPTY = (
+        "GatewayTokenEmpty",
+        Severity.ERROR,
+        "The Supervisor exits, because an empty token would leave its gateway open.",
+        "Delete the Secret habitat-ring-RING-gateway-token. The controller then creates it with the right token.",
+    )
     TOKEN_MISSING = (
         "GatewayTokenMissing",
         Severity.ERROR,

@@ -81,6 +81,7 @@ LOG_PATTERNS: tuple[LogPattern, ...] = (
     _pattern(r"Starting gossip-listener", None),
     _pattern(r"Butterfly error: .*Address already in use", Cause.PORT_TAKEN, "the gossip port is taken"),
     _pattern(r"Unable to bind to address [\d.]*:(\d{1,5})", Cause.PORT_TAKEN, "port {0} is taken"),
+    _pattern(r"assertion .*workers must be greater than 0", Cause.TOKEN_EMPTY, "the gateway's token is empty"),
     _pattern(r"Failed to resolve peer: :", Cause.PEER, "the list of peers has a blank line"),
     _pattern(r"Failed to resolve peer: NAME", Cause.PEER, "the peer {0} does not resolve"),
     # The service
