@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 from webhook.annotations.context import DOCS_URL
 from webhook.annotations.keys import PREFIX, SWITCHOVER
-from webhook.rings.leadership.leader_label import can_lead
+from webhook.rings.leadership.evidence.status import can_lead
 from webhook.rings.leadership.record import Copy, Record
 from webhook.rings.leadership.switchover import ANY, Refusal, forced
 from webhook.rings.pods import LEADS, RingPod

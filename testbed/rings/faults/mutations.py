@@ -12,11 +12,11 @@ import copy
 import importlib
 import inspect
 import multiprocessing
+import pkgutil
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
-from functools import reduce
 from pathlib import Path
 from random import Random
 from types import CodeType
@@ -28,7 +28,25 @@ from testbed.rings.faults.runner import Run, prepare_process
 
 CATALOGUE = Path(__file__).with_suffix(".yaml")
 PACKAGE = "webhook.rings.leadership"
-MODULES = ("edits", "failover", "handover", "in_sync", "machine", "phases", "roles", "rules", "terms", "updates")
+MODULES = (
+    "changes.appointment",
+    "changes.failover",
+    "changes.handover",
+    "changes.updates",
+    "copies.edits",
+    "copies.first_record",
+    "copies.in_sync",
+    "copies.lag",
+    "copies.losses",
+    "copies.replication",
+    "effects.holds",
+    "effects.phases",
+    "effects.roles",
+    "evidence.readiness",
+    "machine",
+    "rules",
+    "terms",
+)
 """The modules that decide who may lead. Those that only set the pace or rank equal members are left out."""
 HISTORIES = 400
 
@@ -49,8 +67,8 @@ class Mutation:
     @contextmanager
     def applied(self) -> Iterator[None]:
         """Replace the code of the function. Raise LookupError if it no longer has the expression."""
-        name, *path = self.function.split(".")
-        module = importlib.import_module(f"{PACKAGE}.{name}")
+        function = pkgutil.resolve_name(f"{PACKAGE}.{self.function}")
+        module, path = inspect.getmodule(function), function.__qualname__.split(".")
         tree = ast.parse(inspect.getsource(module))
         old = ast.unparse(ast.parse(self.old, mode="eval"))
         nodes = ast.walk(dict(_functions(tree))[".".join(path)])
@@ -60,7 +78,6 @@ class Mutation:
             raise LookupError(f"{self.function} no longer has `{self.old}`. Update {CATALOGUE.name}.")
         new = ast.parse(self.new, mode="eval").body
         found.__class__, found.__dict__ = new.__class__, vars(ast.copy_location(new, found))
-        function = reduce(getattr, path, module)
         original, code = function.__code__, compile(tree, module.__file__, "exec")
         for part in path:
             code = next(c for c in code.co_consts if isinstance(c, CodeType) and c.co_name == part)

@@ -3,15 +3,15 @@
 # Each of the six rules, removed.
 - {chosen: true, function: rules.only_a_member_with_the_data_leads, old: "not keeps_data(group, record)", new: "True"}
 - {chosen: true, function: rules.members_never_finish_an_election, old: "leader is None or not member.sees(leader)", new: "False"}
-- {chosen: true, function: rules.never_two_leaders, old: "together > len(apart)", new: "True"}
+- {chosen: true, function: rules.never_two_leaders, old: "len(together) > len(apart)", new: "True"}
 - {chosen: true, function: rules.label_must_return, old: "group.now - handover.started_at > allowed", new: "False"}
 - {chosen: true, function: rules.nothing_is_lost_in_silence, old: "after.data_lost_at in (0, before.data_lost_at)", new: "True"}
-- {chosen: true, function: rules.data_belongs_to_the_workload, old: "bool(group.predecessor.pods)", new: "False"}
+- {chosen: true, function: rules.data_belongs_to_the_workload, old: "bool(group.old_pods)", new: "False"}
 
 # Mistakes that an earlier checker has missed.
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
-- {chosen: true, function: in_sync.with_ready_members, old: "m.pod.uid not in stale", new: "True"}
-- {chosen: true, function: in_sync.lagging, old: "not member.pod.ready or not _is_reached(member, leader)", new: "not member.pod.ready"}
+- {chosen: true, function: copies.in_sync.with_ready_members, old: "readiness.is_current(member)", new: "member.is_ready"}
+- {chosen: true, function: copies.lag.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready"}
 - {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(group, record, leader, apart)", new: "False"}
 - chosen: true
   function: terms.Term.for_leader
@@ -22,113 +22,113 @@
     controller closes the election again, so neither the leader nor the data changes.
 
 # Faults that the controller once had.
-- {chosen: true, function: succession._rank_of_data, old: "-copy.epoch if copy else 0", new: "0"}
+- {chosen: true, function: copies.order.rank_of_data, old: "-copy.epoch if copy else 0", new: "0"}
 - {chosen: true, function: machine._leading, old: "roles.is_repairing(group, state)", new: "False"}
 - {chosen: true, function: rules.time_to_step_down, old: "leader.is_down", new: "False"}
-- {chosen: true, function: ranking.advancement, old: "member.position.value", new: "0"}
+- {chosen: true, function: copies.comparison.advancement, old: "member.position.value", new: "0"}
 
 # Generated.
-- function: edits._has_data
+- function: copies.edits._has_data
   old: other.moved_from or not other.in_sync or other.followers is Followers.STANDBYS
   new: not other.in_sync or other.followers is Followers.STANDBYS
-- function: roles.repair
+- function: effects.roles.repair
   old: other is not member
   new: 'True'
   survives: >-
     The member is held with the others, and gets its interim leader one term later. The repair ends in the same way.
-- function: edits._standalone_predecessor
-  old: not pod.has_leader_topology and pod.keeps_data and (not pod.finished)
+- function: copies.edits._standalone_predecessor
+  old: status.has_standalone_data(pod) and (not pod.finished)
   new: 'True'
-- function: in_sync.claims_to_read
+- function: copies.in_sync.claims_to_read
   old: record.phase is Phase.LEADING and leader and leader.supervisor and (not group.forced)
   new: 'False'
-- function: edits._has_data
+- function: copies.edits._has_data
   old: any((pod.keeps_data for pod in pods)) and (is_later or any((pod.leader_label for pod in pods)))
   new: 'False'
-- function: edits._standalone_predecessor
+- function: copies.edits._standalone_predecessor
   old: pods[0].ring or ''
   new: pods[0].ring
   survives: >-
     Both values are false, so the stored record and the messages are the same. The empty string only satisfies the type.
-- function: updates._without_lost_copies
-  old: leader and has_crashed and (not in_sync.has_crashed(group, record, leader))
-  new: leader and has_crashed
-- function: in_sync.keeps_data
+- function: changes.updates._without_lost_copies
+  old: leader and leader.has_crashed_since(record.leader) and (not leader.has_just_crashed(record.leader, group.now))
+  new: leader and leader.has_crashed_since(record.leader)
+- function: copies.in_sync.keeps_data
   old: bool(record.in_sync) and (not group.stateless) and (record.followers is not Followers.STANDBYS)
   new: not group.stateless and record.followers is not Followers.STANDBYS
-- function: handover._may_appoint
+- function: changes.handover._may_appoint
   old: handover.unlabeled_at is None or handover.stepped_down_at is None
   new: 'False'
-- function: phases._is_established
+- function: effects.phases._is_established
   old: group.followed <= {leader.member_id}
   new: group.followed < {leader.member_id}
   survives: >-
     The change then counts as confirmed only after 15 s. Until then, the controller probes the group more often.
-- function: updates.with_leader
+- function: changes.appointment.with_leader
   old: rules.data_belongs_to_the_workload(group)
   new: 'False'
-- function: in_sync._has_standbys
+- function: evidence.readiness.has_standbys
   old: timings.FIRST_COPY
   new: timings.FIRST_COPY / 2
-- function: in_sync._move_behind
-  old: since
-  new: 'False'
-- function: in_sync._has_standbys
-  old: _follows(member, leader) and (not member.pod.has_been_ready) and (not member.crashed_at)
-  new: _follows(member, leader) and (not member.crashed_at)
-- function: in_sync.with_epochs
+- function: copies.lag.without_lagging
+  old: replace(copy, since=group.now // 1)
+  new: copy if copy.claim else replace(copy, since=0, epoch=0)
+- function: evidence.readiness.has_standbys
+  old: member.replicates(leader) and (not member.has_been_ready) and (not member.crashed_at)
+  new: member.replicates(leader) and (not member.crashed_at)
+- function: copies.in_sync.with_epochs
   old: in_sync == record.in_sync
   new: 'False'
   survives: The result is an equal record. The condition only saves a copy.
-- function: in_sync.has_crashed
-  old: not leader.pod.ready or group.now - leader.crashed_at < timings.RECENT_CRASH
-  new: not leader.pod.ready
-- function: in_sync._has_standbys
+- function: evidence.member.Member.has_just_crashed
+  old: not self.is_ready or now - self.crashed_at < timings.RECENT_CRASH
+  new: not self.is_ready
+- function: evidence.readiness.has_standbys
   old: timings.EMPTY_COPY
   new: timings.EMPTY_COPY / 2
-- function: in_sync._kind_of_followers
-  old: record.followers is Followers.UNKNOWN and _has_standbys(group, leader)
-  new: record.followers is Followers.UNKNOWN
-- function: in_sync.with_epochs
+- function: copies.in_sync._with_kind_of_followers
+  old: has_standbys(group, leader)
+  new: 'True'
+- function: copies.in_sync.with_epochs
   old: record.phase is Phase.LEADING and member.election.term == record.term + 1
   new: record.phase is Phase.LEADING
   survives: >-
     A follower gets the epoch in the round in which it is sent the result, and not one round later. That can only
     change the choice between two copies that are both in sync.
-- function: in_sync._kind_of_followers
-  old: len(record.in_sync) > 1 and any((member.pod.ready and member is not leader for member in group.candidates))
+- function: copies.in_sync._with_kind_of_followers
+  old: len(record.in_sync) > 1 and any((member.is_ready and member is not leader for member in group.candidates))
   new: 'False'
-- function: updates.what_became_of_leader
+- function: changes.appointment.what_became_of_leader
   old: member is not group.running(record.leader)
   new: 'False'
-- function: phases._leader_without_quorum
-  old: has_data and handover.has_majority(group, state, leader)
+- function: effects.holds._leader_without_quorum
+  old: has_data and rules.has_majority(group, state.record, leader)
   new: has_data
 - function: machine._missing_prerequisite
   old: not group.pods_confirmed or group.ended_leader_answers
   new: group.ended_leader_answers
-- function: in_sync.is_intact
-  old: group.may_return(copy) and (not _may_be_empty(group, copy))
+- function: copies.in_sync.is_intact
+  old: group.may_return(copy) and (not may_be_empty(group, copy))
   new: group.may_return(copy)
 - function: rules.never_two_leaders
-  old: together == len(apart) and all((m.is_lost(group.now) for m in apart if m.may_run))
-  new: together == len(apart)
+  old: len(together) == len(apart) and all((m.is_lost(group.now) for m in apart if m.may_run))
+  new: len(together) == len(apart)
 - function: machine._missing_prerequisite
   old: is_final or begins_handover
   new: is_final
   survives: >-
     A handover then begins with stale pods, but the appointment still needs current ones. Otherwise the label returns,
     as in any handover that fails.
-- function: phases._lasts
-  old: obstacle is Obstacle.DATA_ELSEWHERE and group.predecessor
-  new: group.predecessor
-- function: failover.replace_leader
+- function: effects.holds._old_pods_stay
+  old: group.old_pods
+  new: ()
+- function: changes.failover.replace_leader
   old: former and rules.time_to_step_down(group, state, former)
   new: former
 - function: rules.never_two_leaders
   old: m.supervisor and successor.sees(m)
   new: successor.sees(m)
-- function: in_sync._data_created
-  old: group.claims_created.get((pod.namespace, pod.data_volume.claim)) or 0.0
+- function: evidence.group.Group.data_created
+  old: self.claims_created.get((member.pod.namespace, member.claim)) or 0.0
   new: '0.0'
 

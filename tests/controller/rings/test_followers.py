@@ -13,8 +13,8 @@ from tests.controller.rings.harness import Harness
 from tests.controller.rings.test_leaders import ONE, THREE, TWO, as_leader, replaced, report
 from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
-from webhook.rings.leadership.follower_label import SwitchoverResponse, follower_changes
-from webhook.rings.leadership.leader_label import LabelChange
+from webhook.rings.leadership.effects.follower_label import SwitchoverResponse, follower_changes
+from webhook.rings.leadership.effects.leader_label import LabelChange
 from webhook.rings.leadership.state import ChangeReason, Leadership
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.pods import LEADS, RingPod

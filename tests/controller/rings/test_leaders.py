@@ -23,7 +23,7 @@ from webhook.inject.membership import LEADER_LABEL
 from webhook.kube.client import ApiError
 from webhook.kube.election import NotLeadingError
 from webhook.rings import service
-from webhook.rings.leadership.leader_label import (
+from webhook.rings.leadership.effects.leader_label import (
     LEADER_COST,
     LEADS,
     Claim,

@@ -33,7 +33,7 @@ from testbed.rings.model.connections import STALL_SECONDS
 from tests.controller.rings.disruptions import DisruptedCluster
 from webhook.annotations.keys import SWITCHOVER
 from webhook.controller.rings.reconcile import leaders
-from webhook.rings.leadership.leader_label import LabelChange
+from webhook.rings.leadership.effects.leader_label import LabelChange
 from webhook.rings.pods import LEADS, RingPod
 
 WRITES_PER_CHANGE = 9

@@ -15,11 +15,11 @@ from testbed.supervisor.lab import STEP, A, B, C, D, Lab, elected, leader
 from webhook.rings.gossip.message import ElectionRumor, Health
 from webhook.rings.gossip.reported import ReportedState, SupervisorIdentity
 from webhook.rings.healing.healer import Healer, HealResult
+from webhook.rings.leadership.evidence.votes import MAX_VOTERS_PROBED
 from webhook.rings.leadership.record import to_text
 from webhook.rings.leadership.state import ChangeReason
 from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.tracker import Cluster
-from webhook.rings.leadership.votes import MAX_VOTERS_PROBED
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.registry import MAX_ENTRIES_PER_ROUND
 from webhook.rings.pods import RingPod

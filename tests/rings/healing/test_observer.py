@@ -11,7 +11,7 @@ from testbed.rings.model.pods import NOW
 from webhook.rings.gossip.reported import Process, SupervisorIdentity
 from webhook.rings.healing.observer import SILENCE_SECONDS, Observer
 from webhook.rings.healing.schedule import ProbeSchedule
-from webhook.rings.leadership.votes import VoteCache
+from webhook.rings.leadership.evidence.votes import VoteCache
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import SupervisorRegistry

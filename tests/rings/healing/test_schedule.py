@@ -10,7 +10,7 @@ import pytest
 from testbed.rings.model.client import pod, reported
 from testbed.rings.model.pods import NOW
 from webhook.rings.healing.schedule import ProbeSchedule
-from webhook.rings.leadership.votes import VoteCache
+from webhook.rings.leadership.evidence.votes import VoteCache
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation
 
 

@@ -10,12 +10,13 @@ from testbed.rings.model.pods import NOW
 from webhook.rings.data_volume import DataVolume
 from webhook.rings.gossip.message import NO_CANDIDATE, ElectionRumor, Health
 from webhook.rings.gossip.reported import Election, ReportedState
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
+from webhook.rings.leadership.evidence.votes import count_votes
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Copy, Followers, Obstacle, Phase, Record
 from webhook.rings.leadership.state import Decision, GroupState
 from webhook.rings.leadership.terms import Term
-from webhook.rings.leadership.votes import count_votes
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.supervisors import LiveSupervisor
 

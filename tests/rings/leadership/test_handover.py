@@ -10,6 +10,7 @@ from testbed.rings.model.client import pod
 from testbed.rings.model.pods import NOW
 from tests.rings.leadership.groups import ALL, copy, group, leader_of, leading, member, new, sent, silent, state, view
 from webhook.rings.gossip.reported import Position
+from webhook.rings.leadership.evidence.readiness import Readiness
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.pace import pace_after
 from webhook.rings.leadership.record import Phase
@@ -65,7 +66,7 @@ def test_rounds_keep_probing_a_silent_member_for_which_the_change_waits(seconds,
 
 
 def test_deleted_leader_prefers_a_follower_whose_readiness_is_current() -> None:
-    before = replace(state(), apart_at={pod(2).uid: NOW - 1})
+    before = replace(state(), readiness=Readiness({pod(2).uid: NOW - 1}))
     decision = decide(group(leading(terminating_or_finished=True), *FOLLOWERS), before)
     assert decision.state.handover.successor_uid == pod(3).uid
 

@@ -11,9 +11,9 @@ from testbed.samples.ring_pods import injected_pod, stored
 from tests.rings.leadership.groups import copy, ended, group, leading, member, names, new, on_claim, silent, state, view
 from webhook.rings.data_volume import DataVolume
 from webhook.rings.leadership import record
+from webhook.rings.leadership.changes.updates import updated
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import MAX_COPIES, Followers, Obstacle, Phase, Record
-from webhook.rings.leadership.updates import updated
 from webhook.rings.pods import ring_pod
 from webhook.rings.service import LEADER_RECORDS_LENGTH
 

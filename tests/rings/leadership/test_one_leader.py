@@ -24,7 +24,7 @@ from tests.rings.leadership.groups import (
     state,
     view,
 )
-from webhook.rings.leadership.failover import doubted_leader
+from webhook.rings.leadership.changes.failover import doubted_leader
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle, Phase
 from webhook.rings.leadership.state import Prerequisite

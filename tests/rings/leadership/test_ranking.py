@@ -22,7 +22,8 @@ from tests.rings.leadership.groups import (
     view,
 )
 from webhook.rings.gossip.reported import Election, Position, parse_position
-from webhook.rings.leadership import in_sync
+from webhook.rings.leadership.copies import losses
+from webhook.rings.leadership.evidence.readiness import Readiness
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle
 from webhook.rings.leadership.state import ChangeReason, Failure
@@ -87,7 +88,7 @@ def test_synchronous_members_that_have_elected_a_copy_behind_their_leader_fall_b
     elected = view(2, 3, dead=[1], leader=3, term=11)
     others = (member(n, elected, position=Position(position, True)) for n in (2, 3))
     leader = member(1, view(1, dead=[2, 3], leader=None, term=20), position=Position(9, True))
-    record = in_sync.without_overwritten(group(leader, *others), state(synchronous=True, term=20).record, None)
+    record = losses.without_overwritten(group(leader, *others), state(synchronous=True, term=20).record, None)
     assert names(record.in_sync) == expected
 
 
@@ -128,7 +129,7 @@ def test_suitability_hooks_run_only_in_members_that_have_the_data() -> None:
 
 def test_ready_copy_that_has_joined_the_last_leader_only_just_does_not_count_as_its_follower() -> None:
     members = member(2, view(2, 3, leader=1)), member(3, view(2, 3, leader=1))
-    before = replace(state(epoch=1), apart_at={members[0].pod.uid: NOW - 1})
+    before = replace(state(epoch=1), readiness=Readiness({members[0].pod.uid: NOW - 1}))
     assert leader_of(decide(group(ended(1), *members), before)) == 3
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from testbed.rings.model.client import pod, reported, supervisor
 from testbed.rings.model.pods import NOW
-from webhook.rings.leadership.votes import Votes, count_votes
+from webhook.rings.leadership.evidence.votes import Votes, count_votes
 from webhook.rings.observation.supervisors import LiveSupervisor
 
 LED_BY_1, LED_BY_2, VOTING = reported(1, 2, 3, leader=1), reported(1, 2, 3, leader=2), reported(1, 2, 3)

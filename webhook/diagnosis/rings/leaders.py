@@ -13,8 +13,8 @@ from webhook.diagnosis.rings.reported import read_records
 from webhook.plans.protection import Replication
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import RingHealth
+from webhook.rings.leadership.effects.waiting import describe_wait
 from webhook.rings.leadership.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
-from webhook.rings.leadership.waiting import describe_wait
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.placement import majority_node
 from webhook.rings.pods import LEADS, RingPod, full_name

@@ -14,7 +14,7 @@ from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.rings.graph import PeerGraph
 from webhook.plans.protection import Replication
 from webhook.rings.healing.health import RingHealth
-from webhook.rings.leadership.follower_label import FOLLOWS
+from webhook.rings.leadership.effects.follower_label import FOLLOWS
 from webhook.rings.leadership.record import Record
 from webhook.rings.pods import LEADS, RingPod
 from webhook.runtime.findings import Finding

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from operator import itemgetter
 
+from webhook.rings.leadership.evidence.votes import MAX_VOTERS_PROBED, VoteCache, electorate
 from webhook.rings.leadership.state import Leadership
-from webhook.rings.leadership.votes import MAX_VOTERS_PROBED, VoteCache, electorate
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group
 from webhook.rings.pods import RingPod

@@ -15,8 +15,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from webhook.rings.leadership import failover, handover, phases, roles, rules, self_election, timings, updates, waiting
-from webhook.rings.leadership.group import Group
+from webhook.rings.leadership import rules, self_election, timings
+from webhook.rings.leadership.changes import failover, handover, updates
+from webhook.rings.leadership.effects import holds, phases, roles, waiting
+from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.record import NO_RECORD, Obstacle, Phase
 from webhook.rings.leadership.state import Decision, GroupState, Prerequisite
 from webhook.rings.leadership.switchover import Refusal
@@ -26,8 +28,8 @@ _ACTIONS = {
     Phase.STARTING: self_election.follow_election,
     Phase.LEADING: phases.lead,
     Phase.HANDING_OVER: phases.hand_over,
-    Phase.HELD: phases.hold,
-    Phase.WAITING: phases.hold,
+    Phase.HELD: holds.hold,
+    Phase.WAITING: holds.hold,
 }
 
 
@@ -60,7 +62,7 @@ def _control(group: Group, state: GroupState, handover_delay: float) -> Decision
 def _next_phase(group: Group, state: GroupState, handover_delay: float) -> GroupState:
     """Return the state in its next phase, with the leader that the group has in it."""
     if group.forced is None and rules.data_belongs_to_the_workload(group):
-        return phases.held(group, state, Obstacle.DATA_ELSEWHERE)
+        return holds.held(group, state, Obstacle.DATA_ELSEWHERE)
     if state.record is NO_RECORD:
         return state
     if state.failure is None:
@@ -69,21 +71,21 @@ def _next_phase(group: Group, state: GroupState, handover_delay: float) -> Group
     if group.follows_outsider(state.record.leader) and group.forced is None:
         return state.in_phase(Phase.STARTING)
     state, obstacle = failover.replace_leader(group, state, state.failure)
-    return phases.held(group, state, obstacle) if obstacle else _leading(group, state)
+    return holds.held(group, state, obstacle) if obstacle else _leading(group, state)
 
 
 def _leading(group: Group, state: GroupState) -> GroupState:
     """Return the state in the phase Leading, unless its leader cannot finish the election now."""
     leader = group.running_leader(state.record)
     if leader.pod.terminating_or_finished:  # The members would start an election as soon as it departs.
-        return phases.held(group, state, Obstacle.LEADER_TERMINATING)
+        return holds.held(group, state, Obstacle.LEADER_TERMINATING)
     # Without a quorum, it would reopen the election. Rule 3 also applies to a leader that resumes after a hold.
-    may_lead = leader.has_quorum and (leader.claims_to_lead or handover.has_majority(group, state, leader))
+    may_lead = leader.has_quorum and (leader.claims_to_lead or rules.has_majority(group, state.record, leader))
     if leader.report and not may_lead:
-        return phases.held(group, state, Obstacle.NO_MAJORITY)
+        return holds.held(group, state, Obstacle.NO_MAJORITY)
     state = roles.with_repair(group, state, leader)
     if roles.is_repairing(group, state):
-        return phases.held(group, state, Obstacle.WRONG_ROLE)
+        return holds.held(group, state, Obstacle.WRONG_ROLE)
     return replace(state, held_since=None, comparison=None).in_phase(Phase.LEADING)
 
 
@@ -105,7 +107,7 @@ def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState)
 def _without_change(group: Group, state: GroupState) -> GroupState:
     """Return the state in which the group stays while it may not change its leader."""
     if state.failure:
-        return phases.held(group, state, Obstacle.PODS_UNCONFIRMED)
+        return holds.held(group, state, Obstacle.PODS_UNCONFIRMED)
     return state if state.handover else _leading(group, state)
 
 

@@ -7,13 +7,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from webhook.rings.leadership import in_sync, rules, succession, timings
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership import rules, timings
+from webhook.rings.leadership.changes import succession
+from webhook.rings.leadership.changes.succession import RunningLeader
+from webhook.rings.leadership.copies import in_sync
+from webhook.rings.leadership.effects.holds import HOLDS
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import Obstacle, Phase
 from webhook.rings.leadership.state import Decision, GroupState
-from webhook.rings.leadership.succession import RunningLeader
-
-_BRIEF_OBSTACLES = (Obstacle.COMPARING, Obstacle.WRONG_ROLE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +41,7 @@ def pace_after(group: Group, decision: Decision) -> Pace:
         return Pace(settled=group.votes.settled and not decision.messages and is_recorded)
     if state.handover:
         return _hurried(leader, group.by_uid.get(state.handover.successor_uid))
-    if record.obstacle in _BRIEF_OBSTACLES:
+    if record.obstacle and HOLDS[record.obstacle].is_brief:
         return _hurried()
     if leader and record.obstacle is Obstacle.LEADER_UNREACHABLE:
         seconds = rules.time_to_step_down(group, state, leader)
@@ -64,7 +66,7 @@ def _while_leading(group: Group, decision: Decision, leader: Member) -> Pace:
 
 def _is_falling_behind(state: GroupState, leader: Member | None) -> bool:
     """Return whether time alone can take a follower out of the record."""
-    return bool(state.lagging_since) and (leader is None or in_sync.serves(leader))
+    return bool(state.lagging_since) and (leader is None or leader.serves)
 
 
 def _is_unconfirmed(group: Group, state: GroupState, leader: Member) -> bool:

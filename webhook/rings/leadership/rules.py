@@ -10,8 +10,10 @@ from collections.abc import Sequence
 
 from webhook.annotations.context import DOCS_URL
 from webhook.rings.leadership import timings
-from webhook.rings.leadership.group import Group, Member
-from webhook.rings.leadership.in_sync import copy_of, is_intact, keeps_data
+from webhook.rings.leadership.copies import replication
+from webhook.rings.leadership.copies.in_sync import copy_of, keeps_data
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import Phase, Record
 from webhook.rings.leadership.state import GroupState, Handover, Notice
 from webhook.rings.observation.census import Census
@@ -26,20 +28,8 @@ def only_a_member_with_the_data_leads(group: Group, record: Record, member: Memb
 
 
 def has_every_acknowledged_write(group: Group, record: Record, member: Member) -> bool:
-    """Rule 1, for synchronous replication. Return whether no follower can have a write that a member lacks.
-
-    The last leader has every write, and so has the most advanced follower. That one is known only if all followers
-    that may return report their position. If a follower's copy is gone, only the last leader may still have its writes.
-    """
-    last_leader = group.holder(record.leader) if record.leader else None
-    if not record.synchronous or member is last_leader:
-        return True
-    intact = [copy for copy in record.in_sync if is_intact(group, copy)]
-    is_follower_gone = any(copy not in intact and not copy.has_place_of(record.leader) for copy in record.in_sync)
-    copies = [copy for copy in intact if is_follower_gone or not copy.has_place_of(record.leader)]
-    followers = [holder for copy in copies if (holder := group.holder(copy)) is not member]
-    position = member.position.value if member.position else 0
-    return position >= record.min_position and all(f and f.position and f.position.value <= position for f in followers)
+    """Rule 1, for the last writes. Return whether a member has all that its kind of replication promises to keep."""
+    return replication.of(record).has_every_write(group, record, member)
 
 
 def members_never_finish_an_election(member: Member, leader: Member | None) -> bool:
@@ -60,12 +50,18 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
     running = [
         m for m in group.members if (m.may_run or _may_have_restarted(group, m)) and not m.is_abandoned(group.now)
     ]
-    apart = [m for m in running if not (m.supervisor and successor.sees(m)) and not _is_joining(group, record, m)]
-    together = len([m for m in running if m.supervisor and successor.sees(m)])
+    together = {m for m in running if m.supervisor and successor.sees(m)}
+    apart = [m for m in running if m not in together and not _is_joining(group, record, m)]
     leader = group.running(record.leader)
     if leader and leader.unreachable_since is not None and _may_keep_its_quorum(group, record, leader, apart):
         return False
-    return together > len(apart) or (together == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run))
+    wins_tie = len(together) == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run)
+    return len(together) > len(apart) or wins_tie
+
+
+def has_majority(group: Group, record: Record, member: Member) -> bool:
+    """Return whether rule 3 lets a member lead, or a person has overruled it."""
+    return member is group.forced or never_two_leaders(group, record, member)
 
 
 def _may_have_restarted(group: Group, member: Member) -> bool:
@@ -75,7 +71,7 @@ def _may_have_restarted(group: Group, member: Member) -> bool:
 
 def _is_joining(group: Group, record: Record, member: Member) -> bool:
     """Return whether a member is new and has not joined, so that it cannot be part of a majority elsewhere."""
-    is_new = member.is_starting(group.now) and not member.pod.has_been_ready
+    is_new = member.is_starting(group.now) and not member.has_been_ready
     is_cut_off = member.supervisor is None and bool(member.member_id)
     return is_new and not is_cut_off and member is not group.running(record.leader)
 
@@ -184,4 +180,4 @@ def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> N
 
 def data_belongs_to_the_workload(group: Group) -> bool:
     """Rule 6. Return whether a group must not start, because its workload's data is in old pods that may still run."""
-    return group.predecessor is not None and bool(group.predecessor.pods)
+    return bool(group.old_pods)

@@ -9,8 +9,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from webhook.rings.leadership import in_sync, messages, rules, succession, timings, updates
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership import rules, timings
+from webhook.rings.leadership.changes import appointment, succession, updates
+from webhook.rings.leadership.copies import first_record, losses
+from webhook.rings.leadership.effects import messages
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import NO_RECORD, Phase
 from webhook.rings.leadership.state import Decision, GroupState
 from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairKind
@@ -20,9 +24,9 @@ def decide(group: Group, state: GroupState) -> Decision:
     """Record the leader that the members have elected and the members that have copied it, and refuse all requests."""
     elected = group.by_uid.get(group.votes.leader)
     if state.record is NO_RECORD:
-        state = replace(state, record=in_sync.first_record(group))
+        state = replace(state, record=first_record.find(group))
     elif elected and elected is not group.running(state.record.leader):
-        state = updates.with_elected_leader(group, state, elected)
+        state = appointment.with_elected_leader(group, state, elected)
     if state.record is not NO_RECORD:
         state = _with_copies(group, state)
     refusals = succession.refuse_all_requests(group, group.running(state.record.leader))
@@ -30,9 +34,9 @@ def decide(group: Group, state: GroupState) -> Decision:
 
 
 def _with_copies(group: Group, state: GroupState) -> GroupState:
-    record, leader = in_sync.without_crashed(group, state.record), group.running(state.record.leader)
-    if leader and record.leader and leader.has_crashed_since(record.leader):
-        record = in_sync.after_unnoticed_crash(group, record, leader)
+    record, leader = losses.without_crashed(group, state.record), group.running(state.record.leader)
+    if leader and leader.has_crashed_since(record.leader):
+        record = losses.after_unnoticed_crash(group, record, leader)
     state = updates.with_followers(group, replace(state, record=record, handover=None), leader)
     leads = leader is not None and (leader.election is None or leader.claims_to_lead)
     return state.in_phase(Phase.LEADING if leads else Phase.STARTING)
@@ -41,7 +45,7 @@ def _with_copies(group: Group, state: GroupState) -> GroupState:
 def follow_election(group: Group, state: GroupState) -> Decision:
     """Give the label to the winner. Send the result only if the election does not finish, or a member has missed it."""
     votes, sent = group.votes, list[Repair]()
-    finished = _most_voted(group, [m for m in group.reporting if m.election and m.election.finished])
+    finished = _most_voted(group, [m for m in group.reporting if m.leader_id])
     winner = finished or _most_voted(group, group.reporting) or next(iter(group.candidates), None)
     may_send = group.has_key and not group.follows_outsider(None)
     if winner and may_send and rules.never_two_leaders(group, state.record, winner):

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from webhook.rings.leadership import in_sync, messages, rules
-from webhook.rings.leadership.group import Group
+from webhook.rings.leadership import rules
+from webhook.rings.leadership.copies import in_sync
+from webhook.rings.leadership.effects import messages
+from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.record import NO_RECORD, Obstacle, Record
 from webhook.rings.leadership.state import Leadership
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 
 from webhook.rings.leadership import timings
+from webhook.rings.leadership.evidence.readiness import Readiness
 from webhook.rings.leadership.record import NO_RECORD, Copy, Obstacle, Phase, Record
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.leadership.terms import Term
@@ -101,12 +102,9 @@ class GroupState:
     held_since: float | None = None
     role_repair_since: float | None = None
     """When the last attempt to repair the role of a service began, while one has the wrong role."""
-    role_repaired_at: float = 0.0
-    """When a member was last given an interim leader."""
     lagging_since: Mapping[str, float] = field(default_factory=dict)
     """Since when each copy in sync has missed writes, by pod uid."""
-    apart_at: Mapping[str, float] = field(default_factory=dict)
-    """When members last did not follow the leader, by pod uid, while their readiness may be from that time."""
+    readiness: Readiness = field(default_factory=Readiness)
     doubted_since: float | None = None
     """Since when gossip has failed between the leader and most members."""
     reached_at: float = 0.0

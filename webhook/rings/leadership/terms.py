@@ -12,7 +12,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import Record
 
 _STEP = 10
@@ -49,7 +50,7 @@ class Term:
     def for_hold(self, group: Group, record: Record, members: Iterable[Member]) -> Term:
         """Return the term in which the elections of these members are held."""
         number = self._at_least(record, [*map(held_term, members), self.number + bool(self.leader)])
-        return self if number == self.number else Term(number, absent=_unreachable(group.members))
+        return self if number == self.number else Term(number, absent=frozenset(m.pod.uid for m in group.silent))
 
     def for_leader(self, group: Group, record: Record, leader: Member) -> Term:
         """Return the term in which a member leads. It is above that of every result for another one."""
@@ -60,7 +61,7 @@ class Term:
             else:  # Its election is held, and it must not hear of the result in that term.
                 minimums.append(held_term(member) + 1)
         # An unreachable member starts the next term by itself, and spreads that when it is back.
-        absent = _unreachable(member for member in group.members if not leader.reaches(member))
+        absent = frozenset(member.pod.uid for member in group.silent if not leader.reaches(member))
         if self.leader not in ("", leader.member_id) or not absent <= self.absent:
             minimums.append(self.number + 1)
         return replace(self, number=self._at_least(record, minimums), leader=leader.member_id, absent=absent)
@@ -68,7 +69,3 @@ class Term:
     def _at_least(self, record: Record, minimums: Iterable[int]) -> int:
         needed = max(1, record.term, *minimums)
         return self.number if self.number >= needed else (needed // _STEP + 1) * _STEP
-
-
-def _unreachable(members: Iterable[Member]) -> frozenset[str]:
-    return frozenset(member.pod.uid for member in members if member.member_id and member.unreachable_since is not None)

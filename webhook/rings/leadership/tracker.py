@@ -7,15 +7,20 @@ from dataclasses import dataclass, field
 
 from webhook.annotations.rings import Ring
 from webhook.rings.gossip.message import Health
-from webhook.rings.leadership import edits, failover, in_sync, standby, timings
 from webhook.rings.leadership import record as records
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership import standby, timings
+from webhook.rings.leadership.changes import failover
+from webhook.rings.leadership.copies import edits, in_sync
+from webhook.rings.leadership.evidence import status
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
+from webhook.rings.leadership.evidence.readiness import Readiness
+from webhook.rings.leadership.evidence.votes import VoteCache, count_votes
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.pace import pace_after
 from webhook.rings.leadership.record import NO_RECORD, Phase, Record
 from webhook.rings.leadership.state import Decision, GroupState, Leadership, Prerequisite
 from webhook.rings.leadership.terms import Term
-from webhook.rings.leadership.votes import VoteCache, count_votes
 from webhook.rings.observation.registry import SupervisorRegistry, still_runs
 from webhook.rings.observation.supervisors import LiveSupervisor, Observation, by_group
 from webhook.rings.pods import RingPod, leader_groups
@@ -103,7 +108,8 @@ class LeaderTracker:
         self.registry.doubt_roles((pod.uid for pod in pods), now)
         if record.leader:
             self.registry.assume_wrong_role(record.wrong_roles, record.leader.member_id)
-        return GroupState(record=record, term=Term.of(record), apart_at={copy.uid: now for copy in record.behind})
+        readiness = Readiness(apart_at={copy.uid: now for copy in record.behind})
+        return GroupState(record=record, term=Term.of(record), readiness=readiness)
 
     def _decide(self, group: Group) -> Leadership:
         """Run the state machine, and run it again whenever a prerequisite of its decision has been met."""
@@ -138,7 +144,7 @@ class LeaderTracker:
         """Probe a leader whose container has ended according to Kubernetes, and return whether it answers."""
         last = self._answering_leaders.get(group.name)
         current = group.by_uid.get(last.pod.uid) if last else None
-        if last is None or (current and current.pod.running_since is not None):
+        if last is None or (current and status.is_running(current.pod)):
             return False
         if last.member_id in group.by_id:  # A stale list has shown the next pod of the same name as the last one.
             return False
@@ -157,7 +163,7 @@ class LeaderTracker:
     ) -> Iterable[Group]:
         answering = {s.pod.uid: s for s in (*observed.voters, *observed.terminating)}
         voters = by_group(self.votes.with_cached_votes(observed.voters, now)) if pods else {}
-        ring_size = sum(pod.running_since is not None for pod in observed.pods)
+        ring_size = sum(status.is_running(pod) for pod in observed.pods)
         standalone = by_group(observed.supervisors, has_leader_topology=False)
         for name, group_pods in sorted(pods.items()):
             reports = [s for pod in group_pods if (s := answering.get(pod.uid)) and s.reported]
@@ -185,7 +191,7 @@ class LeaderTracker:
         if not member_id and known.unreachable_since is not None:  # It has never answered this controller.
             record = self._states[pod.service_group].record
             copies = (record.leader, *record.in_sync)
-            same = (c.member_id for c in copies if c and (c.uid, c.started_at) == (pod.uid, pod.running_since))
+            same = (c.member_id for c in copies if c and status.shows_container_of(pod, c))
             member_id = next(same, "") or ids_by_address.get(pod.address, "")
         return Member(
             pod,
@@ -221,7 +227,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
     return Leadership(
         leader=decision.leader,
         not_leading=frozenset(group.by_uid) - {decision.leader or decision.may_keep_label},
-        dead=frozenset(m.pod.uid for m in group.members if (m.pod.ready or m.pod.follower_label) and is_dead(m)),
+        dead=frozenset(m.pod.uid for m in group.members if (m.is_ready or m.pod.follower_label) and is_dead(m)),
         settled=pace.settled,
         recheck_after=pace.recheck_after,
         is_changing=pace.is_changing,

@@ -28,7 +28,7 @@ from testbed.simulation.pod import BEHAVIOR
 from webhook.annotations.keys import SWITCHOVER
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.rings.leadership import record
-from webhook.rings.leadership.leader_label import LEADER_COST
+from webhook.rings.leadership.effects.leader_label import LEADER_COST
 from webhook.rings.pods import DELETION_COST, LEADS
 from webhook.rings.service import LEADER_RECORDS
 

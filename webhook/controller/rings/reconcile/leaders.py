@@ -16,13 +16,13 @@ from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import BatchResult, PodPatch, PodWriter
 from webhook.kube.errors import ApiError
 from webhook.rings import service
-from webhook.rings.leadership.follower_label import (
+from webhook.rings.leadership.effects.follower_label import (
     FollowerChange,
     SwitchoverResponse,
     follower_changes,
     switchover_responses,
 )
-from webhook.rings.leadership.leader_label import (
+from webhook.rings.leadership.effects.leader_label import (
     Claim,
     LabelChange,
     ReadClaims,

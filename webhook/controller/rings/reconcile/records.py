@@ -10,7 +10,7 @@ from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import ApiError
 from webhook.rings import service
-from webhook.rings.leadership.edits import Records
+from webhook.rings.leadership.copies.edits import Records
 from webhook.rings.leadership.record import Record, from_text, updated_text
 from webhook.rings.leadership.state import Leadership
 from webhook.rings.pods import RingPod

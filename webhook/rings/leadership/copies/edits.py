@@ -10,7 +10,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from webhook.annotations.rings import Ring
-from webhook.rings.leadership.group import Group, Predecessor
+from webhook.rings.leadership.evidence import status
+from webhook.rings.leadership.evidence.group import Group, Predecessor
 from webhook.rings.leadership.record import MAX_COPIES, Copy, Followers, Origin, Phase, Record
 from webhook.rings.pods import RingPod
 
@@ -65,7 +66,7 @@ def _has_data(group: Group, own: Record, other: Record, pods: Sequence[RingPod])
 def _was_copy_of(pod: RingPod, copy: Copy) -> bool:
     """Return whether a copy is on the claim of a pod that keeps data, or was in an earlier pod of its workload."""
     _, kind, name = pod.workload
-    is_mounted = bool(copy.claim) and pod.data_volume is not None and pod.data_volume.claim == copy.claim
+    is_mounted = bool(copy.claim) and status.claim_of(pod) == copy.claim
     # The pods of a StatefulSet end in an ordinal, and those of a Deployment in a hash and a random suffix.
     is_sibling = copy.pod.rsplit("-", 2 if kind == "ReplicaSet" else 1)[0] == name
     return pod.keeps_data and copy.namespace == pod.namespace and (is_mounted or is_sibling)
@@ -79,11 +80,11 @@ def _standalone_predecessor(group: Group, record: Record, others: Sequence[RingP
     """Return the pods that had no election before the edit. Each has its own data, and that of the first one counts."""
     has_led = record.leader is not None and record.moved_from is None
     first_created = min(member.pod.created for member in group.members)
-    standalone = (pod for pod in others if not pod.has_leader_topology and pod.keeps_data and not pod.finished)
-    pods = [pod for pod in standalone if pod.has_started and not (has_led and pod.created > first_created)]
+    standalone = (pod for pod in others if status.has_standalone_data(pod) and not pod.finished)
+    pods = [pod for pod in standalone if not (has_led and pod.created > first_created)]
     if not pods:
         return None
-    copies = [Copy.of(pod, "", 0.0, pod.running_since or pod.unready_since or pod.created) for pod in pods]
+    copies = [Copy.of(pod, "", 0.0, status.container_changed_at(pod)) for pod in pods]
     if record.leader and record.moved_from and record.moved_from.standalone:
         copies.append(record.leader)  # The first pod may be the first to stop.
     first = min(copies, key=lambda copy: copy.pod)

@@ -9,8 +9,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from webhook.rings.leadership import messages, timings
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership import timings
+from webhook.rings.leadership.effects import messages
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.state import GroupState
 from webhook.rings.repairs import Repair, RepairKind
 
@@ -34,14 +36,14 @@ def repair(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
     member, interim = _detours(group, group.running_leader(state.record))[0]
     others = [other for other in group.reporting if other is not member]
     term = state.term.for_hold(group, state.record, others)
-    sent = [message for other in others for message in messages.hold(other, term.number)]
+    sent = messages.hold_all(others, term.number)
     if not sent and member.election and messages.all_get_messages(group, member):
         # Its own term is free of risk, but it must differ from that of the hold. A candidate would accept the hold.
         is_lower = member.election.term < term.number and interim is not member
         number = member.election.term if is_lower else max(member.election.term, term.number + 1)
         sent += messages.result(member, interim, RepairKind.RESULT, number)
         sent += messages.refresh_census(member, interim, number)
-        state = replace(state, role_repaired_at=group.now)
+        state = replace(state, readiness=replace(state.readiness, role_repaired_at=group.now))
     return replace(state, term=term), sent
 
 

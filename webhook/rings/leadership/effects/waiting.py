@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from webhook.rings.finding_codes import RingCode
-from webhook.rings.leadership.group import Group
+from webhook.rings.leadership.evidence import status
+from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.record import Obstacle, Origin, Phase, Record
 from webhook.rings.leadership.state import Notice
 from webhook.rings.pods import RingPod, full_name
@@ -29,7 +30,7 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
         )
     if record.obstacle is Obstacle.LAST_WRITE_UNKNOWN:
         kind = RingCode.WAITING_FOR_DATA
-        uids = {pod.uid for pod in reachable if pod.has_been_ready}
+        uids = {pod.uid for pod in reachable if status.has_served(pod)}
         places = join_names([copy.describe() for copy in record.in_sync if copy.uid not in uids] or ["another member"])
         message = f"{name} has no leader. It waits for its last acknowledged write, which may be only in {places}"
     elif record.obstacle in (Obstacle.NO_DATA, Obstacle.LEADER_TERMINATING):
@@ -39,14 +40,14 @@ def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable:
     else:
         kind = RingCode.WAITING_FOR_MAJORITY
         message = f"{name} cannot elect a leader, because half or more of its members do not reach the others"
-    if serving := next((pod for pod in reachable if pod.leader_label and pod.ready), None):
+    if serving := next((pod for pod in reachable if status.serves_writes(pod)), None):
         return Finding(kind, f"{message}. {serving.name} still leads", affected)
     if not reachable:
         return Finding(kind, message, affected)
     newest_first = [copy.claim or copy.uid for copy in (*record.in_sync, *record.behind)]
 
     def age_of_data(pod: RingPod) -> tuple[int, str]:
-        place = pod.data_volume.claim if pod.data_volume and pod.data_volume.claim else pod.uid
+        place = status.claim_of(pod) or pod.uid
         return newest_first.index(place) if place in newest_first else len(newest_first), pod.name
 
     command = force_command(min(reachable, key=age_of_data))

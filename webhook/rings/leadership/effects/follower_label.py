@@ -9,7 +9,8 @@ from typing import Any, ClassVar, Literal
 from webhook.annotations.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL
 from webhook.inject.patch import escape
-from webhook.rings.leadership.leader_label import can_lead, set_operations
+from webhook.rings.leadership.effects.leader_label import set_operations
+from webhook.rings.leadership.evidence import status
 from webhook.rings.leadership.state import Leadership
 from webhook.rings.leadership.switchover import Refusal, forced
 from webhook.rings.pods import LEADER_MANAGER, UNKNOWN, RingPod
@@ -61,8 +62,7 @@ def follower_changes(pods: Iterable[RingPod], leadership: Leadership) -> Iterato
     While the leader is not certain, no pod gains the label, and Ready pods keep it: reads continue during a failover.
     """
     for pod in pods:
-        serves = pod.ready and can_lead(pod) and pod.uid not in leadership.dead
-        may_follow = serves and not pod.leader_label and pod.uid != leadership.leader
+        may_follow = status.can_serve_reads(pod) and pod.uid not in leadership.dead and pod.uid != leadership.leader
         if pod.follower_label and not may_follow:
             yield FollowerChange(pod, follows=False)
         elif may_follow and leadership.leader and pod.follower_label != FOLLOWS:

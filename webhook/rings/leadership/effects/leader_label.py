@@ -22,6 +22,7 @@ import orjson
 
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
 from webhook.objects.raw import mapping
+from webhook.rings.leadership.evidence.status import can_lead
 from webhook.rings.leadership.state import Leadership
 from webhook.rings.leadership.switchover import forced
 from webhook.rings.pods import DELETION_COST, LEADS, RingPod
@@ -109,11 +110,6 @@ def labels_to_remove(pods: Sequence[RingPod], leadership: Leadership) -> list[La
         for pod in labeled
         if pod.uid not in kept
     ]
-
-
-def can_lead(pod: RingPod) -> bool:
-    """Return whether the pod has an address, its container runs, and it is not terminating."""
-    return pod.live and pod.running_since is not None
 
 
 def unlabeled_leader(pods: Sequence[RingPod], leadership: Leadership) -> RingPod | None:

@@ -6,11 +6,12 @@ raising the term takes two rumors.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from webhook.rings.gossip.message import NO_CANDIDATE, ElectionRumor, Health, MemberRumor
-from webhook.rings.leadership import in_sync, rules, timings
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership import rules, timings
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import Record
 from webhook.rings.leadership.terms import held_term
 from webhook.rings.observation.census import Census
@@ -32,6 +33,12 @@ def hold(member: Member, term: int = 0) -> Iterator[Repair]:
     yield Repair(RepairKind.HOLD, supervisor, rumor, preceded_by=(first,) if first != rumor else ())
 
 
+def hold_all(members: Iterable[Member], term: int = 0, *, unless_led_by: Member | None = None) -> list[Repair]:
+    """Return the holds for these members, except for those that can follow a leader."""
+    unled = (member for member in members if rules.members_never_finish_an_election(member, unless_led_by))
+    return [message for member in unled for message in hold(member, term)]
+
+
 def hold_standalone_pods(group: Group, term: int) -> Iterator[Repair]:
     """Yield the holds for standalone pods whose workload becomes this group, until its members pass their own on.
 
@@ -50,9 +57,9 @@ def hold_unled_members(group: Group, record: Record) -> Iterator[Repair]:
 
 
 def _keeps_its_leader(group: Group, record: Record, member: Member) -> bool:
-    leader_id = (member.election.leader if member.election else None) or ""
+    leader_id = member.leader_id
     leader = group.by_id.get(leader_id)
-    if leader and leader is group.running(record.leader) and in_sync.has_crashed(group, record, leader):
+    if leader and leader.has_just_crashed(record.leader, group.now):
         leader = None  # A Supervisor does not restart its service while the election is open.
     elif (leader and leader.claims_to_lead and leader.has_quorum) or member.voters.get(leader_id) is Health.ALIVE:
         return True
@@ -114,7 +121,7 @@ def restore_quorum(group: Group, leader: Member) -> Iterator[Repair]:
         rumor = MemberRumor(member_id, entry.address, entry.incarnation, Health.DEPARTED)
         yield Repair(RepairKind.DEPARTURE, leader.supervisor, rumor)
     # A Supervisor learns of itself only from others.
-    alone = group.ring_size == 1 or group.now - (leader.pod.running_since or 0.0) > timings.ALONE
+    alone = group.ring_size == 1 or group.now - leader.started_at > timings.ALONE
     if alone and leader.voters.get(leader.member_id) is not Health.ALIVE:
         known = leader.report.members.get(leader.member_id)
         rumor = MemberRumor(leader.member_id, leader.pod.address, known.incarnation + 1 if known else 0, Health.ALIVE)

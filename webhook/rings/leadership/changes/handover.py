@@ -16,11 +16,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from webhook.rings.leadership import ranking, rules, succession, timings, updates
-from webhook.rings.leadership.group import Group, Member
+from webhook.rings.leadership import rules, timings
+from webhook.rings.leadership.changes import appointment, succession
+from webhook.rings.leadership.changes.succession import RunningLeader
+from webhook.rings.leadership.copies import comparison, replication
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import Phase
 from webhook.rings.leadership.state import GroupState, Handover
-from webhook.rings.leadership.succession import RunningLeader
 from webhook.rings.leadership.switchover import Refusal
 from webhook.rings.leadership.terms import Term
 
@@ -36,7 +39,8 @@ def advance(group: Group, state: GroupState, delay: float) -> GroupState:
     can_be_completed = rules.never_take_what_cannot_be_given_back(running.member, plan.choice)
     if not can_be_completed or running.waits_for_repair_of(plan.choice):
         return state
-    handover = Handover(plan.choice.pod.uid, plan.reason, group.now, 0.0 if state.record.synchronous else delay)
+    delay = delay if replication.of(state.record).drains_before_handover else 0.0
+    handover = Handover(plan.choice.pod.uid, plan.reason, group.now, delay)
     return replace(state, handover=_observing(running, handover), term=Term(), held_since=None)
 
 
@@ -45,7 +49,7 @@ def _continue(running: RunningLeader, handover: Handover) -> GroupState:
     successor, handover = group.by_uid.get(handover.successor_uid), _observing(running, handover)
     can_succeed = successor is not None and succession.can_still_succeed(running, successor)
     if successor and can_succeed and _may_appoint(running, handover, successor):
-        return updates.with_leader(group, state, successor, handover.reason)
+        return appointment.with_leader(group, state, successor, handover.reason)
     if can_succeed and not rules.label_must_return(group, handover, running.member):
         return replace(state, handover=handover)
     return replace(state, handover=None, handover_failed_at=group.now)
@@ -64,17 +68,12 @@ def _may_appoint(running: RunningLeader, handover: Handover, successor: Member) 
     group, record = running.group, running.state.record
     if handover.unlabeled_at is None or handover.stepped_down_at is None:
         return False
-    if group.now < handover.unlabeled_at + handover.delay or not has_majority(group, running.state, successor):
+    if group.now < handover.unlabeled_at + handover.delay or not rules.has_majority(group, record, successor):
         return False
     if successor is group.forced:
         return True
-    has_positions = ranking.has_current_positions(group, handover.stepped_down_at)
+    has_positions = comparison.has_current_positions(group, handover.stepped_down_at)
     return has_positions and rules.has_every_acknowledged_write(group, record, successor)
-
-
-def has_majority(group: Group, state: GroupState, member: Member) -> bool:
-    """Return whether rule 3 lets a member lead, or a person has overruled it."""
-    return member is group.forced or rules.never_two_leaders(group, state.record, member)
 
 
 def _has_just_failed(running: RunningLeader) -> bool:
@@ -86,13 +85,18 @@ def refusals(group: Group, state: GroupState) -> dict[str, Refusal]:
     """Return why requests for a switchover are refused, by the uid of the pod that has the request."""
     refused = succession.refuse_forced_request(group)
     leader = group.running(state.record.leader)
-    has_request = leader is not None and (leader.pod.switchover is not None or group.forced is not None)
-    if leader is None or not has_request or state.record.phase is not Phase.LEADING:
+    if (
+        leader is None
+        or state.record.phase is not Phase.LEADING
+        or (leader.pod.switchover is None and not group.forced)
+    ):
         return refused
     running = RunningLeader(group, state, leader)
     plan = succession.plan_handover(running)
-    if plan and plan.requested_on and isinstance(plan.choice, Refusal):
+    if plan is None or not plan.requested_on:
+        return refused
+    if isinstance(plan.choice, Refusal):
         return refused | {plan.requested_on: plan.choice}
-    if plan and plan.requested_on and plan.choice and _has_just_failed(running):
+    if plan.choice and _has_just_failed(running):
         return refused | {plan.requested_on: Refusal.NOT_DELIVERED}
     return refused

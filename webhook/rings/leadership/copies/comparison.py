@@ -11,11 +11,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from webhook.rings.leadership import in_sync, messages, timings
-from webhook.rings.leadership.group import Group, Member
-from webhook.rings.leadership.record import Record
+from webhook.rings.leadership import timings
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.state import Comparison, GroupState
-from webhook.rings.repairs import Repair
 
 
 def advancement(state: GroupState, member: Member) -> int:
@@ -32,20 +31,11 @@ def has_current_positions(group: Group, writes_ended_at: float) -> bool:
     return group.now - writes_ended_at >= timings.POSITION and not group.is_partly_probed
 
 
-def with_advanced_copies(group: Group, record: Record) -> Record:
-    """Return the record with the members that are ahead of all copies in sync, although they have not been Ready."""
-    known = [m.position.value for m in group.reporting if m.position and in_sync.copy_of(group, record.in_sync, m)]
-    for member in group.candidates if known else ():
-        if member.position and member.position.value > max(known):
-            record = in_sync.with_member(group, record, member)
-    return record
-
-
 def with_comparison(group: Group, state: GroupState, candidates: Sequence[Member]) -> GroupState:
     """Return the state with the results that `suitability` hooks have given so far. Only a running service has one."""
     comparison = state.comparison
     if comparison is None:
-        running = frozenset(m.member_id for m in candidates if m.has_suitability_hook and m.pod.has_been_ready)
+        running = frozenset(m.member_id for m in candidates if m.has_suitability_hook and m.has_been_ready)
         return replace(state, comparison=Comparison(group.now, running)) if len(running) > 1 else state
     elections = {m.member_id: m.election for m in group.reporting if m.election and m.member_id in comparison.members}
     standing = {member_id: e for member_id, e in elections.items() if 0 < e.term == comparison.term and not e.held}
@@ -63,20 +53,3 @@ def is_comparing(group: Group, state: GroupState, writes_ended_at: float) -> boo
         is_complete = comparison.members <= comparison.reported
         return not is_complete and group.now - comparison.started_at < timings.CONFIRMATION
     return not has_current_positions(group, writes_ended_at)
-
-
-def compare(group: Group, state: GroupState) -> tuple[GroupState, list[Repair]]:
-    """Hold all members. Once they report that, let those of the comparison stand for election."""
-    comparison, term = state.comparison, state.term
-    if comparison is None or not comparison.term:
-        term = term.for_hold(group, state.record, group.reporting)
-        holds = [message for member in group.reporting for message in messages.hold(member, term.number)]
-        if holds or comparison is None:
-            return replace(state, term=term), holds
-        term = term.following()
-        comparison = replace(comparison, term=term.number)
-    sent: list[Repair] = []
-    for member in group.reporting:
-        takes_part = member.member_id in comparison.members
-        sent += messages.candidacy(member, comparison.term) if takes_part else messages.hold(member)
-    return replace(state, term=term, comparison=comparison), sent

@@ -1,0 +1,103 @@
+"""Define what the controller may conclude from the way in which a service replicates.
+
+A package vouches for its kind of replication in the output of its `health-check` hook, and the record remembers that.
+Each kind promises more than the one from which it inherits. Other modules ask `of(record)`, and never test the kind.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from webhook.rings.leadership.copies.in_sync import is_intact
+from webhook.rings.leadership.evidence.group import Group
+from webhook.rings.leadership.evidence.member import Member
+from webhook.rings.leadership.record import Copy, Record
+
+
+class Replication:
+    """Asynchronous replication, which promises nothing. The last writes can end with the leader."""
+
+    drains_before_handover = True
+    """Whether a leader must leave its Service some time before it steps down, so that its last writes are copied."""
+
+    awaits_ended_copies = False
+    """Whether a copy whose service has ended stays in sync for as long as one that only lags."""
+
+    def has_every_write(self, _group: Group, _record: Record, _member: Member, /) -> bool:
+        """Return whether a member in sync has all writes that the service has promised to keep."""
+        return True
+
+    def had_last_write(self, _record: Record, _copies: Sequence[Copy], /) -> bool:
+        """Return whether such a write may have been in these copies only."""
+        return False
+
+    def has_won_too_early(self, _group: Group, _record: Record, _member: Member, /) -> bool:
+        """Return whether a member claims to lead, although it may lack such a write of the recorded leader."""
+        return False
+
+    def may_drop_copies(self, _leader: Member, /) -> bool:
+        """Return whether enough is known about a leader to take followers out of sync."""
+        return True
+
+    def with_min_position(self, record: Record, _leader: Member, /) -> Record:
+        """Return the record after a leader was appointed, or has lost a follower."""
+        return record
+
+
+class Synchronous(Replication):
+    """The leader acknowledges a write only when one of its followers has it."""
+
+    drains_before_handover = False
+    awaits_ended_copies = True  # The leader's position must include the writes that only such a copy had.
+
+    def has_every_write(self, group: Group, record: Record, member: Member, /) -> bool:
+        """Return whether a member is the last leader, or is known to be the most advanced follower.
+
+        A follower that restarts during a hold has no position, because its Supervisor starts no service.
+        """
+        if member is group.holder(record.leader):
+            return True
+        position = member.position.value if member.position else 0
+        others = self._witnesses(group, record, member)
+        return position >= record.min_position and all(
+            m and m.position and m.position.value <= position for m in others
+        )
+
+    def _witnesses(self, group: Group, record: Record, member: Member) -> list[Member | None]:
+        """Return the other members that may have the last write, and None for each such copy without a pod.
+
+        These are the followers that may return. If the copy of one is gone, only the last leader may have its writes.
+        """
+        followers = [copy for copy in record.in_sync if not copy.has_place_of(record.leader)]
+        copies = followers if all(is_intact(group, copy) for copy in followers) else record.in_sync
+        return [holder for copy in copies if is_intact(group, copy) and (holder := group.holder(copy)) is not member]
+
+    def had_last_write(self, record: Record, copies: Sequence[Copy], /) -> bool:
+        return len(copies) > 1 and any(copy.has_place_of(record.leader) for copy in copies)
+
+    def has_won_too_early(self, group: Group, record: Record, member: Member, /) -> bool:
+        leader = group.running(record.leader)
+        if not member.claims_to_lead or leader is None:
+            return False
+        return bool(member.position and leader.position and member.position.value < leader.position.value)
+
+    def may_drop_copies(self, leader: Member, /) -> bool:
+        return leader.position is not None
+
+    def with_min_position(self, record: Record, leader: Member, /) -> Record:
+        return replace(record, min_position=leader.position.value) if leader.position else record
+
+
+_ASYNCHRONOUS, _SYNCHRONOUS = Replication(), Synchronous()
+
+
+def of(record: Record) -> Replication:
+    """Return the kind of replication that the members of a group have vouched for."""
+    return _SYNCHRONOUS if record.synchronous else _ASYNCHRONOUS
+
+
+def with_promises(group: Group, record: Record) -> Record:
+    """Return the record with what the members vouch for now. While none reports a position, the last promise stands."""
+    promises = [member.position.synchronous for member in group.reporting if member.position]
+    return replace(record, synchronous=any(promises)) if promises else record

@@ -1,0 +1,5 @@
+"""Turn the state of a group into messages, labels, and explanations. These modules never choose a leader.
+
+`phases` and `holds` say what is sent and who may have the label. `messages` and `roles` build the messages.
+`leader_label` and `follower_label` plan the writes to pods, and `waiting` explains why a group waits.
+"""
