@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import replace
 
 import pytest
@@ -12,23 +11,23 @@ from tests.diagnosis.rings.test_leaders import HEALTH, LATER, LEADER, LEADING, B
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, render
 from webhook.rings.healing.health import NameSample
-from webhook.rings.leadership.timings import NODE_LOST, step_down_seconds
 from webhook.rings.observation.client import ProbeError
 
-OTHERS = [with_fields(C, name=name, uid=name, service_group="api.default", has_leader_topology=False) for name in "de"]
-ALONE = math.ceil(step_down_seconds(3, 3))
+OTHERS = [with_fields(C, name=n, uid=n, service_group="api.default", has_leader_topology=False) for n in "defghi"]
+FENCING = replace(LEADING, synchronous=True, in_sync=tuple(replace(copy, fencing=True) for copy in LEADING.in_sync))
 
 
 @pytest.mark.parametrize(
-    ("pods", "seconds", "advice"),
+    ("pods", "stored", "seconds", "advice"),
     [
-        ([LEADER, B, C], ALONE, "\n"),
-        ([LEADER, B, C, *OTHERS], math.ceil(step_down_seconds(3, 5)), f"; {ALONE} s in a ring of its own"),
-        ([LEADER, B], math.ceil(NODE_LOST), "; a third pod shortens that"),
+        ([LEADER, B, C], LEADING, 16, "\n"),
+        ([LEADER, B, C, *OTHERS], LEADING, 46, "; 16 s in a ring of its own"),
+        ([LEADER, B, C, *OTHERS], FENCING, 12, "\n"),
+        ([LEADER, B], LEADING, 60, "; a third pod shortens that"),
     ],
 )
-def test_time_after_a_dead_node_is_shown_with_the_way_to_shorten_it(pods, seconds, advice):
-    result = report(*pods, stored=LEADING)
+def test_time_after_a_dead_node_is_shown_with_the_way_to_shorten_it(pods, stored, seconds, advice):
+    result = report(*pods, stored=stored)
     assert f"writes stop for about {seconds} s{advice}" in render(result, Style(LATER))
     assert as_json(result, LATER)["rings"][0]["groups"][0]["failoverSeconds"] == seconds
 

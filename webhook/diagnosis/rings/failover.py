@@ -1,4 +1,4 @@
-"""Estimate for how long a leader group has no leader after the node of its leader has died."""
+"""Estimate for how long a leader group accepts no writes after the node of its leader has died."""
 
 from __future__ import annotations
 
@@ -8,11 +8,19 @@ from collections.abc import Iterator
 from webhook.annotations.context import DOCS_URL
 from webhook.diagnosis.rings.facts import RingFacts
 from webhook.diagnosis.rings.report import FailoverTime, RingStatus
-from webhook.rings.leadership.timings import NODE_LOST, step_down_seconds
+from webhook.rings.gossip.timings import PROBE_SECONDS
+from webhook.rings.leadership.record import Record
+from webhook.rings.leadership.timings import NODE_LOST, POSITION, step_down_seconds
 from webhook.rings.observation.client import ProbeError
 
 _PAIR = 2
 """The follower in a group of this size is no majority, so it waits until Kubernetes has given up the leader's node."""
+
+_TAKEOVER_SECONDS = 3
+"""The Supervisor applies the result, the pod gets the label and becomes Ready, and kube-proxy routes to it."""
+
+_DETACH_SECONDS, _PROMOTION_SECONDS = 6.5, 1
+"""With our PostgreSQL hooks, these are `wal_receiver_timeout` and the next health check, and a promotion."""
 
 
 def failover_times(facts: RingFacts) -> dict[str, FailoverTime]:
@@ -22,13 +30,23 @@ def failover_times(facts: RingFacts) -> dict[str, FailoverTime]:
     running = [pod for pod in facts.active_pods if pod.running_since is not None]
     ring_size = max(len(running), facts.health.members if facts.partial else 0)
     times = {}
-    for group in facts.records:
+    for group, record in facts.records.items():
         members = [pod for pod in running if pod.service_group == group]
         if len(members) >= _PAIR and all(pod.controller_picks_leader for pod in members):
             size = len(members)
-            seconds = NODE_LOST if size == _PAIR else step_down_seconds(size, ring_size)
-            times[group] = FailoverTime(size, math.ceil(seconds), math.ceil(step_down_seconds(size, size)))
+            times[group] = FailoverTime(size, _pause(record, size, ring_size), _pause(record, size, size))
     return times
+
+
+def _pause(record: Record, group_size: int, ring_size: int) -> int:
+    """Return the typical time to notice the failure, to wait for the former leader, and to reach the next one."""
+    if group_size == _PAIR:
+        return round(NODE_LOST)
+    if record.fencing:
+        return round(_DETACH_SECONDS + POSITION + _PROMOTION_SECONDS + _TAKEOVER_SECONDS)
+    # The suspicion of any member of the ring must spread to the followers, which takes logarithmic time.
+    suspicion = PROBE_SECONDS * math.log2(ring_size / group_size)
+    return round(suspicion + step_down_seconds(group_size, ring_size) + _TAKEOVER_SECONDS)
 
 
 def describe_failovers(status: RingStatus) -> Iterator[tuple[str, str]]:

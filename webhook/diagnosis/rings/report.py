@@ -151,7 +151,7 @@ class KeyStatus:
 
 @dataclass(frozen=True, slots=True)
 class FailoverTime:
-    """The seconds for which the controller waits before it replaces a leader whose node has died."""
+    """The seconds for which clients typically cannot write after the leader's node has died."""
 
     members: int
     seconds: int

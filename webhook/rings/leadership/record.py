@@ -109,6 +109,8 @@ class Copy:
     """When the copy caught up with the leader, or fell behind."""
     epoch: int = 0
     """The epoch of the last leader that it has followed."""
+    fencing: bool = False
+    """Whether its package has vouched for fencing by followers."""
 
     @classmethod
     def of(cls, pod: RingPod, member_id: str, crashed_at: float, now: float, epoch: int = 0) -> Copy:
@@ -176,6 +178,8 @@ class Record:
     """Whether the leader acknowledges a write only when a follower has it."""
     min_position: int = 0
     """The leader's position when it was appointed or last lost a follower. No other copy may have those writes."""
+    is_fetching: bool = False
+    """Whether the leader may still have to fetch acknowledged writes from its followers."""
     wrong_roles: tuple[str, ...] = ()
     """The uids of the pods whose service has missed the result of an election."""
     moved_from: Origin | None = None
@@ -184,6 +188,11 @@ class Record:
     @property
     def led_since(self) -> float:
         return self.leader.since if self.leader else 0.0
+
+    @property
+    def fencing(self) -> bool:
+        """Whether all copies in sync have vouched for fencing by followers."""
+        return self.synchronous and {copy.fencing for copy in self.in_sync} == {True}
 
     @property
     def has_claims(self) -> bool:
@@ -225,6 +234,7 @@ def to_text(records: Mapping[str, Record]) -> str:
             epoch=record.epoch,
             synchronous=record.synchronous,
             minPosition=str(record.min_position) if record.min_position else "",  # It can exceed 64 bits.
+            fetching=record.is_fetching,
             wrongRoles=list(record.wrong_roles[:MAX_COPIES]),
             movedFrom=_without_defaults(**asdict(record.moved_from)) if record.moved_from else None,
         )
@@ -248,6 +258,7 @@ def _copy_to_json(copy: Copy) -> dict[str, Any]:
         crashedAt=int(copy.crashed_at),
         since=int(copy.since),
         epoch=copy.epoch,
+        fencing=copy.fencing,
     )
 
 
@@ -282,6 +293,7 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         epoch=_read_number(fields.get("epoch")),
         synchronous=fields.get("synchronous") is True,
         min_position=int(_read_text(fields.get("minPosition"), _POSITION) or 0),
+        is_fetching=fields.get("fetching") is True,
         wrong_roles=_read_texts(fields.get("wrongRoles"), _NAME),
         moved_from=_read_origin(mapping(fields, "movedFrom")),
     )
@@ -308,6 +320,7 @@ def _read_copy(fields: object) -> Copy | None:
         crashed_at=_read_number(fields.get("crashedAt")),
         since=_read_number(fields.get("since")),
         epoch=_read_number(fields.get("epoch")),
+        fencing=fields.get("fencing") is True,
     )
     return copy if copy.namespace and copy.pod and copy.uid else None
 

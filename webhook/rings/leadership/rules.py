@@ -90,7 +90,8 @@ def _may_keep_its_quorum(group: Group, record: Record, leader: Member, apart: Se
         or (member.is_abandoned(group.now) and member.pod.node == leader.pod.node)
         or (member.reaches(leader) and not is_notified)
     ]
-    return leader in apart and 2 * len(its_side) > (record.voters or len(record.in_sync))
+    may_serve = leader in apart and not is_fenced(group, record, leader)
+    return may_serve and 2 * len(its_side) > (record.voters or len(record.in_sync))
 
 
 def dead_members_may_depart(group: Group, record: Record) -> bool:
@@ -99,6 +100,11 @@ def dead_members_may_depart(group: Group, record: Record) -> bool:
     Each departure lowers that quorum. A controller that is cut off with the leader can send one, but not store it.
     """
     return record.voters >= group.stored_voters or group.record_stored
+
+
+def is_fenced(group: Group, record: Record, leader: Member) -> bool:
+    """Rule 3, for fencing by followers. Return whether an unreachable leader need not step down."""
+    return replication.of(record).is_fenced(group, leader)
 
 
 def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
@@ -111,7 +117,7 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     service, and otherwise the liveness probe ends the container.
     """
     since = leader.unreachable_since
-    if since is None:
+    if since is None or is_fenced(group, state.record, leader):
         return 0.0
     if leader.is_down and not leader.is_lost(group.now):
         return since + timings.NODE_LOST - group.now

@@ -31,13 +31,18 @@ def _failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
     if leader.unreachable_since is not None:
         # As long as its group reaches it, only the controller is cut off.
         is_lost = state.doubted_since is not None or (not group.reporting and leader.is_node_lost)
-        return ChangeReason.UNREACHABLE if is_lost else None
+        return ChangeReason.UNREACHABLE if is_lost or rules.is_fenced(group, record, leader) else None
     if leader.has_just_crashed(record.leader, group.now):
         return ChangeReason.CRASH_LOOP if leader.crash_looping else ChangeReason.SERVICE_CRASHED
     is_doubted = state.doubted_since is not None and group.now - state.doubted_since >= timings.REFUTATION
     is_cut_off = is_doubted and leader.report is not None and not leader.has_quorum and group.has_majority_of_followers
-    has_data = rules.only_a_member_with_the_data_leads(group, record, leader)
-    return ChangeReason.QUORUM_LOST if is_cut_off or not has_data else None
+    return ChangeReason.QUORUM_LOST if is_cut_off or not _has_data(group, record, leader) else None
+
+
+def _has_data(group: Group, record: Record, leader: Member) -> bool:
+    """Return whether the recorded leader has every write, or can still fetch those that it lacks."""
+    has_last_writes = not record.is_fetching or rules.has_every_acknowledged_write(group, record, leader)
+    return has_last_writes and rules.only_a_member_with_the_data_leads(group, record, leader)
 
 
 def doubted_leader(group: Group, state: GroupState) -> str:
@@ -59,7 +64,7 @@ def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[G
     former, forced, reason = group.running(state.record.leader), group.forced, failure.reason
     if former and rules.time_to_step_down(group, state, former):
         return state, Obstacle.LEADER_UNREACHABLE
-    if forced and forced.report and (forced is not former or not in_sync.copy_of(group, state.record.in_sync, forced)):
+    if forced and forced.report and (forced is not former or not _has_data(group, state.record, forced)):
         return appointment.with_leader(group, state, forced, ChangeReason.FORCED), Obstacle.NONE
 
     record = losses.without_last_writes(group, losses.with_next_best_copies(group, state.record))

@@ -110,4 +110,6 @@ def _distrusting(record: Record, copies: Sequence[Copy]) -> Record:
 
 
 def _after_loss(group: Group, record: Record, in_sync: tuple[Copy, ...], behind: tuple[Copy, ...]) -> Record:
-    return replace(record, in_sync=in_sync, behind=behind, min_position=0, data_lost_at=group.now // 1)
+    return replace(
+        record, in_sync=in_sync, behind=behind, min_position=0, is_fetching=False, data_lost_at=group.now // 1
+    )

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from webhook.rings.gossip.reported import Position
+from webhook.rings.leadership import timings
 from webhook.rings.leadership.copies.in_sync import is_intact
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.evidence.member import Member
@@ -43,6 +45,14 @@ class Replication:
     def with_min_position(self, record: Record, _leader: Member, /) -> Record:
         """Return the record after a leader was appointed, or has lost a follower."""
         return record
+
+    def must_fetch(self, _group: Group, _record: Record, _successor: Member, /) -> bool:
+        """Return whether a member that is being appointed relies on its followers for the last writes."""
+        return False
+
+    def is_fenced(self, _group: Group, _leader: Member, /) -> bool:
+        """Return whether an unreachable leader may be replaced although it has not stepped down."""
+        return False
 
 
 class Synchronous(Replication):
@@ -83,21 +93,78 @@ class Synchronous(Replication):
         return bool(member.position and leader.position and member.position.value < leader.position.value)
 
     def may_drop_copies(self, leader: Member, /) -> bool:
-        return leader.position is not None
+        return leader.position is not None and not leader.position.detached
 
     def with_min_position(self, record: Record, leader: Member, /) -> Record:
         return replace(record, min_position=leader.position.value) if leader.position else record
 
 
-_ASYNCHRONOUS, _SYNCHRONOUS = Replication(), Synchronous()
+class Fencing(Synchronous):
+    """A new leader accepts writes only after the others have left the former one, and it has fetched their writes.
+
+    The former leader then gets no write confirmed, as in Raft. But a new leader waits only for the members that its
+    ring takes for alive. So until it is promoted, its election is held whenever it lacks one that it needs.
+    """
+
+    def has_every_write(self, group: Group, record: Record, member: Member, /) -> bool:
+        """Return whether a member has every write, or reaches members that have them together."""
+        reached = [other for other in group.members if other.supervisor and member.sees(other)]
+        absent = [copy for copy in record.in_sync if group.holder(copy) not in reached]
+        if len(absent) > 1:  # Each acknowledged write is in two copies.
+            return self._is_proven(group, record, member)
+        # A member that has restarted during the hold has no position. Only a copy that is behind can have more then.
+        unknown = record.min_position if all(group.holder(copy) in reached for copy in record.behind) else 0
+        best = max((other.position.value if other.position else unknown for other in reached), default=0)
+        return record.is_fetching or best >= record.min_position or self._is_proven(group, record, member)
+
+    def _is_proven(self, group: Group, record: Record, member: Member) -> bool:
+        return not record.is_fetching and super().has_every_write(group, record, member)
+
+    def had_last_write(self, record: Record, copies: Sequence[Copy], /) -> bool:
+        return len(copies) > 1 if record.is_fetching else super().had_last_write(record, copies)
+
+    def must_fetch(self, group: Group, record: Record, successor: Member, /) -> bool:
+        """Return whether the positions are no proof. They never are while a follower can reconnect to its leader."""
+        former = group.running(record.leader)
+        return (former is not None and self.is_fenced(group, former)) or not self._is_proven(group, record, successor)
+
+    def is_fenced(self, group: Group, leader: Member, /) -> bool:
+        """Return whether all followers have lost it. Unlike the ring's suspicion, that is as fast in a large ring."""
+        positions = [member.position for member in group.members if member.may_run and member is not leader]
+        return leader.supervisor is None and {p and p.fencing and p.detached for p in positions} == {True}
+
+
+_ASYNCHRONOUS, _SYNCHRONOUS, _FENCING = Replication(), Synchronous(), Fencing()
 
 
 def of(record: Record) -> Replication:
     """Return the kind of replication that the members of a group have vouched for."""
+    if record.fencing or record.is_fetching:
+        return _FENCING
     return _SYNCHRONOUS if record.synchronous else _ASYNCHRONOUS
 
 
 def with_promises(group: Group, record: Record) -> Record:
-    """Return the record with what the members vouch for now. While none reports a position, the last promise stands."""
-    promises = [member.position.synchronous for member in group.reporting if member.position]
-    return replace(record, synchronous=any(promises)) if promises else record
+    """Return the record with what the members state now. While one reports no position, its last promise stands."""
+    positions: dict[Member | None, Position] = {m: m.position for m in group.reporting if m.position}
+    if not positions:
+        return record
+
+    def with_promise(copy: Copy) -> Copy:
+        fencing = positions.get(group.holder(copy), copy).fencing
+        return copy if fencing == copy.fencing else replace(copy, fencing=fencing)
+
+    return replace(
+        record,
+        synchronous=any(position.synchronous for position in positions.values()),
+        in_sync=tuple(map(with_promise, record.in_sync)),
+        is_fetching=record.is_fetching and not _is_promoted(group, record),
+    )
+
+
+def _is_promoted(group: Group, record: Record) -> bool:
+    """Return whether the leader accepts writes. At first, its health check can be from its time as a follower."""
+    leader = group.running(record.leader)
+    if leader is None or leader.position is None:
+        return False
+    return leader.serves and not leader.position.detached and group.now - record.led_since >= timings.LAG
