@@ -20,8 +20,8 @@ from webhook.images.http import HttpRequestError, Response
 from webhook.images.oci.connection import connect
 from webhook.images.oci.errors import RegistryError
 from webhook.images.oci.image import digest as digest_of
-from webhook.images.oci.reference import ImageReference
 from webhook.images.oci.registry import ACCEPT_MANIFESTS
+from webhook.objects.image_reference import ImageReference
 
 _REDIRECTS = range(300, 400)
 _MAX_REDIRECTS = 5

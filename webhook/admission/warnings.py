@@ -22,13 +22,12 @@ from webhook.annotations.keys import PREFIX, WRITTEN
 from webhook.annotations.options import BY_NAME, Options
 from webhook.annotations.problems import truncate_warning
 from webhook.annotations.spec import SupervisorSpec
-from webhook.images.habitat.release import release_number
-from webhook.images.oci.reference import ImageReference
 from webhook.inject import Outcome
 from webhook.inject.decide import INJECTION_LABEL, has_habitat_annotations
 from webhook.inject.patch import dry_run_patch
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.reasons import Reason
+from webhook.objects.image_reference import ImageReference, release_number
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
 from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication, read_protection

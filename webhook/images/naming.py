@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from webhook.images.habitat.release import Package
-from webhook.images.oci.reference import DOCKER_HUB, TAG, ImageReference
+from webhook.objects.image_reference import DOCKER_HUB, TAG, ImageReference
 from webhook.text import quote_value
 
 _MIN_UNPRIVILEGED_PORT = 1024

@@ -14,7 +14,7 @@ from typing import Any
 
 import rtoml
 
-from webhook.images.habitat.release import major_version
+from webhook.objects.image_reference import major_version
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,8 +12,8 @@ from enum import Enum, auto
 from typing import Any
 
 from webhook.annotations.keys import PREFIX
-from webhook.images.oci.reference import ImageReference
 from webhook.inject.record import Record
+from webhook.objects.image_reference import ImageReference
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.objects.volumes import data_folder, is_persistent, mount_containing
 from webhook.plans.catalog import Plan, find_plan

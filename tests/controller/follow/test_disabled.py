@@ -17,8 +17,4 @@ def test_nothing_is_imported_where_the_feature_is_off() -> None:
     assert result.stdout.split() == [
         "webhook.images.habitat",
         "webhook.images.habitat.defaults",
-        # The controller parses the names of images to recognize the public plans that keep data.
-        "webhook.images.habitat.release",
-        "webhook.images.oci",
-        "webhook.images.oci.reference",
     ]

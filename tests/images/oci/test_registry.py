@@ -12,9 +12,9 @@ from testbed.servers.pull_registry import BASIC, PASSWORD, USER, FakePullRegistr
 from testbed.servers.scripted import Request, RequestHandler, scripted
 from webhook.images.http import HttpClient
 from webhook.images.oci.challenge import realm_is_trusted
-from webhook.images.oci.reference import ImageReference
 from webhook.images.oci.registry import ImageChecker, RegistryEndpoint, load_allowed_registries
 from webhook.images.oci.session import encode_credential
+from webhook.objects.image_reference import ImageReference
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from webhook.controller.follow.rollout import RolloutStage
 from webhook.controller.follow.workload import FollowRecord, Workload, label_value
 from webhook.images.follow import Follower
 from webhook.images.habitat.release import Release
-from webhook.images.oci.reference import ImageReference
+from webhook.objects.image_reference import ImageReference
 
 PROBATION = timedelta(minutes=10)
 """A `Failure` within this time after a rollout has completed is blamed on the new release."""

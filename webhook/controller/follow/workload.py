@@ -12,7 +12,7 @@ from webhook.annotations.keys import FOLLOW_STATUS, FOLLOWED
 from webhook.annotations.options import FOLLOW
 from webhook.controller.follow.rollout import Rollout, parse_rollout
 from webhook.images.follow import CannotFollowError, Follower, read_follower
-from webhook.images.oci.reference import ImageReference
+from webhook.objects.image_reference import ImageReference
 from webhook.objects.raw import mapping
 from webhook.objects.workloads import KubeObject, json_pointer
 from webhook.rings.pods import RingPod

@@ -7,11 +7,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.kinds import IDENT
-from webhook.images.oci.reference import TAG
+from webhook.objects.image_reference import TAG
 from webhook.text import quote_value
 
-_RELEASE_TAG = re.compile(r"[^-].*-(?P<release>[0-9]{14})")
-_MAJOR_VERSION = re.compile(r"[0-9]{1,9}")
 _VERSION = re.compile(r"([0-9]+(?:\.[0-9]+)*)?-?(.*)", re.DOTALL)
 
 
@@ -80,15 +78,3 @@ def release_sort_key(tag: str) -> tuple[list[int], bool, str, str]:
     while parts and parts[-1] == 0:
         parts.pop()
     return parts, not extension, extension, number
-
-
-def major_version(version: str) -> int | None:
-    """Return the number with which a version or an image tag begins, or None if there is none."""
-    match = _MAJOR_VERSION.match(version)
-    return int(match[0]) if match else None
-
-
-def release_number(tag: str) -> str:
-    """Return the release number in a `<version>-<release>` tag, or "" if the tag has another form."""
-    match = _RELEASE_TAG.fullmatch(tag)
-    return match["release"] if match else ""

@@ -1,6 +1,6 @@
 """Write OCI images, and exchange them with container registries.
 
-- Formats: `image` models layers and manifests, and `reference` parses image names. `tarball` and `compress` write
+- Formats: `image` models layers and manifests. `tarball` and `compress` write
   reproducible layers, `archive` writes an image to a file, and `sbom` lists its packages.
 - Pushing: `push` is the entry point. It sends blobs with `upload`, which can use the repositories that `mounts`
   remembers. It reads existing tags with `tags`, and attaches the SBOM with `referrers`.

@@ -12,7 +12,7 @@ from tarfile import BLOCKSIZE, PAX_FORMAT, TarInfo
 from typing import BinaryIO
 
 from webhook.images.oci.image import MANIFEST, Image, canonical_json, descriptor, digest
-from webhook.images.oci.reference import ImageReference
+from webhook.objects.image_reference import ImageReference
 
 _CHUNK_BYTES = 1 << 20
 

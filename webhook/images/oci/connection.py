@@ -9,12 +9,12 @@ from ipaddress import ip_address
 
 from webhook.images.http import HttpClient, HttpRequestError
 from webhook.images.oci.errors import RegistryError
-from webhook.images.oci.reference import ImageReference
 from webhook.images.oci.registry import api_url
 from webhook.images.oci.repository import Repository
 from webhook.images.oci.session import RegistrySession
 from webhook.images.oci.user_credentials import certificate_files, find_credential
 from webhook.images.text_file import read_text
+from webhook.objects.image_reference import ImageReference
 
 
 def connect(

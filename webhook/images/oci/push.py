@@ -12,13 +12,13 @@ from webhook.images.oci.connection import connect
 from webhook.images.oci.errors import RegistryError, RejectedRequestError
 from webhook.images.oci.image import DOCKER_MANIFEST, GZIP_LAYER, LAYER, MANIFEST, Image, Layer, descriptor, digest
 from webhook.images.oci.mounts import MountCache
-from webhook.images.oci.reference import TAG, ImageReference
 from webhook.images.oci.referrers import attach_artifact
 from webhook.images.oci.repository import Repository
 from webhook.images.oci.sbom import SPDX, render_sbom
 from webhook.images.oci.tags import Descriptor, Tag, platform_of, read_image, read_tag
 from webhook.images.oci.upload import Blob, upload_blob, upload_bytes
 from webhook.images.parallel import map_in_parallel
+from webhook.objects.image_reference import TAG, ImageReference
 from webhook.text import quote_value
 
 _MAX_PARALLEL_CHECKS = 16

@@ -20,8 +20,8 @@ import orjson
 
 from webhook.images.http import HttpClient, HttpRequestError
 from webhook.images.oci.errors import RegistryError
-from webhook.images.oci.reference import DOCKER_HUB, ImageReference, is_registry, registry_name
 from webhook.images.oci.session import IDENTITY_TOKEN_USER, RegistrySession, encode_credential
+from webhook.objects.image_reference import DOCKER_HUB, ImageReference, is_registry, registry_name
 from webhook.text import quote_value
 
 _DOCKER_HUB_API_URL = "https://registry-1.docker.io"

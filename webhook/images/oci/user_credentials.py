@@ -18,10 +18,10 @@ from pathlib import Path
 from typing import Any
 
 from webhook.images.oci.errors import RegistryError
-from webhook.images.oci.reference import DOCKER_HUB
 from webhook.images.oci.registry import AllowedRegistries, api_url, parse_auths
 from webhook.images.oci.session import encode_credential
 from webhook.images.text_file import read_text
+from webhook.objects.image_reference import DOCKER_HUB
 from webhook.text import escape_controls
 
 _DOCKER_HUB_SERVER = "https://index.docker.io/v1/"

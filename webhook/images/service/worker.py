@@ -32,12 +32,12 @@ from webhook.images.http import HttpClient
 from webhook.images.naming import default_repository
 from webhook.images.oci.errors import RegistryError
 from webhook.images.oci.push import PushOptions, parse_push_destination, push_to
-from webhook.images.oci.reference import TAG, ImageReference
 from webhook.images.oci.registry import AllowedRegistries, load_allowed_registries
 from webhook.images.oci.repository import Repository
 from webhook.images.oci.tags import RemoteImage, read_image, read_tag
 from webhook.images.service.request import ImageRequest
 from webhook.images.service.settings import ImageBuilderSettings
+from webhook.objects.image_reference import TAG, ImageReference
 from webhook.objects.raw import mapping, sequence
 from webhook.runtime.log import Log
 from webhook.text import list_names, quote_value

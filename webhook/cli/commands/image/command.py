@@ -34,7 +34,7 @@ from webhook.images.habitat.unpack import SizeLimit
 from webhook.images.naming import image_name, validate_image_name
 from webhook.images.oci.archive import write_archive
 from webhook.images.oci.image import Image
-from webhook.images.oci.reference import ImageReference, is_registry
+from webhook.objects.image_reference import ImageReference, is_registry
 from webhook.runtime.findings import pluralize
 from webhook.runtime.terminal import echo
 from webhook.text import escape_controls, list_names, quote_value

@@ -23,9 +23,9 @@ from webhook.images.oci.push import (
     push_to,
     read_existing_tag,
 )
-from webhook.images.oci.reference import ImageReference
 from webhook.images.oci.repository import Repository
 from webhook.images.oci.tags import read_image
+from webhook.objects.image_reference import ImageReference
 from webhook.runtime.findings import pluralize
 from webhook.runtime.terminal import echo
 

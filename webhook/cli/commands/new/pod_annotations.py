@@ -17,11 +17,10 @@ from webhook.cli.commands.new.supervisor import RESTART_DELAY_SECONDS, RESTART_D
 from webhook.cli.group import PROGRAM
 from webhook.diagnosis.formatting import truncate
 from webhook.images.habitat.description import Description
-from webhook.images.habitat.release import release_number
 from webhook.images.naming import default_repository
-from webhook.images.oci.reference import ImageReference
 from webhook.manifests.scalars import render_scalar
 from webhook.manifests.write import entry_lines
+from webhook.objects.image_reference import ImageReference, release_number
 from webhook.text import escape_controls
 
 MAX_COMMENT_WIDTH = 110

@@ -14,7 +14,7 @@ from webhook.images.habitat.errors import PackageError
 from webhook.images.habitat.release import Package
 from webhook.images.habitat.sources import Sources
 from webhook.images.habitat.supervisors import SUPERVISORS
-from webhook.images.oci.reference import ImageReference
+from webhook.objects.image_reference import ImageReference
 
 RESTART_DELAY_SECONDS = 10
 """The controller needs up to 5 seconds to notice a crash, and must appoint another leader in the remaining time."""

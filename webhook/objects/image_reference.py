@@ -1,4 +1,4 @@
-"""Parse and validate container image references."""
+"""Parse and validate container image references, and read the Habitat release in their tags."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ _DOCKER_HUB_ALIASES = frozenset({"index.docker.io", "registry-1.docker.io"})
 _PATH = re.compile(r"[a-z0-9]+(?:[._-]+[a-z0-9]+)*(?:/[a-z0-9]+(?:[._-]+[a-z0-9]+)*)*", re.ASCII)
 _MAX_PATH_LENGTH = 255
 _HOST = re.compile(r"(?:[A-Za-z0-9.-]+|\[[0-9a-fA-F:.]+\])(?::(?P<port>[0-9]+))?")
+_RELEASE_TAG = re.compile(r"[^-].*-(?P<release>[0-9]{14})")
+_MAJOR_VERSION = re.compile(r"[0-9]{1,9}")
 
 
 def registry_name(host: str) -> str:
@@ -77,3 +79,15 @@ class ImageReference:
 
     def with_tag(self, tag: str) -> str:
         return f"{self.name}:{tag}"
+
+
+def major_version(version: str) -> int | None:
+    """Return the number with which a version or an image tag begins, or None if there is none."""
+    match = _MAJOR_VERSION.match(version)
+    return int(match[0]) if match else None
+
+
+def release_number(tag: str) -> str:
+    """Return the release number in a `<version>-<release>` tag, or "" if the tag has another form."""
+    match = _RELEASE_TAG.fullmatch(tag)
+    return match["release"] if match else ""
