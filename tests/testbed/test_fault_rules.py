@@ -7,21 +7,27 @@ from contextlib import ExitStack, closing
 
 import pytest
 
+from testbed.rings.faults.__main__ import summary
+from testbed.rings.faults.facts import Copy, Facts, Fault, Loss, Member, Overlap, Write
 from testbed.rings.faults.history import History
-from testbed.rings.faults.judge.data import WARNING_SECONDS
-from testbed.rings.faults.judge.leaders import RELABEL_SECONDS
-from testbed.rings.faults.judge.verdict import Excuse, Rule
 from testbed.rings.faults.runner import Run
-from testbed.rings.model.apiserver import Event
+from testbed.rings.faults.safety import cause_of_loss, cause_of_overlap
+from testbed.rings.faults.steps import FOLLOWER, LEADER, Step
+from testbed.rings.faults.verdict import FalseAlarm, LostWrite, OwnElection, Rule, SecondWriter
+from testbed.rings.model.apiserver import Event, Volume
 from testbed.rings.model.cluster import Setup
 from testbed.supervisor.running.election import Election, Status
+from testbed.supervisor.running.fencing import FENCED_BY_FOLLOWERS
 from testbed.supervisor.running.gossip import ELECTION
 from testbed.supervisor.running.service import Package
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.controller.rings.controller import RingController
 from webhook.controller.rings.gossip.loop import HealingLoop
+from webhook.rings.leadership import rules
 
 Start = Callable[..., Run]
+
+FORMER, NEXT = Member("web-0", "n0", "web"), Member("web-1", "n1", "web")
 
 
 @pytest.fixture
@@ -32,8 +38,7 @@ def start(monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
         run = Run(History(0, Setup(**setup), ()))
         clusters.enter_context(closing(run.cluster))
         run.cluster.run(45)
-        assert run.judge.data.old
-        assert not run.judge.verdict.violations
+        assert run.clients.kept
         monkeypatch.setattr(HealingLoop, "_heal", lambda *_: None)
         monkeypatch.setattr(RingController, "_reconcile", lambda *_: None)
         return run
@@ -46,7 +51,7 @@ def test_empty_leader_breaks_the_first_rule_even_if_followers_copy_it_at_once(st
     run = start(package=Package(persists=False))
     run.cluster.labeled.running.service.kill()
     run.cluster.run(10)
-    assert run.judge.verdict.violations.keys() == {Rule.DATA, Rule.BEST_COPY}
+    assert run.judge().violations.keys() == {Rule.DATA}
 
 
 @pytest.mark.parametrize("controllers_run", [True, False])
@@ -56,8 +61,9 @@ def test_election_by_votes_is_excused_only_without_a_controller(start: Start, co
         run.cluster.kill_controller(node, 100)
     run.cluster.power_off(run.cluster.labeled.stored.node)
     run.cluster.run(40)
-    expected = ({Rule.ELECTION, Rule.RECOVERY}, set()) if controllers_run else (set(), {Excuse.UNREACHABLE})
-    assert (run.judge.verdict.violations.keys(), run.judge.verdict.excuses) == expected
+    expected = ({Rule.ELECTION}, set()) if controllers_run else (set(), {OwnElection.NO_CONTROLLER})
+    outcome = run.judge()
+    assert (outcome.violations.keys(), outcome.exemptions.keys()) == expected
 
 
 def impose(member: Supervisor, leader: str) -> None:
@@ -73,35 +79,90 @@ def test_second_service_that_accepts_writes_is_noticed_with_or_without_fencing(s
     follower = next(pod.running for pod in run.cluster.nodes.pods if not pod.stored.is_labeled)
     impose(follower, follower.identity)
     run.cluster.run(4)
-    assert Rule.ONE_LEADER in run.judge.verdict.violations
-
-
-def test_survivor_must_not_be_promoted_while_a_majority_is_cut_off(start: Start) -> None:
-    run = start(placement=("n0", "n0", "n1"))
-    survivor = run.cluster.nodes.pods[-1].running
-    run.cluster.nodes.isolated.add("n0")
-    for leader in ("another member", survivor.identity):
-        assert not run.judge.verdict.violations
-        impose(survivor, leader)
-        run.cluster.run(4)
-    assert Rule.ONE_LEADER in run.judge.verdict.violations
+    assert Rule.ONE_LEADER in run.judge().violations
 
 
 def test_label_that_does_not_return_is_noticed(start: Start) -> None:
     run = start()
     run.cluster.server.update(run.cluster.labeled.stored, labels={})
-    run.cluster.run(RELABEL_SECONDS - 1)
-    assert run.judge.verdict.violations.keys() == {Rule.STAYS}
-    assert run.play().violations.keys() >= {Rule.LABEL, Rule.RECOVERY, Rule.WARNING}
+    assert run.play().violations.keys() == {Rule.STAYS, Rule.RECOVERY}
 
 
 @pytest.mark.parametrize("event", [("Normal", "DataLost"), ("Warning", "NodeLost"), ("Warning", "DataLost")])
 def test_loss_of_the_last_copy_needs_its_own_warning(start: Start, event: tuple[str, str]) -> None:
-    run = start()
-    run.judge.conditions.has_failed = True
-    for pod in run.cluster.nodes.pods:
-        pod.running.service.entries = set()
-    run.cluster.run(2)
+    run = start(placement=("n0",), package=Package(persists=False))
+    run.actions.take(Step(0, "kill_process", LEADER))
+    run.cluster.run(10)
     run.cluster.server.events.append(Event(run.cluster.clock.now, *event, ""))
-    run.cluster.run(WARNING_SECONDS)
-    assert (Rule.WARNING in run.judge.verdict.violations) is (event != ("Warning", "DataLost"))
+    assert run.judge().violations.keys() == (set() if event == ("Warning", "DataLost") else {Rule.WARNING})
+
+
+@pytest.mark.parametrize("earlier", [(), (Step(1, "kill_standby", "", 20),)], ids=["alone", "without a standby"])
+def test_unrelated_failure_does_not_hide_the_writes_that_a_switchover_loses(earlier: tuple[Step, ...]) -> None:
+    steps = *earlier, Step(5, "switch_over", FOLLOWER)
+    outcome = Run(History(0, Setup(package=Package(lag_seconds=4)), steps)).play()
+    assert (outcome.violations.keys(), outcome.exemptions) == ({Rule.DATA}, {})
+
+
+@pytest.mark.parametrize(
+    ("package", "fault", "written_at", "expected"),
+    [
+        (Package(), Fault("power_off", 100, 140, node="n0"), 100, LostWrite.LAST_WRITES),
+        (Package(), Fault("power_off", 100, 140, node="n2"), 100, None),
+        (Package(), Fault("power_off", 20, 60, node="n0"), 100, None),
+        (Package(), Fault("power_off", 100, 140, node="n0"), 70, None),
+        (Package(), Fault("block_node", 100, 140, node="n0"), 100, None),
+        (FENCED_BY_FOLLOWERS, Fault("power_off", 100, 140, node="n0"), 100, None),
+    ],
+    ids=["last write", "other node", "earlier fault", "old write", "harmless fault", "synchronous"],
+)
+def test_fault_explains_only_a_write_that_it_can_have_lost(
+    package: Package, fault: Fault, written_at: float, expected: LostWrite | None
+) -> None:
+    facts = Facts(package, ("n3", "n4"), [fault], [Copy(FORMER, {1, 2}, ready_at=10, existed_at=200)])
+    assert cause_of_loss(facts, Loss(Write(1, written_at, FORMER), Write(2, 100, FORMER), NEXT, 115)) is expected
+
+
+@pytest.mark.parametrize(
+    ("package", "expected"),
+    [(Package(), SecondWriter.CUT_OFF), (Package(fences=True), None), (FENCED_BY_FOLLOWERS, None)],
+)
+def test_cut_explains_a_second_writer_only_without_fencing(package: Package, expected: SecondWriter | None) -> None:
+    facts = Facts(package, ("n3", "n4"), [Fault("cut_off", 100, 140, node="n0")])
+    assert cause_of_overlap(facts, Overlap(FORMER, NEXT, 115, 120)) is expected
+
+
+def test_group_that_waits_without_need_fails_whatever_its_record_says(monkeypatch: pytest.MonkeyPatch) -> None:
+    setup = Setup(package=FENCED_BY_FOLLOWERS, stateful_set=True, volume=Volume.CLAIM)
+    run = Run(History(0, setup, (Step(1, "scale", "", 0), Step(20, "scale", "", 3))))
+    assert run.cluster.wait(run.clients.is_served_steadily)
+    monkeypatch.setattr(rules, "has_every_acknowledged_write", lambda *_: False)
+    outcome = run.play()
+    assert (outcome.violations.keys(), outcome.exemptions) == ({Rule.RECOVERY}, {})
+
+
+@pytest.mark.parametrize(
+    ("step", "violations", "exemptions"),
+    [
+        (Step(0, "kill_container", FOLLOWER, 1), set(), {FalseAlarm.COPY_GIVEN_UP: 1}),
+        (Step(0, "kill_standby", "", 20), {Rule.EVENT}, {}),
+    ],
+)
+def test_warning_without_a_loss_is_counted_or_fails(
+    start: Start, step: Step, violations: set[Rule], exemptions: dict[FalseAlarm, int]
+) -> None:
+    run = start()
+    run.actions.take(step)
+    run.cluster.server.events.append(Event(run.cluster.clock.now, "Warning", "DataLost", ""))
+    outcome = run.judge()
+    assert (outcome.violations.keys(), outcome.exemptions) == (violations, exemptions)
+
+
+def test_summary_counts_each_lost_write_and_shows_the_slowest_history() -> None:
+    quiet = Run(History(0, Setup(), ())).play()
+    run = Run(History(1, Setup(("n0",)), (Step(10, "kill_container", LEADER, 10),)))
+    lines = [" ".join(line.split()) for line in summary({0: quiet, 1: run.play()})]
+    lost = len(run.facts.writes) - len(run.cluster.labeled.running.service.entries)
+    assert f"{lost} acknowledged writes were lost, in 1 of 2 histories." in lines
+    assert f"{lost} 1 {LostWrite.NO_COPY.value}" in lines
+    assert lines[-1].endswith("(seed 1)")

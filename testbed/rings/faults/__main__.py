@@ -7,15 +7,14 @@ import multiprocessing
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from testbed.rings.faults.history import generate
-from testbed.rings.faults.judge.verdict import Excuse, Rule
 from testbed.rings.faults.runner import Outcome, Run, prepare_process, shrink
 from testbed.rings.faults.story import Timeline, describe
+from testbed.rings.faults.verdict import EXEMPTIONS, Rule
 
-_SEEDS_SHOWN = 8
-_PROGRESS_HISTORIES = 1000
+_PROGRESS_HISTORIES = 500
 
 
 def _parse_arguments() -> argparse.Namespace:
@@ -39,8 +38,10 @@ def tell(seed: int, rule: Rule | None, *, shrinks: bool) -> bool:
     timeline = Timeline()
     outcome = Run(history, timeline).play()
     print(*timeline.lines, "", f"Seed {seed}: {describe(history)}", sep="\n")
-    for violation in outcome.violations.values():
-        print(f"At {violation.time:.2f} s, {violation.rule} is broken: {violation.text}")
+    for heading, causes in EXEMPTIONS.items():
+        for cause in filter(outcome.exemptions.get, causes):
+            print(f"{heading}: {outcome.exemptions[cause]} ({cause.value})")
+    print(*outcome.violations.values(), sep="\n")
     return not violations
 
 
@@ -58,35 +59,49 @@ def _check_all(seeds: range, jobs: int) -> Iterator[tuple[int, Outcome, float]]:
 
 
 def summarize(seeds: range, jobs: int, stop_for: set[Rule]) -> bool:
-    """Check histories, and print how many broke each rule. Return whether all pass."""
-    failures: dict[Rule, list[int]] = {rule: [] for rule in Rule}
-    excuses: Counter[Excuse] = Counter()
-    reached: Counter[str] = Counter()
-    failed, checked, seconds, excused, term_raises = [], 0, 0.0, 0, 0
+    """Check histories, and print each failure at once, and a summary at the end. Return whether all pass."""
+    outcomes: dict[int, Outcome] = {}
+    seconds = 0.0
     for seed, outcome, cpu_seconds in _check_all(seeds, jobs):
-        checked, seconds = checked + 1, seconds + cpu_seconds
-        excuses.update(outcome.excuses)
-        reached.update(outcome.reached)
-        excused, term_raises = excused + bool(outcome.excuses), term_raises + outcome.term_raises
-        failed += [seed] if outcome.violations else []
-        for rule in outcome.violations:
-            failures[rule].append(seed)
+        outcomes[seed], seconds = outcome, seconds + cpu_seconds
+        for violation in outcome.violations.values():
+            print(f"Seed {seed}: {violation}", flush=True)
         if not stop_for.isdisjoint(outcome.violations):
             break
-        if checked % _PROGRESS_HISTORIES == 0:
-            print(f"{checked} histories, {len(failed)} failed: {failed[-_SEEDS_SHOWN:]}", file=sys.stderr)
-    print(f"{len(failed)} of {checked} histories failed. Each took {seconds / max(1, checked):.3f} s of CPU time.")
-    for rule, its_seeds in failures.items():
-        first = f"seeds {' '.join(map(str, its_seeds[:_SEEDS_SHOWN]))}" if its_seeds else ""
-        print(f"{len(its_seeds):7}  {rule:<36}{first}".rstrip())
-    print(f"The controllers raised the term of a member {term_raises / max(1, checked):.1f} times per history.")
-    print("Histories with:", *(f"{count:7}  {name}" for name, count in sorted(reached.items())), sep="\n")
-    print(f"{excused} histories had a case that is not protected:")
-    for excuse in Excuse:
-        print(f"{excuses[excuse]:7}  {excuse}")
+        if len(outcomes) % _PROGRESS_HISTORIES == 0:
+            print(f"{len(outcomes)} of {len(seeds)} histories are checked.", file=sys.stderr)
+    failed = [seed for seed, outcome in outcomes.items() if outcome.violations]
+    if outcomes:
+        print(*summary(outcomes), f"Each history took {seconds / len(outcomes):.3f} s of CPU time.", sep="\n")
+    print(f"{len(failed)} of {len(outcomes)} histories failed.")
     if failed:
         print(f"To read the first failure, run: python -m testbed.rings.faults --seed {failed[0]}")
     return not failed
+
+
+def summary(outcomes: Mapping[int, Outcome]) -> Iterator[str]:
+    """Yield the lines that count what has happened in some histories, which are given by their seeds."""
+    results = outcomes.values()
+    yield "Histories with:"
+    reached = Counter(name for outcome in results for name in outcome.reached)
+    yield from (f"{count:7}  {name}" for name, count in sorted(reached.items()))
+    term_raises = sum(outcome.term_raises for outcome in results) / len(results)
+    yield f"The controllers raised the term of a member {term_raises:.1f} times per history."
+    lost = [outcome.lost_writes for outcome in results if outcome.lost_writes]
+    yield f"{sum(lost)} acknowledged writes were lost, in {len(lost)} of {len(results)} histories."
+    for heading, causes in EXEMPTIONS.items():
+        yield f"{heading}, and the histories that had them:"
+        for cause in causes:
+            counts = [outcome.exemptions[cause] for outcome in results if cause in outcome.exemptions]
+            yield f"{sum(counts):7}{len(counts):6}  {cause.value}"
+    yield _distribution("Longest pause of writes", {seed: o.longest_pause for seed, o in outcomes.items()})
+    yield _distribution("First write after the last fault", {seed: o.recovery_seconds for seed, o in outcomes.items()})
+
+
+def _distribution(heading: str, seconds: Mapping[int, float]) -> str:
+    seeds = sorted(seconds, key=seconds.get)
+    percentiles = ", ".join(f"p{rank} {seconds[seeds[len(seeds) * rank // 100]]:.1f} s" for rank in (50, 90, 99))
+    return f"{heading}: {percentiles}, maximum {seconds[seeds[-1]]:.1f} s (seed {seeds[-1]})"
 
 
 def main() -> int:

@@ -6,8 +6,9 @@ import math
 from collections.abc import Callable, Hashable
 from functools import partial
 
+from testbed.rings.faults.facts import Fault
+from testbed.rings.faults.safety import UNREACHABLE
 from testbed.rings.faults.steps import (
-    CONTROLLER,
     EDITS,
     FOLLOWER,
     LAST_FOLLOWER,
@@ -30,6 +31,9 @@ GLITCH_SECONDS = 10.0
 """A single loss that has not happened after this time does not happen."""
 
 _ROLES = (LEADER, FOLLOWER, LAST_FOLLOWER, NEWEST)
+_ON_NODES = UNREACHABLE | {"hang_kubelet"}
+_SECONDS = {"scale": 0, "become_leader_group": 0, "lose_probe": GLITCH_SECONDS, "lag": LAG_SECONDS}
+"""The duration of the steps whose amount is something else."""
 
 
 class Actions:
@@ -37,20 +41,24 @@ class Actions:
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.clock, self.nodes, self.workload = cluster, cluster.clock, cluster.nodes, cluster.workload
+        self.faults: list[Fault] = []
         self.faults_end_at = 0.0
         self.term_raises = 0
         self._panics: dict[Supervisor, float] = {}  # The downtime of those that panic at the next higher term.
         self._ends: dict[Hashable, float] = {}  # The faults that are in effect.
 
-    def take(self, step: Step) -> tuple[bool, Pod | None]:
-        """Carry out a step. Return whether that was possible, and the pod that it has concerned."""
-        pod = self._pod(step.target)
+    def take(self, step: Step) -> Fault | None:
+        """Carry out a step, and record it. Return None if it is not possible."""
+        pod, now = self._pod(step.target), self.clock.now
         needs_api = step.action in OPERATIONS | EDITS | WAYS_OUT
         if (needs_api and not self.cluster.server.available) or (step.target in _ROLES and pod is None):
-            return False, None
-        node = self._node(None) if step.target == CONTROLLER else ""
+            return None
+        target = {"node": self._node(pod)} if step.action in _ON_NODES else {"pod": pod.stored.name if pod else ""}
+        fault = Fault(step.action, now, now + _SECONDS.get(step.action, step.amount), **target)
+        self.faults.append(fault)
+        self.faults_end_at = max(self.faults_end_at, now)
         getattr(self, step.action)(pod, step.amount)
-        return True, pod or next((pod for pod in self.nodes.pods if pod.node == node), None)
+        return fault
 
     def prepare(self, pod: Pod, process: Supervisor) -> None:
         """Apply the faults that are in effect to a container that starts."""
@@ -62,7 +70,7 @@ class Actions:
     def _on_term_raised(self, process: Supervisor) -> None:
         self.term_raises += 1
         if process in self._panics:
-            process.panic(self._panics.pop(process))
+            self.take(Step(0, "panic", process.hostname, self._panics.pop(process)))
 
     def _pod(self, role: str) -> Pod | None:
         """Return the pod that has a role, or a name. The leader is the pod that has had the label last."""

@@ -15,14 +15,15 @@ from testbed.supervisor.running.service import Package
 RESTART_DELAY_SECONDS = 10.0
 
 _PACKAGES = {
-    "persistent": 55,
+    "persistent": 45,
     "in memory": 10,
     "standby": 5,
     "stateless": 4,
     "undeclared": 2,
     "suitability": 7,
     "position": 6,
-    "synchronous": 12,
+    "synchronous": 7,
+    "fencing": 20,
 }
 """The kinds of packages, and how often each is drawn."""
 
@@ -39,6 +40,8 @@ class History:
     seed: int
     setup: Setup
     steps: tuple[Step, ...]
+    must_serve: bool = False
+    """Whether the group must serve again while the faults still last."""
 
 
 def generate(seed: int) -> History:
@@ -61,6 +64,8 @@ def generate(seed: int) -> History:
     if situation:
         setup = situation.apply_to(setup)
         steps = [replace(step, wait=round(step.wait * random.uniform(0.8, 1.2), 1)) for step in situation.steps]
+        if situation.must_serve:
+            return History(seed, setup, tuple(steps), must_serve=True)
         steps += [aim(GLITCHES)] if random.random() < 0.5 else []
     elif kind == "edit":
         steps = [draw(EDITS, Moment.NOW, 5), draw(FAILURES, random.choice((Moment.NOW, Moment.WAITING)), 8)]
@@ -118,11 +123,13 @@ def _draw_setup(random: Random, kind: str = "") -> Setup:
         restart_delay=random.choice((0.0, RESTART_DELAY_SECONDS)),
     )
     kind = kind or random.choices(list(_PACKAGES), list(_PACKAGES.values()))[0]
-    if kind in ("position", "synchronous"):
+    if kind in ("position", "synchronous", "fencing"):
         package = replace(package, prints_position=True, hooks=package.hooks | {"health-check"})
     if kind == "suitability":
         package = replace(package, hooks=package.hooks | {"suitability"})
-    if kind == "synchronous":
+    if kind == "fencing":
+        package = replace(package, fenced_by_followers=True, hooks=package.hooks | {"reconfigure"})
+    if kind in ("synchronous", "fencing"):
         package = replace(package, synchronous=True, fences=False)
         size, stateful_set, volume = max(size, 2), True, Volume.CLAIM
     if kind == "in memory":

@@ -24,6 +24,7 @@ class Situation:
     steps: tuple[Step, ...]
     setup: Mapping[str, Any] = field(default_factory=dict)
     package: Mapping[str, Any] = field(default_factory=dict)
+    must_serve: bool = False
 
     def apply_to(self, setup: Setup) -> Setup:
         placement = tuple(WORKERS[int(number)] for number in self.placement)
@@ -36,14 +37,22 @@ _NO_VOLUME = {"stateful_set": False, "volume": Volume.NONE}
 _OWN_NODES = {"controllers": ("n3", "n4")}
 _QUICK = {"copy_seconds": 0.0, "listens_after": 0.0, "hooks": frozenset({"reconfigure"})}
 _CUT, _KILL = Step(2, "cut_off", LEADER, 40), Step(4.5, "kill_container", LEADER, 10)
+_DEATH = Step(2, "power_off", LEADER, 100)
+_FENCES = {"fences": True}
 _EDIT = Step(2, "change_group")
 
 SITUATIONS = (
     # A leader is alone behind a cut.
-    Situation(_DATA, "012", (_CUT,)),
+    Situation(_DATA, "012", (_CUT,), package=_FENCES),
+    # A group continues without its leader's node, and after a handover that fails.
+    Situation((*_DATA, "fencing", "synchronous", "standby"), "012", (_DEATH,), must_serve=True),
+    Situation(_DATA, "01", (_DEATH,), must_serve=True),
+    Situation(_DATA, "012", (Step(2, "block_messages", "", 60),), must_serve=True),
+    # A leader is cut off with a follower that confirms its commits.
+    Situation(("fencing",), "00112", (_CUT,)),
     # A leader keeps its quorum behind a cut, while new pods outnumber it.
-    Situation(("persistent", "stateless"), "001", (_CUT, Step(3, "scale", "", 5))),
-    Situation(("stateless", "standby"), "0", (_CUT, Step(3, "scale", "", 4))),
+    Situation(("persistent", "stateless"), "001", (_CUT, Step(3, "scale", "", 5)), package=_FENCES),
+    Situation(("stateless", "standby"), "0", (_CUT, Step(3, "scale", "", 4)), package=_FENCES),
     # Half of the members may run elsewhere.
     Situation(_DATA, "0101", (Step(2, "power_off", LEADER, 40),)),
     Situation(_DATA, "001", (Step(2, "power_off", FOLLOWER, 40),)),
@@ -86,7 +95,7 @@ SITUATIONS = (
     ),
     # A follower lacks writes, and is Ready nevertheless.
     Situation(("position",), "012", (Step(2, "lag", FOLLOWER, 4), replace(_KILL, wait=5.5))),
-    Situation(("suitability", "synchronous"), "012", (Step(2, "lag", FOLLOWER, 4), _KILL)),
+    Situation(("suitability", "synchronous", "fencing"), "012", (Step(2, "lag", FOLLOWER, 4), _KILL)),
     # A follower misses one leader, and is back for the failure of the next.
     Situation(
         _DATA,
@@ -113,7 +122,7 @@ SITUATIONS = (
     Situation(_DATA, "0", (Step(15, "slow_copy", "", 30), Step(0, "scale", "", 3), replace(_KILL, wait=28))),
     Situation(_DATA, "0", (Step(15, "slow_copy", "", 320), Step(0, "scale", "", 2))),
     # Standbys on claims replace their leader.
-    Situation(("standby",), "012", (_KILL,), _CLAIMS),
+    Situation(("standby",), "012", (replace(_KILL, amount=60),), _CLAIMS, must_serve=True),
     # The follower that has caught up last falls behind first, and then the only current copy ends.
     Situation(
         _DATA,

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 
+from testbed.rings.faults.clients import Clients
 from testbed.rings.faults.history import History
+from testbed.rings.faults.safety import REPLICATION_SECONDS
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.gossip import CONFIRMED, SUSPECT
@@ -26,13 +28,15 @@ class Timeline:
     def add(self, time: float, source: str, text: str) -> None:
         self.lines.append(f"{time:7.2f}  {source:<15} {text}")
 
-    def observe(self, cluster: Cluster, old: set[Hashable], *, is_served: bool) -> None:
+    def observe(self, cluster: Cluster, clients: Clients) -> None:
         """Add a line for everything that has changed since the last call."""
         for event in cluster.server.events[self._events :]:
             self.add(event.time, "Event", f"{event.type} {event.reason}: {event.note}")
         self._events = len(cluster.server.events)
+        old = {entry for entry, write in clients.kept.items() if write.time < cluster.clock.now - REPLICATION_SECONDS}
         states = {pod.stored.name: "; ".join(_describe_pod(pod, old)) for pod in cluster.nodes.pods}
-        states["client"] = "writes succeed" if is_served else "writes fail"
+        states["client"] = "writes succeed" if clients.is_served else "writes fail"
+        states["so far"] = f"{len(clients.facts.losses)} lost writes, {len(clients.facts.elections)} elections by votes"
         for ring, (_, stored) in cluster.server.services.items():
             for group, record in from_text(stored.get(LEADER_RECORDS, "")).items():
                 states[f"record {ring.name}/{group}"] = _describe_record(record)
@@ -91,6 +95,7 @@ def describe(history: History) -> str:
         "has a suitability hook": "suitability" in package.hooks,
         "prints its position": package.prints_position,
         "replicates synchronously": package.synchronous,
+        "is fenced by its followers": package.fenced_by_followers,
         "refuses writes during an election": package.fences,
         f"restarts {package.restart_delay:g} s after a crash": package.restart_delay,
         f"copies in {package.copy_seconds:g} s": True,

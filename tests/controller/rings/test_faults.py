@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 
 from testbed.rings.faults.history import History, generate
-from testbed.rings.faults.judge.verdict import Rule
 from testbed.rings.faults.mutations import catalogue
 from testbed.rings.faults.runner import Run
 from testbed.rings.faults.steps import KINDS, LEADER, NEWEST, Moment, Step
@@ -67,7 +66,7 @@ def test_moved_pod_with_the_old_leaders_claim_waits_while_the_old_group_labels_a
     edit = Step(1, "switch_over", "web-2"), Step(40, "change_ring"), Step(0, "slow_api", "", 30)
     steps = *edit, Step(7, "kill_container", LEADER, 1, Moment.APPOINTMENT), Step(25, "move_data")
     for seed in range(3):
-        assert Rule.EDIT not in Run(History(seed, setup, steps)).play().violations
+        assert Run(History(seed, setup, steps)).play().violations == {}
 
 
 def test_empty_member_can_be_forced_to_lead_while_the_standalone_pod_still_runs() -> None:

@@ -1,0 +1,67 @@
+"""Check what users see besides their data: the labels, the Events, and a group that comes to rest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from testbed.rings.faults.clients import STABLE_SECONDS, member_of
+from testbed.rings.faults.facts import Facts
+from testbed.rings.faults.steps import EDITS, FAILURES, KINDS
+from testbed.rings.faults.verdict import Rule, Verdict
+from testbed.rings.model.cluster import Cluster
+from testbed.rings.model.kubelet import Pod
+from webhook.annotations.keys import SWITCHOVER
+from webhook.inject.membership import FOLLOWER_LABEL
+
+_MOVES_ANY_LEADER = {"switch_over", "block_messages", "force", "lose_packets", *EDITS}
+_REASONS = {
+    "kill_container": "whose container has ended",
+    "kill_process": "whose service has crashed",
+    "delete_pod": "whose pod is being deleted",
+    "switch_over": "which was asked to hand over",
+}
+"""What the Event says about the former leader, if one of these actions is all that has happened."""
+
+
+def check_loss_of_label(leader: Pod, facts: Facts, verdict: Verdict, period: tuple[float, float]) -> None:
+    """Check that a pod has lost the label for a reason. `period` is the time since the group was last at rest."""
+    was_hit = leader.terminating or facts.during(*period, FAILURES, member_of(leader))
+    was_outvoted = any(time >= period[0] for time, _ in facts.elections)
+    if not (was_hit or was_outvoted or facts.during(*period, _MOVES_ANY_LEADER)):
+        verdict.fail(Rule.STAYS, period[1], f"{leader.stored.name} has lost the label, but nothing is wrong with it.")
+
+
+def check_labels_and_events(cluster: Cluster, facts: Facts, verdict: Verdict) -> None:
+    for text in cluster.server.duplicate_leaders:
+        verdict.fail(Rule.ONE_LEADER, cluster.clock.now, text)
+    for event in cluster.server.events:
+        steps = facts.during(0, event.time, KINDS)
+        expected = _REASONS.get(steps[0].action, "") if len(steps) == 1 else ""
+        if event.reason == "LeaderElected" and expected not in event.note and " again. No pod " not in event.note:
+            verdict.fail(Rule.EVENT, event.time, f"An Event gives the wrong reason: {event.note}")
+
+
+def unfinished(cluster: Cluster) -> Iterator[str]:
+    """Yield what keeps a group that serves from being at rest."""
+    leader = cluster.labeled
+    if cluster.active is None or not cluster.workload.is_complete:
+        yield "an operation has not finished"
+    elif leader is not None and leader.running:
+        yield from (f"{pod.stored.name} {flaw}" for pod in cluster.nodes.pods if (flaw := _flaw(cluster, pod, leader)))
+    elif cluster.workload.template.elects_leader:
+        yield "no pod has the label"
+
+
+def _flaw(cluster: Cluster, pod: Pod, leader: Pod) -> str:
+    process, stored, identity = pod.running, pod.stored, leader.running.identity
+    if process is None or not process.listening or not process.service.runs:
+        return "does not run"
+    if not process.has_leader or (process.census_leader, process.service.leader) != (identity, identity):
+        return "does not follow the leader"
+    if SWITCHOVER in stored.annotations:
+        return "has a request without a response"
+    if cluster.setup.has_standbys:
+        return ""
+    if not stored.ready or cluster.clock.now - stored.ready_changed_at < STABLE_SECONDS:
+        return "is not Ready"
+    return "has the wrong label" if (FOLLOWER_LABEL in stored.labels) == (pod is leader) else ""
