@@ -84,7 +84,7 @@ def test_second_service_that_accepts_writes_is_noticed_with_or_without_fencing(s
 
 def test_label_that_does_not_return_is_noticed(start: Start) -> None:
     run = start()
-    run.cluster.server.update(run.cluster.labeled.stored, labels={})
+    run.cluster.clock.after(1, lambda: run.cluster.server.update(run.cluster.labeled.stored, labels={}))
     assert run.play().violations.keys() == {Rule.STAYS, Rule.RECOVERY}
 
 
@@ -165,4 +165,4 @@ def test_summary_counts_each_lost_write_and_shows_the_slowest_history() -> None:
     lost = len(run.facts.writes) - len(run.cluster.labeled.running.service.entries)
     assert f"{lost} acknowledged writes were lost, in 1 of 2 histories." in lines
     assert f"{lost} 1 {LostWrite.NO_COPY.value}" in lines
-    assert lines[-1].endswith("(seed 1)")
+    assert lines[-2].endswith(f"maximum {run.outcome.longest_pause:.1f} s (seed 1)")

@@ -46,19 +46,20 @@ class Clients:
     def act(self) -> None:
         """Let each client write and read once."""
         now, has_data = self.clock.now, self.cluster.setup.has_data
-        served_by = self._write_through_service()
-        writers = [pod for pod in self.cluster.nodes.pods if pod is served_by or self._write_directly(pod)]
+        pods = self.cluster.workload.all_pods
+        served_by = self._write_through_service(pods)
+        writers = [pod for pod in pods if pod is served_by or self._write_directly(pod)]
         since = self._writing_since = {pod: self._writing_since.get(pod, now) for pod in writers}
         for former, latter in combinations(sorted(writers, key=since.get), 2):
             if has_data or member_of(former).group == member_of(latter).group:
                 self.facts.overlaps.append(Overlap(member_of(former), member_of(latter), since[latter], now))
         if has_data:
-            self._read_copies()
+            self._read_copies(pods)
 
-    def _write_through_service(self) -> Pod | None:
+    def _write_through_service(self, pods: list[Pod]) -> Pod | None:
         now, cluster = self.clock.now, self.cluster
         # Before an edit has made it a leader group, the workload has one pod and a Service without the label.
-        labeled = cluster.labeled or next((pod for pod in cluster.nodes.pods if not pod.stored.elects_leader), None)
+        labeled = cluster.labeled or next((pod for pod in pods if not pod.stored.elects_leader), None)
         endpoint = labeled if labeled and labeled.stored.ready and not labeled.stored.terminating else None
         if endpoint is not self._endpoint and now - self._synced_at >= PROXY_SECONDS:
             self._endpoint, self._synced_at = endpoint, now
@@ -88,10 +89,10 @@ class Clients:
             self.kept[write.entry] = write
         return write
 
-    def _read_copies(self) -> None:
+    def _read_copies(self, pods: list[Pod]) -> None:
         now, nodes, deleted = self.clock.now, self.cluster.nodes, self.cluster.server.claims_deleted
         existing: list[Hashable] = [storage for name, storage in nodes.claims.items() if name not in deleted]
-        for pod in nodes.pods:
+        for pod in pods:
             service = pod.running.service if pod.running else None
             place = pod.volume or (service and (service, service.crashes))
             if not pod.terminating and pod.stored.claim not in deleted and pod.node not in nodes.shutting_down:

@@ -23,8 +23,8 @@ SILENCE_SECONDS = 5.0
 """A follower gives up a stream on which nothing has arrived for this long."""
 READY_SECONDS = 5.0
 """A follower stays Ready for this long without its stream."""
-CONNECT_SECONDS = 3.0
-"""An elected member waits this long for a member that does not answer."""
+CONNECT_SECONDS, LOST_LEADER_SECONDS = 3.0, 0.3
+"""An elected member waits this long for a member that does not answer, and for a leader whose stream had ended."""
 STEP_DOWN_SECONDS = 20.0
 """An elected member keeps following a former leader that is still a primary for this long."""
 
@@ -171,7 +171,8 @@ class FencingService(Service):
     def _act_as_leader(self) -> None:
         waited = self.clock.now - self._elected_at
         peers = [self._reach(address) for address in self._peers()]
-        if None in peers and waited < CONNECT_SECONDS:
+        has_lost_leader = peers.count(None) == 1 and 0 < self._streams_until <= self._elected_at
+        if None in peers and waited < (LOST_LEADER_SECONDS if has_lost_leader else CONNECT_SECONDS):
             return
         # A member that has lost its volume may have had the second copy of a commit.
         witnesses, doubts = int(self.storage.group_size > 0), len(peers)
