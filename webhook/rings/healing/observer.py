@@ -48,7 +48,7 @@ class Observer:
             self.registry.backdate_failure(uid, now - min(seconds_ago, _MAX_CLOSED_SECONDS) - SILENCE_SECONDS)
         self._notice_ends(_with_reports(known, responses), now)
         answering = _with_reports(self.registry.supervisors, responses)
-        census, positions = self.registry.check_census(answering, now), self.registry.fetch_positions(answering)
+        census, positions = self.registry.check_census(answering, now), self.registry.fetch_positions(answering, now)
         answering = [
             replace(s, census=census.get(s.pod.uid, s.census), position=positions.get(s.pod.uid)) if s.election else s
             for s in answering

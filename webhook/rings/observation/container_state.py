@@ -9,6 +9,7 @@ from webhook.rings.gossip.reported import Process, SupervisorIdentity
 from webhook.rings.observation.census import CensusCheck
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
+from webhook.rings.observation.positions import LastPosition
 from webhook.rings.observation.roles import RoleCheck
 from webhook.rings.pods import RingPod
 
@@ -52,6 +53,7 @@ class ContainerState:
     """Whether the Supervisor that answered last and its service have both ended, before Kubernetes reports it."""
     census: CensusCheck = field(default_factory=CensusCheck)
     role: RoleCheck = field(default_factory=RoleCheck)
+    position: LastPosition = field(default_factory=LastPosition)
     pid: int | None = None
     """The last known process of the service, unless the Supervisor has stopped it for a new configuration."""
 

@@ -154,12 +154,16 @@ class SupervisorRegistry:
                     self._containers[pod.uid].role.record_census(leader, now)
         return {uid: self._containers[uid].census.state(election) for uid, election in elections.items()}
 
-    def fetch_positions(self, supervisors: Iterable[LiveSupervisor]) -> dict[str, Position]:
+    def fetch_positions(self, supervisors: Iterable[LiveSupervisor], now: float) -> dict[str, Position | None]:
         """Return the positions of the probed members of leader groups whose `health-check` hook prints one."""
         with_hook = (s for s in supervisors if s.pod.has_leader_topology and HEALTH_HOOK in (s.hooks or ()))
         groups = {s.pod: election.group for s in with_hook if (election := s.election)}
         responses = self.map_pods(lambda pod: self.client.fetch_position(pod, groups[pod]), list(groups))
-        return {pod.uid: r for pod, r in zip(groups, responses, strict=True) if isinstance(r, Position)}
+        return {
+            pod.uid: self._containers[pod.uid].position.update(response, now)
+            for pod, response in zip(groups, responses, strict=True)
+            if not isinstance(response, ProbeError)
+        }
 
     def fetch_states(self, pods: Collection[RingPod]) -> dict[str, ReportedState | ProbeError]:
         """Return what the Supervisors report. Any program can invent members, so the longest reports are truncated."""
