@@ -96,7 +96,7 @@ def test_group_with_a_member_that_does_not_vouch_waits_for_the_step_down(start: 
 
 
 def lose_two_nodes(run: Run, *, survivor_lags: bool) -> tuple[Pod, Pod]:
-    """Turn off the nodes of the leader and of a follower, until the latter boots. Return that follower, and the other."""
+    """Turn off the nodes of the leader and of a follower, until the latter boots. Return it, and the other."""
     failed, survivor = followers(run)
     if survivor_lags:
         run.actions.take(Step(0, "lag", survivor.stored.name, 4))
