@@ -64,3 +64,9 @@ def files(page: str) -> dict[str, str]:
 def inline(page: str) -> list[str]:
     """Return the commands that appear as inline code in the text of a page."""
     return [match["command"] for match in _INLINE_COMMAND.finditer((DOCS / page).read_text())]
+
+
+def restore_command() -> str:
+    """Return the command that loads dump.sql into PostgreSQL, for a local `psql` that PGHOST points at the leader."""
+    (command,) = (line for line in commands("postgresql.md")["Restore a dump"] if "dump.sql" in line)
+    return re.sub(r"kubectl .* -- psql -h /tmp", "psql", command)

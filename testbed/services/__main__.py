@@ -33,6 +33,7 @@ from testbed.services import (
     gateway,
     new_again,
     operations,
+    orders,
     outage,
     postgresql_lifecycle,
     restarts,
@@ -62,7 +63,7 @@ from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, restarts, edits, new_again, upgrade)
-MODULES += (gateway, postgresql_lifecycle)
+MODULES += (gateway, orders, postgresql_lifecycle)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,

@@ -5,13 +5,12 @@ from __future__ import annotations
 import functools
 import json
 import os
-import re
 import subprocess
 from collections.abc import Callable
 
 import urllib3
 
-from testbed import ROOT
+from testbed.manual.page import restore_command
 from testbed.services import containers, postgresql
 from testbed.services.clients import http_get
 from testbed.services.evidence import GATEWAY_PORT
@@ -156,7 +155,7 @@ def _move(run: Run) -> None:
     postgresql.prepare(workload)
     new, result = start(workload, 3), Result(run.scenario.name)
     shell(old, "pg_dumpall > dump.sql")
-    shell(new, *re.findall(r"^\$ (sed .*)$", (ROOT / "docs/postgresql.md").read_text(), re.MULTILINE))
+    shell(new, restore_command())
     old.workload.kubectl("delete", old.workload.reference)
     until("the old pod to end", lambda: not old.pods(), poll=POLL_SECONDS)
     new.keys = old.keys

@@ -41,7 +41,7 @@ REDIS_DEFAULTS = 'port = 6379\nprotected-mode = "yes"\nmin-slaves-to-write = fal
 
 def sources() -> Iterator[tuple[str, str]]:
     """Yield the name and the text of each manifest, and of each command that prints one for a package in Builder."""
-    for path in sorted((DEPLOY / "examples").glob("*.yaml")):
+    for path in sorted([*DEPLOY.glob("examples/*.yaml"), *DEPLOY.glob("examples/orders/*.yaml")]):
         if re.search(rf"^kind: ({'|'.join(WORKLOADS)})$", path.read_text(), re.MULTILINE):
             yield path.name, path.read_text()
     for page in PAGES:

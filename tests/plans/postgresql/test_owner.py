@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from testbed import ROOT
+from testbed.manual.page import restore_command
 from tests.plans.postgresql.group import (
     assert_rows,
     discard_log,
@@ -45,8 +46,7 @@ def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: lis
     populate([a, b])
     a.run("DROP TABLE rows")
     source.shell(f"pg_dumpall > {a.data}/dump.sql && pg_dumpall --clean > {a.data}/clean.sql")
-    (command,) = re.findall(r"^\$ (sed .* dump.sql \| psql .*)$", MANUAL, re.MULTILINE)
-    a.shell(f"cd {a.data} && {command}")
+    a.shell(f"cd {a.data} && {restore_command()}")
     assert_rows([a, b], "first")
     a.run("CREATE TABLE orders ()", user="shop", password="md5 in version 13", dbname="shop")
 
