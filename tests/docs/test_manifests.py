@@ -133,9 +133,9 @@ def test_risks_of_an_unprotected_leader_group_are_found(api: FakeApiServer) -> N
     assert risks([deployment], api) == RISKS
 
 
-@pytest.mark.parametrize("name", [name for name in SOURCES if not name.endswith(".yaml")])
+@pytest.mark.parametrize("name", [name for name in SOURCES if not (DEPLOY / "examples" / name).exists()])
 def test_manifest_of_a_page_is_accepted_by_an_api_server(name: str, cluster: Cluster) -> None:
-    """tests/demo/test_deploy.py does the same for the examples."""
+    """tests/demo/test_deploy.py does the same for the files directly in deploy/examples."""
     arguments = ("create", "--dry-run=server", "--validate=strict", "-f", "-")
     result = cluster.run_kubectl(*arguments, input=as_text(in_shop(name)))
     assert (result.returncode, result.stderr) == (0, "")
