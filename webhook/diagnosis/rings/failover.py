@@ -10,7 +10,7 @@ from webhook.diagnosis.rings.facts import RingFacts
 from webhook.diagnosis.rings.report import FailoverTime, RingStatus
 from webhook.rings.gossip.timings import PROBE_SECONDS
 from webhook.rings.leadership.record import Record
-from webhook.rings.leadership.timings import NODE_LOST, POSITION, step_down_seconds
+from webhook.rings.leadership.timings import MAX_STEP_DOWN, NODE_LOST, POSITION, step_down_seconds
 from webhook.rings.observation.client import ProbeError
 
 _PAIR = 2
@@ -46,7 +46,7 @@ def _pause(record: Record, group_size: int, ring_size: int) -> int:
         return round(_DETACH_SECONDS + POSITION + _PROMOTION_SECONDS + _TAKEOVER_SECONDS)
     # The suspicion of any member of the ring must spread to the followers, which takes logarithmic time.
     suspicion = PROBE_SECONDS * math.log2(ring_size / group_size)
-    return round(suspicion + step_down_seconds(group_size, ring_size) + _TAKEOVER_SECONDS)
+    return round(min(suspicion + step_down_seconds(group_size, ring_size), MAX_STEP_DOWN) + _TAKEOVER_SECONDS)
 
 
 def describe_failovers(status: RingStatus) -> Iterator[tuple[str, str]]:

@@ -16,12 +16,14 @@ recover_data() {
 }
 
 # Store the most members that this one has seen under its leader. The number cannot fall in a network partition. With
-# the argument `anew`, it falls to no less than three, because a member may only be away.
+# the argument `anew`, or after a minute in its role beside fewer members, it falls to no less than three, because a
+# member may only be away.
 record_group_size() {
   local stored size alive
   stored=$(group_size) alive=$(distinct "$ALIVE" | wc -l)
   size=$stored
-  if [ "$1" = anew ] && [ "$size" -gt 3 ]; then size=3; fi
+  [ "$alive" -lt "$stored" ] || complete_at=$now
+  if [ "$size" -gt 3 ] && { [ "$1" = anew ] || [ "$now" -gt $((complete_at + 60)) ]; }; then size=3; fi
   [ "$alive" -le "$size" ] || size=$alive
   [ "$size" = "$stored" ] && return
   echo "$size" | replace_file "$VOLUME/group-size" && sync "$VOLUME/group-size" "$VOLUME"

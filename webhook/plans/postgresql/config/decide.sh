@@ -163,7 +163,7 @@ decide_as_leader() {
     echo 'wait This member waits for the result of an election.' # Its Supervisor may not know the other members.
   elif [ "$doubts" != 0 ] && ! can_ignore "$doubts" "$witnesses"; then
     echo "wait This member leads, but is not promoted while another may have, or still confirm, newer commits.$doubt" \
-      'To continue without a member, delete its pod.'
+      'To continue without a member, delete its pod and its claim.'
   elif [ "$own_system" != - ]; then
     case $safe_senders in *" $own_sender "*) echo "promote $own_timeline $witnesses" ;; *) echo detach ;; esac
   elif [ -n "$damaged" ]; then

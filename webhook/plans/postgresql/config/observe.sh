@@ -181,7 +181,8 @@ observe_peers() {
   local members="$leader" member awaited='' doubted='' pid
   [ "$leader" != "$ME" ] || members=$(distinct "$MEMBERS" | grep -vxF "$ME")
   for member in $members; do
-    observe_member "$member" > "$VAR/peer.$member" &
+    # Without exec, the job would keep this function's output open, and the caller would wait for it.
+    (exec > "$VAR/peer.$member" && observe_member "$member") &
     if [ "$member" = "$lost_leader" ] && is_changing; then doubted=$!; else awaited="$awaited $!"; fi
   done
   for pid in ${awaited:-$doubted}; do
