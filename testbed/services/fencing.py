@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from testbed.services import containers, nodes
 from testbed.services.availability import PER_SECOND, one_writer
 from testbed.services.group import POLL_SECONDS, RECOVERY_SECONDS, Group, Setup, with_failure, without_failure
-from testbed.services.nodes import FAILING, POWER_OFF, SECOND, THIRD
+from testbed.services.nodes import FAILING, SECOND, THIRD, TWO_WORKERS_OFF
 from testbed.services.packages import POSTGRESQL, POSTGRESQL_PORT
 from testbed.services.results import Result
 from testbed.services.scenario import Run
@@ -53,12 +53,12 @@ def _follower_returns(run: Run, group: Group, result: Result) -> None:
     """Power off the workers of the leader and of the only follower with the last commits, and boot the second one."""
     _, second, third = nodes.workers(run.product)
     leader, lagging = group.workload.leader(), next(pod for pod in group.pods() if pod.node == third.name)
-    POWER_OFF.prepare(run)
+    TWO_WORKERS_OFF.prepare(run)
     with group.writes(PER_SECOND) as traffic, contextlib.ExitStack() as lag:
         result.traffic, result.note = traffic, "time: from the boot of the follower's worker to the next commit"
         lag.enter_context(containers.cut_off(lagging, [leader], POSTGRESQL_PORT))
         time.sleep(LAG_SECONDS)
-        with nodes.TWO_WORKERS_OFF.during(run) as began:
+        with TWO_WORKERS_OFF.during(run) as began:
             lag.close()
             nodes.sit_out(run, result.operation, began)
             booted = time.time()
@@ -69,6 +69,21 @@ def _follower_returns(run: Run, group: Group, result: Result) -> None:
     result.require(result.seconds <= RETURN_SECONDS, f"no commit for more than {RETURN_SECONDS} s after the boot")
 
 
+def _forced(run: Run, group: Group, result: Result) -> None:
+    """Force the last member to lead while the other two are off. It has all entries, which it cannot prove."""
+    _, second, third = nodes.workers(run.product)
+    workload, last = group.workload, next(pod for pod in group.pods() if pod.node == third.name)
+    TWO_WORKERS_OFF.prepare(run)
+    with TWO_WORKERS_OFF.during(run) as began:
+        nodes.sleep_until(began + FAULT_SECONDS)
+        result.require(not group.database.is_master(last.address), "it was promoted without force")
+        run.product.run("switchover", workload.reference, "-n", workload.namespace, "--to", last.name, "--force")
+        until("the promotion", lambda: group.database.is_master(last.address), RECOVERY_SECONDS, POLL_SECONDS)
+        run.member.together(second.boot)
+    group.judge_recovery(result)
+
+
+_SPREAD = Setup(POSTGRESQL, (FAILING, SECOND, THIRD), volumes=True)
 _FAULTS: list[tuple[str, Fault, bool]] = [
     ("cut-from-controllers", _cut_from_controllers, True),
     ("cut-from-follower", _cut_from_follower, True),
@@ -83,10 +98,6 @@ SCENARIOS = [
         )
         for name, fault, must_stay in _FAULTS
     ),
-    with_failure(
-        "availability/postgresql/follower-returns",
-        Setup(POSTGRESQL, (FAILING, SECOND, THIRD), volumes=True),
-        nodes.TWO_WORKERS_OFF,
-        _follower_returns,
-    ),
+    with_failure("availability/postgresql/follower-returns", _SPREAD, TWO_WORKERS_OFF, _follower_returns),
+    with_failure("availability/postgresql/forced", _SPREAD, TWO_WORKERS_OFF, _forced),
 ]
