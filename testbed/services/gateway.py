@@ -168,8 +168,8 @@ def _empty_token(run: Run) -> None:
             assert pod is None or _is_refused(pod, "/"), "the gateway is open"
         return pod if pod and pod.restarts and "running" not in pod.container["state"] else None
 
-    log = workload.kubectl("logs", until("the Supervisor to exit", restarted, 90).name)
-    result.require("workers must be greater than 0" in log, "the Supervisor has exited for another reason")
+    until("the Supervisor to exit", restarted, 90)
+    until("status to name the cause", lambda: "GatewayTokenEmpty" in run.status().stdout, REPORT_SECONDS, 10)
     run.record(result)
 
 
