@@ -9,6 +9,7 @@ metadata:
   name: orders
 spec:
   replicas: 2
+  minReadySeconds: 10  # a release that crashes soon after its start stops the rollout
   selector:
     matchLabels: {app: orders}
   template:
