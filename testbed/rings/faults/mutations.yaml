@@ -10,7 +10,7 @@
 
 # Mistakes that an earlier checker has missed.
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
-- {chosen: true, function: copies.in_sync.with_ready_members, old: "readiness.is_current(member)", new: "member.is_ready"}
+- {chosen: true, function: copies.in_sync.with_ready_members, old: "readiness.trusts(group, record, member)", new: "member.is_ready"}
 - {chosen: true, function: copies.lag.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready"}
 - {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(group, record, leader, apart)", new: "False"}
 - chosen: true

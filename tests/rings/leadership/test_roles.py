@@ -101,9 +101,11 @@ def test_repair_that_does_not_succeed_ends_the_hold_and_is_tried_again() -> None
     assert obstacles == [True, True, False, False, True]
 
 
-def test_label_that_a_failed_handover_has_removed_does_not_wait_for_a_repair() -> None:
-    decision = decide(group(member(1), member(2), member(3, adoption=WRONG)), state())
-    assert (decision.state.record.obstacle, decision.leader) == (Obstacle.WRONG_ROLE, pod(1).uid)
+def test_label_that_a_failed_handover_has_removed_returns_even_if_a_repair_fails() -> None:
+    members = member(1), member(2), member(3, adoption=WRONG)
+    repairing = decide(group(*members), state())
+    assert (repairing.state.record.obstacle, repairing.leader) == (Obstacle.WRONG_ROLE, "")
+    assert decide(group(*members, after=8), repairing.state).leader == pod(1).uid
 
 
 def test_leader_hands_over_but_never_follows_if_it_has_the_only_copy() -> None:

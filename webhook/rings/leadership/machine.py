@@ -86,7 +86,9 @@ def _leading(group: Group, state: GroupState) -> GroupState:
     state = roles.with_repair(group, state, leader)
     if roles.is_repairing(group, state):
         return holds.held(group, state, Obstacle.WRONG_ROLE)
-    return replace(state, held_since=None, comparison=None).in_phase(Phase.LEADING)
+    if state.held_since or state.comparison:
+        state = replace(state, held_since=None, comparison=None)
+    return state.in_phase(Phase.LEADING)
 
 
 def _missing_prerequisite(group: Group, state: GroupState, proposed: GroupState) -> Prerequisite | None:

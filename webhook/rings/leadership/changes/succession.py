@@ -16,7 +16,6 @@ from webhook.rings.leadership import rules, timings
 from webhook.rings.leadership.copies.order import best_successor
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.evidence.member import Member
-from webhook.rings.leadership.evidence.readiness import has_caught_up
 from webhook.rings.leadership.record import MAX_COPIES, Record
 from webhook.rings.leadership.state import ChangeReason, GroupState
 from webhook.rings.leadership.switchover import ANY, Refusal, forced
@@ -135,7 +134,7 @@ def requested_member(running: RunningLeader) -> Member | Refusal | None:
         return Refusal.TARGET_CRASHES
     if not target.is_ready:
         return Refusal.TARGET_NOT_READY
-    return target if target in running.followers and has_caught_up(running.group, running.record, target) else None
+    return target if target in running.followers and _has_caught_up(running, target) else None
 
 
 def _any_member(running: RunningLeader) -> Member | Refusal | None:
@@ -143,9 +142,11 @@ def _any_member(running: RunningLeader) -> Member | Refusal | None:
         return Refusal.TARGET_REQUIRED
     if all(member is running.member or member.crash_looping for member in running.group.ready):
         return Refusal.NO_READY_MEMBER
-    return best_successor(
-        running.group, running.state, (m for m in running.followers if has_caught_up(running.group, running.record, m))
-    )
+    return best_successor(running.group, running.state, (m for m in running.followers if _has_caught_up(running, m)))
+
+
+def _has_caught_up(running: RunningLeader, member: Member) -> bool:
+    return running.state.readiness.has_caught_up(running.group, running.record, member)
 
 
 def refuse_forced_request(group: Group) -> dict[str, Refusal]:

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.evidence.member import Member
-from webhook.rings.leadership.evidence.readiness import Readiness, has_stale_status, has_standbys
+from webhook.rings.leadership.evidence.readiness import Readiness, has_standbys
 from webhook.rings.leadership.record import MAX_COPIES, NO_RECORD, Copy, Followers, Phase, Record
 
 
@@ -72,22 +72,27 @@ def with_member(group: Group, record: Record, member: Member) -> Record:
 
 def with_ready_members(group: Group, record: Record, leader: Member, readiness: Readiness) -> Record:
     """Return the record with the leader and the followers that are Ready. The leader must not have crashed."""
-    if readiness.follows_repair(group.now):
-        return record
-    ready = [member for member in group.candidates if member is not leader and readiness.is_current(member)]
+    followers = (m for m in group.candidates if m is not leader and _needs_copy(group, record, m))
+    ready = [member for member in followers if readiness.trusts(group, record, member)]
     # Kubernetes may report a follower as Ready before its leader.
-    for member in (leader, *ready) if leader.is_ready or ready else ():
-        recorded = _last_copy_of(group, record.in_sync, member)
-        if recorded and not (member.is_ready and member.has_restarted_since(recorded)):
-            continue
-        earlier = recorded or _last_copy_of(group, record.behind, member)
-        is_full = len(record.in_sync) >= MAX_COPIES
-        if member is leader or not (is_full or has_stale_status(group, member, earlier)):
-            record = replace(
-                record, in_sync=without(record.in_sync, [earlier]), behind=without(record.behind, [earlier])
-            )
-            record = with_member(group, record, member)
+    if (leader.is_ready or ready) and _needs_copy(group, record, leader):
+        record = _with_new_copy(group, record, leader)
+    for member in ready:
+        if len(record.in_sync) < MAX_COPIES:
+            record = _with_new_copy(group, record, member)
     return _with_kind_of_followers(group, record, leader)
+
+
+def _needs_copy(group: Group, record: Record, member: Member) -> bool:
+    """Return whether a member has no copy in sync, or is Ready again after a restart."""
+    recorded = _last_copy_of(group, record.in_sync, member)
+    return recorded is None or (member.is_ready and member.has_restarted_since(recorded))
+
+
+def _with_new_copy(group: Group, record: Record, member: Member) -> Record:
+    earlier = _last_copy_of(group, record.in_sync, member) or _last_copy_of(group, record.behind, member)
+    record = replace(record, in_sync=without(record.in_sync, [earlier]), behind=without(record.behind, [earlier]))
+    return with_member(group, record, member)
 
 
 def _last_copy_of(group: Group, copies: Sequence[Copy], member: Member) -> Copy | None:

@@ -48,6 +48,15 @@ def without_lagging(group: Group, record: Record, leader: Member, since: Mapping
     kind = replication.of(record)
     if not leader.serves or not kind.may_drop_copies(leader) or not copy_of(group, record.in_sync, leader):
         return record
+    if since and (overdue := _overdue(group, record, leader, since)):
+        # With a later time, a copy on a deleted claim would pass for one on a new claim of the same name.
+        kept = [replace(copy, since=group.now // 1) for copy in overdue if group.may_return(copy)]
+        record = kind.with_min_position(move_behind(record, overdue, kept), leader)
+    behind = tuple(copy for copy in record.behind if group.may_return(copy))
+    return record if behind == record.behind else replace(record, behind=behind)
+
+
+def _overdue(group: Group, record: Record, leader: Member, since: Mapping[str, float]) -> list[Copy]:
     copies = [copy for copy in record.in_sync if copy.uid in since]
     answering = [copy for copy in copies if (member := group.running(copy)) and member.supervisor]
     limits = dict.fromkeys(copies, timings.LAG)
@@ -55,13 +64,7 @@ def without_lagging(group: Group, record: Record, leader: Member, since: Mapping
         limits |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
     elif 2 * len(answering) > group.size:
         limits |= dict.fromkeys(answering, timings.ISOLATION)  # The leader may be cut off from them.
-    overdue = [copy for copy in copies if group.now - since[copy.uid] >= limits[copy]]
-    if overdue:
-        # With a later time, a copy on a deleted claim would pass for one on a new claim of the same name.
-        kept = [replace(copy, since=group.now // 1) for copy in overdue if group.may_return(copy)]
-        record = kind.with_min_position(move_behind(record, overdue, kept), leader)
-    behind = tuple(copy for copy in record.behind if group.may_return(copy))
-    return record if behind == record.behind else replace(record, behind=behind)
+    return [copy for copy in copies if group.now - since[copy.uid] >= limits[copy]]
 
 
 def move_behind(record: Record, copies: Sequence[Copy], remains: Iterable[Copy]) -> Record:

@@ -41,6 +41,8 @@ def without_overwritten(group: Group, record: Record, former: Member | None) -> 
 
     If those are all that it has, the data counts as lost. Members may still report a `former` leader.
     """
+    if record.leader and group.followed == {record.leader.member_id}:
+        return record
     kind = replication.of(record)
     holders = {copy: holder for copy in record.in_sync if (holder := group.holder(copy))}
     trusted = {each.member_id for each in (record.leader, former, *holders, *holders.values()) if each}

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from webhook.rings.leadership import rules, timings
-from webhook.rings.leadership.changes import appointment
 from webhook.rings.leadership.effects import messages, phases, roles
 from webhook.rings.leadership.evidence import status
 from webhook.rings.leadership.evidence.group import Group
@@ -86,11 +85,6 @@ def _leader_is_stuck(group: Group, state: GroupState) -> bool:
 
 
 # -- The table --------------------------------------------------------------------------------------------------------
-def _leader_during_repair(group: Group, state: GroupState) -> str:
-    """Return the uid of the leader if it may get the label, which must not wait for the repair of another member."""
-    leader = group.running_leader(state.record)
-    rivals = rules.leaders_to_step_down(group, leader, appointment.former_leader(group, state))
-    return leader.pod.uid if phases.gets_label(leader, has_rivals=bool(rivals)) else ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,8 +94,6 @@ class Hold:
     send: Callable[[Group, GroupState], Sent]
     lasts: Callable[[Group, GroupState], bool] = lambda _group, _state: False
     """This says when the phase becomes Waiting."""
-    labeled: Callable[[Group, GroupState], str] = lambda _group, _state: ""
-    """This returns the uid of a pod that gets the label nevertheless."""
     keeps_comparison: bool = False
     is_brief: bool = False
     """Whether the controller itself removes the obstacle within a few rounds."""
@@ -116,7 +108,7 @@ HOLDS = {
     Obstacle.DATA_ELSEWHERE: Hold(_hold_with_standalone_pods, lasts=_old_pods_stay),
     Obstacle.PODS_UNCONFIRMED: Hold(_hold_unled, keeps_comparison=True),
     Obstacle.COMPARING: Hold(_hold_and_compare, keeps_comparison=True, is_brief=True),
-    Obstacle.WRONG_ROLE: Hold(roles.repair, labeled=_leader_during_repair, is_brief=True),
+    Obstacle.WRONG_ROLE: Hold(roles.repair, is_brief=True),
 }
 
 
@@ -136,8 +128,7 @@ def hold(group: Group, state: GroupState) -> Decision:
     obstacle, last = state.record.obstacle, state.record.leader
     keeper = last.uid if last and _may_be_stale(group, last, obstacle) else phases.label_keeper(group, state)
     state, sent = HOLDS[obstacle].send(group, state)
-    labeled = HOLDS[obstacle].labeled(group, state)
-    return Decision(state=state, reason=obstacle.explanation, messages=sent, leader=labeled, may_keep_label=keeper)
+    return Decision(state=state, reason=obstacle.explanation, messages=sent, may_keep_label=keeper)
 
 
 def _may_be_stale(group: Group, leader: Copy, obstacle: Obstacle) -> bool:

@@ -27,15 +27,16 @@ def lead(group: Group, state: GroupState) -> Decision:
     sent = [m for member in recipients if member.sees(leader) for m in messages.result(member, leader, kind, term)]
     sent += (message for member in group.reporting for message in messages.refresh_census(member, leader, term))
     sent += messages.hold_all(group.reporting, unless_led_by=leader)
-    is_labeled = gets_label(leader, has_rivals=bool(rivals))
-    if change and not change.confirmed and is_labeled and _is_established(group, leader):
+    may_serve = leader.is_ready or not leader.misses(leader)
+    gets_label = leader.claims_to_lead and may_serve and not rivals
+    if change and not change.confirmed and gets_label and _is_established(group, leader):
         state = replace(state, change=replace(change, confirmed=True))
     predecessor = f" after {change.former.pod}, {change.reason.clause}" if change and change.former else ""
     return Decision(
         state=state,
         reason=f"{leader.pod.name} leads{predecessor}",
         messages=sent,
-        leader=leader.pod.uid if is_labeled else "",
+        leader=leader.pod.uid if gets_label else "",
         may_keep_label=label_keeper(group, state),
     )
 
@@ -51,12 +52,6 @@ def _with_term(group: Group, state: GroupState, leader: Member) -> tuple[GroupSt
     if (term, term.number) != (state.term, state.record.term):
         state = replace(state, term=term, record=replace(state.record, term=term.number))
     return state, term.number
-
-
-def gets_label(leader: Member, *, has_rivals: bool) -> bool:
-    """Return whether a member has confirmed that it leads, and no other service still accepts writes."""
-    may_serve = leader.is_ready or not leader.misses(leader)
-    return leader.claims_to_lead and may_serve and not has_rivals
 
 
 def _is_established(group: Group, leader: Member) -> bool:

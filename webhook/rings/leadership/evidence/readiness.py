@@ -1,7 +1,8 @@
 """Decide whether the Ready of a pod can be trusted to mean that it has the data of the current leader.
 
 A status is always late: a probe has to fail, and the kubelet has to report that. Until then, a pod is still Ready with
-an earlier leader, in an earlier role, or with a service that has crashed.
+an earlier leader, in an earlier role, or with a service that has crashed. `Readiness.trusts` is the answer for
+the record, for the order of successors, and for a switchover.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from webhook.rings.leadership import timings
 from webhook.rings.leadership.evidence import status
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.evidence.member import Member
-from webhook.rings.leadership.record import Copy, Record
+from webhook.rings.leadership.record import Record
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +30,7 @@ class Readiness:
     def observing(self, group: Group, leader: Member | None) -> Readiness:
         """Add the members that are apart from the leader in this round, if only by a missed probe.
 
-        A member is forgotten when its kubelet has reported it as not Ready, or has had the time to.
+        A member is forgotten when its kubelet has reported it as not Ready, or after `timings.STALE_STATUS`.
         """
         apart_at = {}
         for member in group.members:
@@ -45,32 +46,38 @@ class Readiness:
                 apart_at[pod.uid] = seen_at
         return Readiness(apart_at, self.role_repaired_at)
 
-    def is_current(self, member: Member) -> bool:
-        """Return whether a member is Ready, and has not been apart from its leader lately."""
-        return member.is_ready and member.pod.uid not in self.apart_at
+    def trusts(self, group: Group, record: Record, member: Member) -> bool:
+        """Return whether a follower is Ready, and nothing shows that this status is out of date."""
+        return (
+            member.is_ready
+            and member.pod.uid not in self.apart_at
+            and group.now - self.role_repaired_at >= timings.READINESS  # A member may have led for a moment.
+            and not _may_precede(member, member.crashed_at, group.now - timings.RECENT_CRASH)
+            and not _has_unreported_restart(record, member)
+        )
+
+    def has_caught_up(self, group: Group, record: Record, member: Member) -> bool:
+        """Return whether a follower is trusted, and would no longer be Ready if it had failed to reach a new leader.
+
+        A switchover can wait for that. The record must not, because it would omit a copy meanwhile.
+        """
+        is_too_early = _may_precede(member, record.led_since, group.now - timings.READINESS)
+        return self.trusts(group, record, member) and not is_too_early
 
     def has_joined_late(self, record: Record, member: Member) -> bool:
         """Return whether a member has missed the leader's appointment, and may not have copied that leader yet."""
         return self.apart_at.get(member.pod.uid, 0.0) > record.led_since + timings.STATUS_DELAY
 
-    def follows_repair(self, now: float) -> bool:
-        """Return whether a member may be Ready because it has led for a moment."""
-        return now - self.role_repaired_at < timings.READINESS
+
+def _may_precede(member: Member, event_at: float, reported_until: float) -> bool:
+    """Return whether a member was Ready before an event that its kubelet may not have reported yet."""
+    return member.ready_since <= event_at and event_at > reported_until
 
 
-def has_stale_status(group: Group, member: Member, earlier: Copy | None) -> bool:
-    """Return whether a pod may be Ready only because Kubernetes has not noticed a crash or a restart."""
-    if member.crashed_at >= member.ready_since and group.now - member.crashed_at < timings.RECENT_CRASH:
-        return True
-    return (
-        earlier is not None and status.shows_container_of(member.pod, earlier) and not member.runs_container_of(earlier)
-    )
-
-
-def has_caught_up(group: Group, record: Record, member: Member) -> bool:
-    """Return whether a member is Ready with this leader. After a change, its status may be from the time before."""
-    is_new_status = member.ready_since > record.led_since
-    return member.is_ready and (is_new_status or group.now - record.led_since >= timings.READINESS)
+def _has_unreported_restart(record: Record, member: Member) -> bool:
+    """Return whether another Supervisor answers in a container that Kubernetes still takes for the recorded one."""
+    copies = (*record.in_sync, *record.behind)
+    return any(status.shows_container_of(member.pod, copy) and not member.runs_container_of(copy) for copy in copies)
 
 
 def has_standbys(group: Group, leader: Member) -> bool:
