@@ -33,7 +33,7 @@ KEY_REVISION = PREFIX + "ring-key-revision"
 cannot read the key's Secret, that the ring has a key (keys.py)."""
 
 LEADER_CLAIMS = PREFIX + "leader-claims"
-"""This annotation names the pods that may have the label habitat.sh/leader (leadership/leader_label.py)."""
+"""This annotation names the pods that may have the label habitat.sh/leader (see `effects.leader_label`)."""
 
 LEADER_RECORDS = PREFIX + "leader-records"
 """This annotation says which members of each leader group have its data (leadership/record.py)."""

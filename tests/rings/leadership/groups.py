@@ -10,6 +10,7 @@ from testbed.rings.model.pods import NOW
 from webhook.rings.data_volume import DataVolume
 from webhook.rings.gossip.message import NO_CANDIDATE, ElectionRumor, Health
 from webhook.rings.gossip.reported import Election, ReportedState
+from webhook.rings.leadership.changes.updates import updated
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.evidence.votes import count_votes
@@ -123,3 +124,8 @@ def phase(decision) -> tuple[Phase, Obstacle]:
 def after_waiting(*members, before: GroupState, **fields):
     """Return the decision when nothing has changed for 15 s."""
     return decide(group(*members, after=15, **fields), decide(group(*members, **fields), before).state)
+
+
+def in_sync_after(seconds: float, *members, before=None) -> list[int]:
+    first = updated(group(*members), before or state())
+    return names(updated(group(*members, after=seconds), first).record.in_sync)

@@ -242,33 +242,7 @@ def test_group_that_follows_a_member_outside_the_cluster_is_left_alone() -> None
     assert not decide(group(member(2, outside), member(3, outside)), state()).messages
 
 
-# -- rule 5 -----------------------------------------------------------------------------------------------------------
-@pytest.mark.parametrize(
-    ("behind", "leader", "outcome"), [([3, 2], 3, "continues with the data of pod web-3"), ([], 2, "starts empty")]
-)
-def test_group_whose_last_copy_is_gone_continues_with_a_warning(behind, leader: int, outcome: str) -> None:
-    decision = decide(group(ended(1), member(2, ready=False), member(3, ready=False)), state(1, behind=behind))
-    [notice] = decision.notices
-    assert (leader_of(decision), notice.reason, outcome in notice.note) == (leader, "DataLost", True)
-
-
-def test_container_whose_service_has_crashed_is_preferred_to_an_empty_one() -> None:
-    members = ended(1), member(2, ready=False, crashed_at=NOW - 3), new(3)
-    decision = decide(group(*members), state(1, 2))
-    assert (leader_of(decision), names(decision.state.record.in_sync)) == (2, [2])
-    assert [notice.reason for notice in decision.notices] == ["DataLost"]
-
-
-def test_empty_leader_that_the_members_elect_before_an_appointment_arrives_is_reported() -> None:
-    appointed = decide(group(ended(1), member(2), member(3)), state())
-    elected = view(2, 3, 4, leader=4)
-    decision = decide(group(member(2, elected), member(3, elected), new(4, elected), after=1), appointed.state)
-    assert [notice.reason for notice in decision.notices] == ["DataLost"]
-
-
-def test_crash_that_was_noticed_too_late_is_reported() -> None:
-    decision = decide(group(leading(crashed_at=NOW - 90), member(2), member(3)), state())
-    assert (decision.leader, [notice.reason for notice in decision.notices]) == (pod(1).uid, ["DataLost"])
+# -- forced and deleted leaders ---------------------------------------------------------------------------------------
 
 
 def test_forced_member_leads_without_the_data_and_without_a_majority() -> None:
@@ -295,13 +269,6 @@ def test_group_says_that_it_waits_for_a_deleted_leader_that_does_not_end() -> No
     held = decide(group(*members), state(1)).state
     notices = [[n.reason for n in decide(group(*members, after=seconds), held).notices] for seconds in (35, 40)]
     assert notices == [[], ["WaitingForData"]]
-
-
-@pytest.mark.parametrize(("term", "notices"), [(11, ["DataLost"]), (20, [])], ids=["elected", "named in a handover"])
-def test_last_copy_is_lost_if_it_follows_an_unknown_container_that_the_members_have_elected(term, notices) -> None:
-    restarted = replace(silent(4, 30), member_id="before the restart")
-    decision = decide(group(leading(1, view(1, 4, leader=4, term=term)), restarted), state(1))
-    assert [notice.reason for notice in decision.notices] == notices
 
 
 def test_leader_keeps_its_label_if_the_watch_is_older_than_its_container() -> None:

@@ -37,6 +37,10 @@ def members_never_finish_an_election(member: Member, leader: Member | None) -> b
 
     Members elect at random. A member starts an election 9 s after it first suspects its leader, so the hold is sent
     when the suspicion begins.
+
+    After a leader has stopped, the members need only a second. Without a standby, the hold can be too late if the
+    controller is waiting for the API server or for a pod. If a node fails just as a container starts, both controllers
+    wait. A member that is reached again, or whose Supervisor has restarted, is unprotected for up to 5 s.
     """
     return leader is None or not member.sees(leader)
 
@@ -45,7 +49,8 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
     """Rule 3, for the group. Return whether a member may be appointed, because no majority can run without it.
 
     One of two members is no majority, but neither is the other. That one leads once the first has been given up.
-    Pods that were deleted on a lost node no longer count, although they may still run behind a cut.
+    Pods that were deleted on a lost node no longer count, although they may still run behind a cut. Until the
+    node counts as lost, its terminating pods do, and so do starting ones of which the leader may never have heard.
     """
     running = [
         m for m in group.members if (m.may_run or _may_have_restarted(group, m)) and not m.is_abandoned(group.now)
@@ -98,6 +103,7 @@ def dead_members_may_depart(group: Group, record: Record) -> bool:
     """Rule 3, for the next controller. Return whether it would know that the leader needs fewer members for a quorum.
 
     Each departure lowers that quorum. A controller that is cut off with the leader can send one, but not store it.
+    A leader that is cut off in the second in which its last follower departs keeps its quorum, and is still replaced.
     """
     return record.voters >= group.stored_voters or group.record_stored
 
@@ -111,7 +117,11 @@ def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     """Rule 3, for an unreachable leader. Return the seconds until it has noticed that it has no quorum.
 
     The time counts from its last answer to the controller. But the members may have reached it for longer. If they
-    still did in a later round, it counts at the earliest from shortly before they were seen to suspect it.
+    still did in a later round, it counts at the earliest from 6.2 s before they were seen to suspect it. If the
+    controller loses it a few seconds before they do, the wait can end 3 s early, and 3 s more for each pod of another
+    group that is cut off with it. Its service can keep its role for another 1.5 s, or until a running hook has ended.
+
+    The wait protects a service that refuses writes during an election. The controller cannot know whether one does.
 
     A service whose Supervisor is down cannot step down at all. The launcher restarts that Supervisor or stops the
     service, and otherwise the liveness probe ends the container.

@@ -43,6 +43,8 @@ def step_down_seconds(group_size: int, ring_size: int, on_its_side: int = 0) -> 
     It probes all members of its ring in a random order, and steps down when it suspects half of its group. At worst, it
     first probes all others, and in a new order those of them that it has not confirmed as dead yet. Members of
     its group that are cut off with it are probed both times.
+
+    The result is 13.4 s in a ring of three, and 6.2 s more for each member on its side.
     """
     others = max(0, ring_size - group_size) + (group_size + 1) // 2 - 1
     probes = 1 + others + min(others, SUSPECT_PROBES) + 2 * on_its_side + 1

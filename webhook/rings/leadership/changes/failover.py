@@ -48,7 +48,8 @@ def _has_data(group: Group, record: Record, leader: Member) -> bool:
 def doubted_leader(group: Group, state: GroupState) -> str:
     """Return the id of a leader that has just lost contact with most members, if one of them could replace it.
 
-    Members that are just back from a cut have lost it long ago, and need only an introduction.
+    Members that are just back from a cut have lost it long ago, and need only an introduction. So do the first
+    followers of a leader, which would otherwise join it `timings.ISOLATION` later.
     """
     record, since = state.record, state.doubted_since
     if record.leader is None or since is None or group.now - since >= timings.ISOLATION:

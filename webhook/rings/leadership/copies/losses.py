@@ -73,7 +73,7 @@ def with_next_best_copies(group: Group, record: Record) -> Record:
     """Return the record with which a group continues. If all copies in sync are gone, the most recent others count.
 
     Then comes a container whose service has crashed, because the service may have saved its data there. The last
-    resort is a member that has become Ready too late for the record.
+    resort is a member that has become Ready too late for the record, such as after the leader's pod was deleted.
     """
     if not keeps_data(group, record) or not group.candidates or any(is_intact(group, c) for c in record.in_sync):
         return record

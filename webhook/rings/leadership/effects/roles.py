@@ -2,7 +2,11 @@
 
 A Supervisor runs a hook only when the rendered templates change. So the member gets another leader for a moment,
 and then the real one again. All other elections are held meanwhile, so that no other member hears of it. The leader
-keeps its label, no container ends, and no permission is needed.
+keeps its label, no container ends, and no permission is needed. Without a third member, the member itself leads for
+about two seconds.
+
+A restarted Supervisor may know no other member for up to 20 s, so its repair can begin only then. If it is the
+leader, the election is held meanwhile. If it is cut off just then, the group waits for a majority.
 """
 
 from __future__ import annotations
