@@ -192,7 +192,7 @@ class Record:
     @property
     def fencing(self) -> bool:
         """Whether all copies in sync have vouched for fencing by followers."""
-        return self.synchronous and {copy.fencing for copy in self.in_sync} == {True}
+        return self.synchronous and bool(self.in_sync) and all(copy.fencing for copy in self.in_sync)
 
     @property
     def has_claims(self) -> bool:

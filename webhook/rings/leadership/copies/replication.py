@@ -131,7 +131,7 @@ class Fencing(Synchronous):
     def is_fenced(self, group: Group, leader: Member, /) -> bool:
         """Return whether all followers have lost it. Unlike the ring's suspicion, that is as fast in a large ring."""
         positions = [member.position for member in group.members if member.may_run and member is not leader]
-        return leader.supervisor is None and {p and p.fencing and p.detached for p in positions} == {True}
+        return leader.supervisor is None and bool(positions) and all(p and p.fencing and p.detached for p in positions)
 
 
 _ASYNCHRONOUS, _SYNCHRONOUS, _FENCING = Replication(), Synchronous(), Fencing()

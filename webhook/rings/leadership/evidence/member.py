@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 
 from webhook.rings.gossip.message import Health
@@ -215,5 +215,6 @@ class Member:
         return not pod.terminating_or_finished and not pod.node_lost and now - changed_at < timings.POD_START
 
     def copy(self, now: float, epoch: int = 0) -> Copy:
-        """Return the copy of the data that it has now."""
-        return Copy.of(self.pod, self.member_id, self.crashed_at, now, epoch)
+        """Return the copy of the data that it has now, with the promise of its package."""
+        fencing = self.position is not None and self.position.fencing
+        return replace(Copy.of(self.pod, self.member_id, self.crashed_at, now, epoch), fencing=fencing)
