@@ -1,4 +1,4 @@
-"""Test what fencing by followers changes in a failover."""
+"""Test what fencing by followers changes in the record and in a failover."""
 
 from __future__ import annotations
 
@@ -6,17 +6,32 @@ from dataclasses import replace
 
 import pytest
 
-from tests.rings.leadership.groups import ALL, WITHOUT_1, group, leader_of, leading, member, phase, silent, state, view
+from tests.rings.leadership.groups import (
+    ALL,
+    HELD,
+    WITHOUT_1,
+    group,
+    in_sync_after,
+    leader_of,
+    leading,
+    member,
+    on_claim,
+    phase,
+    silent,
+    state,
+    view,
+)
 from webhook.rings.gossip.reported import Position
 from webhook.rings.leadership.machine import decide
-from webhook.rings.leadership.record import Phase
+from webhook.rings.leadership.pace import pace_after
+from webhook.rings.leadership.record import Obstacle, Phase
 
 STREAMING = Position(5, synchronous=True, fencing=True)
 DETACHED = replace(STREAMING, detached=True)
 
 
-def vouched(*in_sync: int):
-    record = state(*in_sync, synchronous=True).record
+def vouched(*in_sync: int, **fields):
+    record = state(*in_sync, synchronous=True, **fields).record
     return replace(state(), record=replace(record, in_sync=tuple(replace(c, fencing=True) for c in record.in_sync)))
 
 
@@ -48,3 +63,35 @@ def test_copy_that_is_recorded_in_the_round_of_its_appointment_keeps_the_promise
     ahead = member(3, WITHOUT_1, position=replace(DETACHED, value=6))
     decision = decide(group(*others, ahead, after=2), comparing.state)
     assert (leader_of(decision), decision.state.record.is_fetching) == (3, True)
+
+
+@pytest.mark.parametrize(
+    ("position", "epoch", "stays"), [(STREAMING, 0, True), (DETACHED, 0, False), (STREAMING, 1, False)]
+)
+def test_unready_follower_stays_in_sync_while_it_streams_from_the_current_leader(position, epoch, stays) -> None:
+    members = leading(position=STREAMING), member(2), member(3, HELD, ready=False, position=position)
+    assert (3 in in_sync_after(60, *members, before=vouched(epoch=epoch))) is stays
+
+
+def test_unready_follower_is_probed_before_it_falls_behind() -> None:
+    others = leading(position=STREAMING), member(2)
+    quiet = group(*others, member(3, None, ready=False))
+    decision = decide(quiet, vouched())
+    assert not pace_after(quiet, decision).settled
+    assert in_sync_after(60, *others, member(3, ready=False, position=STREAMING), before=decision.state) == [1, 2, 3]
+
+
+def test_successor_does_not_rely_on_fetching_from_a_terminating_follower() -> None:
+    ahead = member(3, position=replace(DETACHED, value=6), terminating_or_finished=True, **on_claim(3))
+    members = silent(1, 1, **on_claim(1)), member(2, position=DETACHED, **on_claim(2)), ahead
+    decision = decide(group(*members, after=2), decide(group(*members), vouched(claims=True)).state)
+    assert phase(decision) == (Phase.HELD, Obstacle.LAST_WRITE_UNKNOWN)
+
+
+def test_restarted_follower_of_the_last_leader_precedes_the_leader_before_that_one() -> None:
+    before = vouched(leader=2, claims=True, epoch=1)
+    first, *others = before.record.in_sync
+    before = replace(before, record=replace(before.record, in_sync=(first, *(replace(c, epoch=1) for c in others))))
+    restarted = member(3, HELD, running_since=first.since, ready=False, **on_claim(3))
+    members = member(1, HELD, position=STREAMING, **on_claim(1)), restarted
+    assert leader_of(decide(group(*members, after=2), decide(group(*members), before).state)) == 3

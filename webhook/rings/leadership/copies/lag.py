@@ -26,14 +26,16 @@ def lagging(group: Group, record: Record, leader: Member, before: Mapping[str, f
 
     A copy begins to miss writes only while the leader serves. A pause of the leader does not make up for them.
     """
-    result, awaits_ended_copies = {}, replication.of(record).awaits_ended_copies
+    result, kind = {}, replication.of(record)
     for copy in record.in_sync:
         member = group.holder(copy)
         if member is leader or not (leader.serves or copy.uid in before):
             continue
         if member is None or member is not group.running(copy) or member.has_wrong_role:
-            result[copy.uid] = before.get(copy.uid, group.now) if awaits_ended_copies else -math.inf
-        elif not member.is_ready or not _is_reached(member, leader):
+            result[copy.uid] = before.get(copy.uid, group.now) if kind.awaits_ended_copies else -math.inf
+        elif (not member.is_ready or not _is_reached(member, leader)) and not kind.confirms_writes(
+            record, copy, member
+        ):
             result[copy.uid] = before.get(copy.uid, min(group.now, member.unreachable_since or group.now))
     return result
 

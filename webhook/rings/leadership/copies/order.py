@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from webhook.rings.leadership.copies import comparison
+from webhook.rings.leadership.copies import comparison, replication
 from webhook.rings.leadership.copies.in_sync import copy_of
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.evidence.member import Member
@@ -17,6 +17,8 @@ from webhook.rings.pods import RingPod
 class DataRank(NamedTuple):
     """How good the data of a member is. The first criterion that differs decides, and the lower value wins."""
 
+    missed_leaders: int
+    """This counts only with fencing by followers. Otherwise the epoch comes last."""
     is_crash_looping: bool
     has_restarted: bool
     """A service that has restarted has only what it had saved."""
@@ -75,6 +77,7 @@ def best_successor(group: Group, state: GroupState, candidates: Iterable[Member]
 def rank_of_data(group: Group, state: GroupState, member: Member) -> DataRank:
     copy = copy_of(group, state.record.in_sync, member)
     return DataRank(
+        missed_leaders=replication.of(state.record).missed_leaders(state.record, copy) if copy else 0,
         is_crash_looping=member.crash_looping,
         has_restarted=copy is not None and member.has_restarted_since(copy),
         negated_position=-comparison.advancement(state, member),

@@ -46,6 +46,14 @@ class Replication:
         """Return the record after a leader was appointed, or has lost a follower."""
         return record
 
+    def confirms_writes(self, _record: Record, _copy: Copy, _holder: Member, /) -> bool:
+        """Return whether a follower is known to receive the leader's writes, even if it is not Ready."""
+        return False
+
+    def missed_leaders(self, _record: Record, _copy: Copy, /) -> int:
+        """Return how many leaders a copy has missed, if that outweighs all else in the order of successors."""
+        return 0
+
     def must_fetch(self, _group: Group, _record: Record, _successor: Member, /) -> bool:
         """Return whether a member that is being appointed relies on its followers for the last writes."""
         return False
@@ -108,7 +116,8 @@ class Fencing(Synchronous):
 
     def has_every_write(self, group: Group, record: Record, member: Member, /) -> bool:
         """Return whether a member has every write, or reaches members that have them together."""
-        reached = [other for other in group.members if other.supervisor and member.sees(other)]
+        # A terminating member departs before a hold can arrive, and the new leader then no longer waits for it.
+        reached = [other for other in group.staying if other.supervisor and member.sees(other)]
         absent = [copy for copy in record.in_sync if group.holder(copy) not in reached]
         if len(absent) > 1:  # Each acknowledged write is in two copies.
             return self._is_proven(group, record, member)
@@ -122,6 +131,14 @@ class Fencing(Synchronous):
 
     def had_last_write(self, record: Record, copies: Sequence[Copy], /) -> bool:
         return len(copies) > 1 if record.is_fetching else super().had_last_write(record, copies)
+
+    def confirms_writes(self, record: Record, copy: Copy, holder: Member, /) -> bool:
+        """Return whether it streams from this leader. A reader that blocks its replay does not stop that."""
+        return copy.epoch == record.epoch and holder.position is not None and not holder.position.detached
+
+    def missed_leaders(self, record: Record, copy: Copy, /) -> int:
+        """Count them, because a leader that was replaced behind a cut keeps its role, and would fetch nothing."""
+        return record.epoch - copy.epoch
 
     def must_fetch(self, group: Group, record: Record, successor: Member, /) -> bool:
         """Return whether the positions are no proof. They never are while a follower can reconnect to its leader."""
