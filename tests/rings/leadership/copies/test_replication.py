@@ -95,3 +95,14 @@ def test_restarted_follower_of_the_last_leader_precedes_the_leader_before_that_o
     restarted = member(3, HELD, running_since=first.since, ready=False, **on_claim(3))
     members = member(1, HELD, position=STREAMING, **on_claim(1)), restarted
     assert leader_of(decide(group(*members, after=2), decide(group(*members), before).state)) == 3
+
+
+@pytest.mark.parametrize(("is_terminating", "expected"), [(False, (2, True)), (True, (1, False))])
+def test_handover_waits_for_positions_only_if_the_successor_cannot_fetch_from_every_copy(
+    is_terminating, expected
+) -> None:
+    followers = member(2, position=STREAMING), member(3, position=STREAMING, terminating_or_finished=is_terminating)
+    begun = decide(group(leading(switchover="web-2", position=STREAMING), *followers), vouched())
+    stepped_down = member(1, view(1, 2, 3, leader=2, term=20), switchover="web-2", position=STREAMING)
+    decision = decide(group(stepped_down, *followers, after=0.5), begun.state)
+    assert (leader_of(decision), decision.state.record.is_fetching) == expected

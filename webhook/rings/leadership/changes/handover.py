@@ -73,7 +73,8 @@ def _may_appoint(running: RunningLeader, handover: Handover, successor: Member) 
     if successor is group.forced:
         return True
     has_positions = comparison.has_current_positions(group, handover.stepped_down_at)
-    return has_positions and rules.has_every_acknowledged_write(group, record, successor)
+    fetches = replication.of(record).fetches_from_all(group, record, successor)
+    return (has_positions or fetches) and rules.has_every_acknowledged_write(group, record, successor)
 
 
 def _has_just_failed(running: RunningLeader) -> bool:

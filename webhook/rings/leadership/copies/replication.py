@@ -54,6 +54,10 @@ class Replication:
         """Return how many leaders a copy has missed, if that outweighs all else in the order of successors."""
         return 0
 
+    def fetches_from_all(self, _group: Group, _record: Record, _successor: Member, /) -> bool:
+        """Return whether a member would fetch from every copy in sync, so that a handover needs no positions."""
+        return False
+
     def must_fetch(self, _group: Group, _record: Record, _successor: Member, /) -> bool:
         """Return whether a member that is being appointed relies on its followers for the last writes."""
         return False
@@ -116,8 +120,7 @@ class Fencing(Synchronous):
 
     def has_every_write(self, group: Group, record: Record, member: Member, /) -> bool:
         """Return whether a member has every write, or reaches members that have them together."""
-        # A terminating member departs before a hold can arrive, and the new leader then no longer waits for it.
-        reached = [other for other in group.staying if other.supervisor and member.sees(other)]
+        reached = self._sources(group, member)
         absent = [copy for copy in record.in_sync if group.holder(copy) not in reached]
         if len(absent) > 1:  # Each acknowledged write is in two copies.
             return self._is_proven(group, record, member)
@@ -125,6 +128,10 @@ class Fencing(Synchronous):
         unknown = record.min_position if all(group.holder(copy) in reached for copy in record.behind) else 0
         best = max((other.position.value if other.position else unknown for other in reached), default=0)
         return record.is_fetching or best >= record.min_position or self._is_proven(group, record, member)
+
+    def _sources(self, group: Group, member: Member) -> list[Member]:
+        """Return the members from which one can fetch. A terminating one may depart before a hold can arrive."""
+        return [other for other in group.staying if other.supervisor and member.sees(other)]
 
     def _is_proven(self, group: Group, record: Record, member: Member) -> bool:
         return not record.is_fetching and super().has_every_write(group, record, member)
@@ -140,10 +147,16 @@ class Fencing(Synchronous):
         """Count them, because a leader that was replaced behind a cut keeps its role, and would fetch nothing."""
         return record.epoch - copy.epoch
 
+    def fetches_from_all(self, group: Group, record: Record, successor: Member, /) -> bool:
+        sources = self._sources(group, successor)
+        return all(group.holder(copy) in sources for copy in record.in_sync)
+
     def must_fetch(self, group: Group, record: Record, successor: Member, /) -> bool:
-        """Return whether the positions are no proof. They never are while a follower can reconnect to its leader."""
+        """Return whether the positions are no proof. They never are if the former leader may still be writing."""
         former = group.running(record.leader)
-        return (former is not None and self.is_fenced(group, former)) or not self._is_proven(group, record, successor)
+        if former and (self.is_fenced(group, former) or self.fetches_from_all(group, record, successor)):
+            return True
+        return not self._is_proven(group, record, successor)
 
     def is_fenced(self, group: Group, leader: Member, /) -> bool:
         """Return whether all followers have lost it. Unlike the ring's suspicion, that is as fast in a large ring."""
