@@ -145,6 +145,7 @@ def _installed_product(
     # These steps can download, so they precede the change to the cluster's network.
     ensure_program("helm")
     upgrades = [scenario.batch.name for scenario in scenarios if scenario.batch and scenario in upgrade.SCENARIOS]
+    upgrades += [gateway.BEFORE_TOKENS for scenario in scenarios if "gateway/rollback" in scenario.operations]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:

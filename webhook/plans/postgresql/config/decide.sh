@@ -13,7 +13,7 @@
 # unless the user forces a leader. B then records one witness, so A and C keep their data when they return.
 
 # A former leader that is shutting down gets this long to send the rest of its log, which spares it a rewind.
-SHUTDOWN_SECONDS=2
+SHUTDOWN_SECONDS=3
 # One that is still a primary keeps its successor as a follower for this long, because the result may be corrected.
 STEP_DOWN_SECONDS=20
 
