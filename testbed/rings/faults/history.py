@@ -40,8 +40,8 @@ class History:
     seed: int
     setup: Setup
     steps: tuple[Step, ...]
-    must_serve: bool = False
-    """Whether the group must serve again while the faults still last."""
+    serves: bool | None = None
+    """Whether the group must serve, or must wait, just before the last fault ends."""
 
 
 def generate(seed: int) -> History:
@@ -64,8 +64,8 @@ def generate(seed: int) -> History:
     if situation:
         setup = situation.apply_to(setup)
         steps = [replace(step, wait=round(step.wait * random.uniform(0.8, 1.2), 1)) for step in situation.steps]
-        if situation.must_serve:
-            return History(seed, setup, tuple(steps), must_serve=True)
+        if situation.serves is not None:
+            return History(seed, setup, tuple(steps), situation.serves)
         steps += [aim(GLITCHES)] if random.random() < 0.5 else []
     elif kind == "edit":
         steps = [draw(EDITS, Moment.NOW, 5), draw(FAILURES, random.choice((Moment.NOW, Moment.WAITING)), 8)]

@@ -63,6 +63,8 @@ class Mutation:
     chosen: bool = False
     """Whether it was written down, and not generated."""
     survives: str = ""
+    seed: int = 0
+    """A history that has found it. Trying that first only saves time."""
 
     @contextmanager
     def applied(self) -> Iterator[None]:
@@ -130,7 +132,7 @@ def all_mutations() -> list[Mutation]:
 def first_failure(mutation: Mutation) -> str:
     """Return the first history that fails with a mutation, and the rule that it breaks, or "" if none does."""
     with mutation.applied():
-        for seed in range(HISTORIES):
+        for seed in sorted(range(HISTORIES), key=lambda seed: seed != mutation.seed):
             if violations := Run(generate(seed)).play().violations:
                 return f"history {seed} breaks {next(iter(violations))}"
     return ""

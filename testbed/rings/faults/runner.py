@@ -86,11 +86,11 @@ class Run:
         cluster.run(STANDBY_SECONDS if cluster.setup.has_standbys else 0)
         for step in self.history.steps:
             self._take(step)
-        cluster.run(AFTERMATH_SECONDS)
-        remaining = self.actions.faults_end_at - clock.now
-        if self.history.must_serve and not cluster.wait(self.clients.is_served_steadily, remaining, 1):
+        cluster.run(max(AFTERMATH_SECONDS, self.actions.faults_end_at - clock.now))
+        if self.history.serves and not self.clients.is_served:
             self.outcome.fail(Rule.RECOVERY, clock.now, "The group does not serve as long as the fault lasts.")
-        cluster.run(max(0, self.actions.faults_end_at - clock.now))
+        if self.history.serves is False and self.clients.is_served:
+            self.outcome.fail(Rule.ONE_LEADER, clock.now, "The group serves, although a majority may run elsewhere.")
         self._note("STEP", "All faults have ended.")
         if not cluster.workload.replicas:
             self._take(Step(0, "scale", "", len(cluster.setup.placement)))
@@ -196,7 +196,7 @@ def shrink(history: History, rule: Rule) -> History:
 
 
 def _simplifications(history: History) -> Iterator[History]:
-    if history.must_serve:  # That may not hold for other steps or another group.
+    if history.serves is not None:  # That may not hold for other steps or another group.
         return
     steps, setup, plain = history.steps, history.setup, Setup()
     for index, step in enumerate(steps):

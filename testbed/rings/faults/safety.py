@@ -87,7 +87,9 @@ def _cause_in_replication(facts: Facts, loss: Loss, remaining: list[Copy]) -> Lo
     for fault in sorted(blind, key=lambda fault: fault.start):
         if fault.start <= noticed_at:
             noticed_at = max(noticed_at, fault.end + NOTICE_SECONDS)
-    if last.time > noticed_at:
+    copies = (copy for copy in facts.copies if copy.member.pod == loss.leader.pod and write.entry not in copy.entries)
+    has_older_writes = any(min(copy.entries, default=write.entry) < write.entry for copy in copies)
+    if last.time > noticed_at or not has_older_writes:
         return None
     if facts.during(write.time, loss.time, {"deletion_without_follower"}, write.member, last.member):
         return LostWrite.DELETED_ALONE
@@ -97,9 +99,11 @@ def _cause_in_replication(facts: Facts, loss: Loss, remaining: list[Copy]) -> Lo
 
 
 def _is_known_to_be_better(facts: Facts, copy: Copy, loss: Loss) -> bool:
-    """Return whether a healthy member had the write, and the package can tell that it is ahead."""
+    """Return whether a healthy member was ahead, according to its package or because the successor missed a leader."""
     was_hit = facts.during(0, loss.time, MEMBER_FAILURES | UNREACHABLE | {"deletion"}, copy.member)
-    return facts.package.is_ranked and copy.ready_at < loss.last.time and not was_hit
+    led_since = next((write.time for write in facts.writes if write.member == loss.last.member), 0.0)
+    was_away = facts.during(loss.last.time, led_since - LOOP_SECONDS, NODE_FAILURES, loss.leader)  # It covers both.
+    return (facts.package.is_ranked or bool(was_away)) and copy.ready_at < loss.last.time and not was_hit
 
 
 def _is_crash_hidden(facts: Facts, loss: Loss, remaining: list[Copy]) -> bool:

@@ -1,6 +1,6 @@
 """List the situations that random draws would seldom produce, because several steps need each other.
 
-Add one when a mutation survives. A situation only says what happens; the judge applies the same rules as always.
+Add one when a mutation survives. The usual rules apply; `serves` adds what the manual promises during the fault.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from testbed.rings.faults.steps import FOLLOWER, LEADER, NEWEST, Moment, Step
+from testbed.rings.faults.steps import FOLLOWER, LAST_FOLLOWER, LEADER, NEWEST, Moment, Step
 from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import WORKERS, Setup
 
@@ -24,7 +24,7 @@ class Situation:
     steps: tuple[Step, ...]
     setup: Mapping[str, Any] = field(default_factory=dict)
     package: Mapping[str, Any] = field(default_factory=dict)
-    must_serve: bool = False
+    serves: bool | None = None
 
     def apply_to(self, setup: Setup) -> Setup:
         placement = tuple(WORKERS[int(number)] for number in self.placement)
@@ -39,28 +39,46 @@ _QUICK = {"copy_seconds": 0.0, "listens_after": 0.0, "hooks": frozenset({"reconf
 _CUT, _KILL = Step(2, "cut_off", LEADER, 40), Step(4.5, "kill_container", LEADER, 10)
 _DEATH = Step(2, "power_off", LEADER, 100)
 _FENCES = {"fences": True}
+_TWO_DEATHS = Step(2, "lag", LAST_FOLLOWER, 4), replace(_DEATH, wait=3), Step(0, "power_off", FOLLOWER, 12)
 _EDIT = Step(2, "change_group")
 
 SITUATIONS = (
     # A leader is alone behind a cut.
     Situation(_DATA, "012", (_CUT,), package=_FENCES),
     # A group continues without its leader's node, and after a handover that fails.
-    Situation((*_DATA, "fencing", "synchronous", "standby"), "012", (_DEATH,), must_serve=True),
-    Situation(_DATA, "01", (_DEATH,), must_serve=True),
-    Situation(_DATA, "012", (Step(2, "block_messages", "", 60),), must_serve=True),
+    Situation((*_DATA, "fencing", "synchronous", "standby"), "012", (_DEATH,), serves=True),
+    Situation(_DATA, "01", (_DEATH,), serves=True),
+    Situation(_DATA, "012", (Step(2, "block_messages", "", 60),), serves=True),
     # A leader is cut off with a follower that confirms its commits.
     Situation(("fencing",), "00112", (_CUT,)),
+    # Only one follower has the last commits. It fails with the leader, returns, and may fail again at once.
+    Situation(("fencing",), "012", _TWO_DEATHS, _OWN_NODES, serves=True),
+    Situation(
+        ("fencing",),
+        "012",
+        (*_TWO_DEATHS, Step(0.3, "power_off", FOLLOWER, 40, Moment.APPOINTMENT)),
+        _OWN_NODES,
+    ),
     # A leader keeps its quorum behind a cut, while new pods outnumber it.
     Situation(("persistent", "stateless"), "001", (_CUT, Step(3, "scale", "", 5)), package=_FENCES),
     Situation(("stateless", "standby"), "0", (_CUT, Step(3, "scale", "", 4)), package=_FENCES),
     # Half of the members may run elsewhere.
-    Situation(_DATA, "0101", (Step(2, "power_off", LEADER, 40),)),
-    Situation(_DATA, "001", (Step(2, "power_off", FOLLOWER, 40),)),
+    Situation(_DATA, "0101", (Step(2, "power_off", LEADER, 40),), serves=False),
+    Situation(
+        _DATA,
+        "001",
+        (Step(2, "switch_over", "web-2"), Step(20, "power_off", "web-0", 40)),
+        _CLAIMS,
+        _FENCES,
+        serves=False,
+    ),
     Situation(
         _DATA,
         "0112",
         (Step(2, "switch_over", "web-0"), Step(8, "cut_off", "web-1", 25), replace(_KILL, wait=2)),
         _CLAIMS | _OWN_NODES,
+        _QUICK | _FENCES,
+        serves=False,
     ),
     # Most members return when the leader, which has continued alone, has failed.
     Situation(
@@ -110,7 +128,9 @@ SITUATIONS = (
         _QUICK,
     ),
     # A follower is Ready behind a cut, and returns.
-    Situation(_DATA, "012", (Step(2, "cut_off", FOLLOWER, 25), replace(_KILL, wait=24))),
+    Situation(
+        _DATA, "01", (Step(2, "cut_off", FOLLOWER, 25), replace(_KILL, wait=26)), _OWN_NODES, {"copy_seconds": 8.0}
+    ),
     # The service outlives its Supervisor for longer than a leader needs to step down.
     Situation(_DATA, "012", (Step(2, "kill_supervisor", LEADER, 20),)),
     # A leader without persistence is back before its followers, or its kubelet, have noticed.
@@ -120,9 +140,9 @@ SITUATIONS = (
     Situation(("in memory",), "0", (Step(12, "kill_process", LEADER),)),
     # The first copy takes long.
     Situation(_DATA, "0", (Step(15, "slow_copy", "", 30), Step(0, "scale", "", 3), replace(_KILL, wait=28))),
-    Situation(_DATA, "0", (Step(15, "slow_copy", "", 320), Step(0, "scale", "", 2))),
+    Situation(_DATA, "0", (Step(15, "slow_copy", "", 470), Step(0, "scale", "", 2), replace(_KILL, wait=385))),
     # Standbys on claims replace their leader.
-    Situation(("standby",), "012", (replace(_KILL, amount=60),), _CLAIMS, must_serve=True),
+    Situation(("standby",), "012", (replace(_KILL, amount=60),), _CLAIMS, serves=True),
     # The follower that has caught up last falls behind first, and then the only current copy ends.
     Situation(
         _DATA,
