@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from testbed.rings.faults.clients import STABLE_SECONDS, member_of
+from testbed.rings.faults.clients import STABLE_SECONDS, Clients, member_of
 from testbed.rings.faults.facts import Facts
 from testbed.rings.faults.steps import EDITS, FAILURES, KINDS
 from testbed.rings.faults.verdict import Rule, Verdict
@@ -39,6 +39,24 @@ def check_labels_and_events(cluster: Cluster, facts: Facts, verdict: Verdict) ->
         expected = _REASONS.get(steps[0].action, "") if len(steps) == 1 else ""
         if event.reason == "LeaderElected" and expected not in event.note and " again. No pod " not in event.note:
             verdict.fail(Rule.EVENT, event.time, f"An Event gives the wrong reason: {event.note}")
+
+
+def check_service(clients: Clients, verdict: Verdict, *, is_expected: bool) -> None:
+    """Check that a group serves despite its faults, or else that it waits, and has promoted no member meanwhile."""
+    facts, now = clients.facts, clients.clock.now
+    failed_at = facts.during(0, now, FAILURES)[-1].start
+    leaders = {write.member for write in facts.writes if write.time > failed_at - 1}
+    if is_expected and not clients.is_served:
+        verdict.fail(Rule.RECOVERY, now, "The group does not serve as long as the fault lasts.")
+    elif not is_expected and (clients.is_served or len(leaders) > 1):
+        verdict.fail(Rule.ONE_LEADER, now, "The group has served, although a majority may run elsewhere.")
+
+
+def check_wait_is_explained(cluster: Cluster, facts: Facts, verdict: Verdict) -> None:
+    """Check that an Event says why a rollout has stalled, if the edit is all that has happened."""
+    is_explained = any(event.reason.startswith("Waiting") for event in cluster.server.events)
+    if not is_explained and len(facts.during(0, cluster.clock.now, KINDS)) == 1:
+        verdict.fail(Rule.EVENT, cluster.clock.now, "The new pods wait, and no Event says for what.")
 
 
 def unfinished(cluster: Cluster) -> Iterator[str]:

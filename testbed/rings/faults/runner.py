@@ -87,14 +87,13 @@ class Run:
         for step in self.history.steps:
             self._take(step)
         cluster.run(max(AFTERMATH_SECONDS, self.actions.faults_end_at - clock.now))
-        if self.history.serves and not self.clients.is_served:
-            self.outcome.fail(Rule.RECOVERY, clock.now, "The group does not serve as long as the fault lasts.")
-        if self.history.serves is False and self.clients.is_served:
-            self.outcome.fail(Rule.ONE_LEADER, clock.now, "The group serves, although a majority may run elsewhere.")
+        if self.history.serves is not None:
+            promises.check_service(self.clients, self.outcome, is_expected=self.history.serves)
         self._note("STEP", "All faults have ended.")
         if not cluster.workload.replicas:
             self._take(Step(0, "scale", "", len(cluster.setup.placement)))
         if not cluster.wait(lambda: not person.way_out_of_edit(cluster), AIM_SECONDS, 1):
+            promises.check_wait_is_explained(cluster, self.facts, self.outcome)
             self._take(person.way_out_of_edit(cluster))
         ended_at = self.actions.faults_end_at
         self._comes_to_rest("after the last fault")

@@ -187,9 +187,16 @@ def _have_members_elected(facts: Facts, start: float, end: float) -> bool:
 
 
 def _forced_at(facts: Facts, start: float, end: float, former: Member, latter: Member) -> list[float]:
-    """Return when a person forced a leader, if that explains a change in a period. Two groups never meet again."""
-    times = (fault.start for fault in facts.during(0, end, {"force"}))
-    return [time for time in times if former.group != latter.group or start <= _repaired_at(facts, time)]
+    """Return when a person forced a leader, if that explains a change in a period.
+
+    The groups before and after an edit never meet again, so forcing one explains their differences until the next edit.
+    """
+    return [
+        force.start
+        for force in facts.during(0, end, {"force"})
+        if start <= _repaired_at(facts, force.start)
+        or (former.group != latter.group and not facts.during(force.start, start, {"change_ring", "change_group"}))
+    ]
 
 
 def _repaired_at(facts: Facts, time: float, seconds: float = REPAIR_SECONDS) -> float:

@@ -86,6 +86,7 @@ SITUATIONS = (
         "001",
         (Step(2, "switch_over", "web-2"), Step(8, "cut_off", "web-0", 25), Step(20, "power_off", "web-2", 65)),
         _CLAIMS | _OWN_NODES,
+        serves=True,
     ),
     # Two followers restart behind a cut, and elect a leader of their own.
     Situation(
@@ -127,9 +128,17 @@ SITUATIONS = (
         _CLAIMS | _OWN_NODES,
         _QUICK,
     ),
-    # A follower is Ready behind a cut, and returns.
+    # A follower is Ready behind a cut, and still when it has returned.
     Situation(
-        _DATA, "01", (Step(2, "cut_off", FOLLOWER, 25), replace(_KILL, wait=26)), _OWN_NODES, {"copy_seconds": 8.0}
+        _DATA,
+        "01",
+        (
+            Step(2, "slow_copy", "", 50),
+            Step(0, "cut_off", FOLLOWER, 30),
+            Step(24, "hang_kubelet", FOLLOWER, 25),
+            replace(_KILL, wait=11),
+        ),
+        _OWN_NODES,
     ),
     # The service outlives its Supervisor for longer than a leader needs to step down.
     Situation(_DATA, "012", (Step(2, "kill_supervisor", LEADER, 20),)),
@@ -193,6 +202,6 @@ SITUATIONS = (
         ),
         _CLAIMS,
     ),
-    # An edit moves a workload that keeps no data.
-    Situation(("undeclared",), "012", (_EDIT,)),
+    # An edit moves a workload with or without data.
+    Situation(("undeclared", "persistent"), "012", (_EDIT,)),
 )
