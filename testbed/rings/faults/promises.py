@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from testbed.rings.faults.clients import STABLE_SECONDS, Clients, member_of
 from testbed.rings.faults.facts import Facts
-from testbed.rings.faults.steps import EDITS, FAILURES, KINDS
+from testbed.rings.faults.steps import EDITS, FAILURES, KINDS, WAYS_OUT
 from testbed.rings.faults.verdict import Rule, Verdict
 from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import Pod
@@ -53,9 +53,9 @@ def check_service(clients: Clients, verdict: Verdict, *, is_expected: bool) -> N
 
 
 def check_wait_is_explained(cluster: Cluster, facts: Facts, verdict: Verdict) -> None:
-    """Check that an Event says why a rollout has stalled, if the edit is all that has happened."""
-    is_explained = any(event.reason.startswith("Waiting") for event in cluster.server.events)
-    if not is_explained and len(facts.during(0, cluster.clock.now, KINDS)) == 1:
+    """Check that an Event says why a rollout has stalled, if nothing has failed and no person has acted."""
+    is_explained = any(event.reason == "DataInAnotherGroup" for event in cluster.server.events)
+    if not is_explained and not facts.during(0, cluster.clock.now, {*FAILURES, *WAYS_OUT}):
         verdict.fail(Rule.EVENT, cluster.clock.now, "The new pods wait, and no Event says for what.")
 
 
