@@ -1,18 +1,18 @@
 # Small mistakes in webhook/rings/leadership, which histories must find. `make test-mutations` runs them.
 
 # Each of the six rules, removed.
-- {chosen: true, function: rules.only_a_member_with_the_data_leads, old: "not keeps_data(group, record)", new: "True"}
-- {chosen: true, function: rules.members_never_finish_an_election, old: "leader is None or not member.sees(leader)", new: "False"}
-- {chosen: true, function: rules.never_two_leaders, old: "len(together) > len(apart)", new: "True"}
-- {chosen: true, function: rules.label_must_return, old: "group.now - handover.started_at > allowed", new: "False"}
-- {chosen: true, function: rules.nothing_is_lost_in_silence, old: "after.data_lost_at in (0, before.data_lost_at)", new: "True"}
-- {chosen: true, function: rules.data_belongs_to_the_workload, old: "bool(group.old_pods)", new: "False"}
+- {chosen: true, function: rules.only_a_member_with_the_data_leads, old: "not keeps_data(group, record)", new: "True", seed: 69}
+- {chosen: true, function: rules.members_never_finish_an_election, old: "leader is None or not member.sees(leader)", new: "False", seed: 81}
+- {chosen: true, function: rules.never_two_leaders, old: "len(together) > len(apart)", new: "True", seed: 27}
+- {chosen: true, function: rules.label_must_return, old: "group.now - handover.started_at > allowed", new: "False", seed: 201}
+- {chosen: true, function: rules.nothing_is_lost_in_silence, old: "after.data_lost_at in (0, before.data_lost_at)", new: "True", seed: 66}
+- {chosen: true, function: rules.data_belongs_to_the_workload, old: "bool(group.old_pods)", new: "False", seed: 81}
 
 # Mistakes that an earlier checker has missed.
-- {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2"}
-- {chosen: true, function: copies.in_sync.with_ready_members, old: "readiness.trusts(group, record, member)", new: "member.is_ready"}
-- {chosen: true, function: copies.lag.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready"}
-- {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(group, record, leader, apart)", new: "False"}
+- {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2", seed: 192}
+- {chosen: true, function: copies.in_sync.with_ready_members, old: "readiness.trusts(group, record, member)", new: "member.is_ready", seed: 54}
+- {chosen: true, function: copies.lag.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready", seed: 54}
+- {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(group, record, leader, apart)", new: "False", seed: 21}
 - chosen: true
   function: terms.Term.for_leader
   old: not absent <= self.absent
@@ -22,15 +22,16 @@
     controller closes the election again, so neither the leader nor the data changes.
 
 # Faults that the controller once had.
-- {chosen: true, function: copies.order.rank_of_data, old: "-copy.epoch if copy else 0", new: "0"}
-- {chosen: true, function: machine._leading, old: "roles.is_repairing(group, state)", new: "False"}
-- {chosen: true, function: rules.time_to_step_down, old: "leader.is_down", new: "False"}
-- {chosen: true, function: copies.comparison.advancement, old: "member.position.value", new: "0"}
+- {chosen: true, function: copies.order.rank_of_data, old: "-copy.epoch if copy else 0", new: "0", seed: 147}
+- {chosen: true, function: machine._leading, old: "roles.is_repairing(group, state)", new: "False", seed: 37}
+- {chosen: true, function: rules.time_to_step_down, old: "leader.is_down", new: "False", seed: 57}
+- {chosen: true, function: copies.comparison.advancement, old: "member.position.value", new: "0", seed: 45}
 
 # Generated.
 - function: copies.edits._has_data
   old: other.moved_from or not other.in_sync or other.followers is Followers.STANDBYS
   new: not other.in_sync or other.followers is Followers.STANDBYS
+  survives: The pods wait in either case, but their message names another group. A unit test covers that.
 - function: effects.roles.repair
   old: other is not member
   new: 'True'
@@ -39,12 +40,15 @@
 - function: copies.edits._standalone_predecessor
   old: status.has_standalone_data(pod) and (not pod.finished)
   new: 'True'
+  seed: 93
 - function: copies.in_sync.claims_to_read
   old: record.phase is Phase.LEADING and leader and leader.supervisor and (not group.forced)
   new: 'False'
+  seed: 75
 - function: copies.edits._has_data
   old: any((pod.keeps_data for pod in pods)) and (is_later or any((pod.leader_label for pod in pods)))
   new: 'False'
+  seed: 84
 - function: copies.edits._standalone_predecessor
   old: pods[0].ring or ''
   new: pods[0].ring
@@ -53,12 +57,15 @@
 - function: changes.updates._without_lost_copies
   old: leader and leader.has_crashed_since(record.leader) and (not leader.has_just_crashed(record.leader, group.now))
   new: leader and leader.has_crashed_since(record.leader)
+  seed: 255
 - function: copies.in_sync.keeps_data
   old: bool(record.in_sync) and (not group.stateless) and (record.followers is not Followers.STANDBYS)
   new: not group.stateless and record.followers is not Followers.STANDBYS
+  seed: 66
 - function: changes.handover._may_appoint
   old: handover.unlabeled_at is None or handover.stepped_down_at is None
   new: 'False'
+  seed: 89
 - function: effects.phases._is_established
   old: group.followed <= {leader.member_id}
   new: group.followed < {leader.member_id}
@@ -67,15 +74,19 @@
 - function: changes.appointment.with_leader
   old: rules.data_belongs_to_the_workload(group)
   new: 'False'
+  seed: 87
 - function: evidence.readiness.has_standbys
   old: timings.FIRST_COPY
   new: timings.FIRST_COPY / 2
+  seed: 72
 - function: copies.lag.without_lagging
   old: replace(copy, since=group.now // 1)
   new: copy if copy.claim else replace(copy, since=0, epoch=0)
+  seed: 78
 - function: evidence.readiness.has_standbys
   old: member.replicates(leader) and (not member.has_been_ready) and (not member.crashed_at)
   new: member.replicates(leader) and (not member.crashed_at)
+  seed: 69
 - function: copies.in_sync.with_epochs
   old: in_sync == record.in_sync
   new: 'False'
@@ -83,12 +94,15 @@
 - function: evidence.member.Member.has_just_crashed
   old: not self.is_ready or now - self.crashed_at < timings.RECENT_CRASH
   new: not self.is_ready
+  seed: 255
 - function: evidence.readiness.has_standbys
   old: timings.EMPTY_COPY
   new: timings.EMPTY_COPY / 2
+  survives: It matters only before the first follower is Ready, when no history has a fault. A unit test covers it.
 - function: copies.in_sync._with_kind_of_followers
   old: has_standbys(group, leader)
   new: 'True'
+  seed: 69
 - function: copies.in_sync.with_epochs
   old: record.phase is Phase.LEADING and member.election.term == record.term + 1
   new: record.phase is Phase.LEADING
@@ -98,21 +112,27 @@
 - function: copies.in_sync._with_kind_of_followers
   old: len(record.in_sync) > 1 and any((member.is_ready and member is not leader for member in group.candidates))
   new: 'False'
+  survives: It matters only if a later follower needs ten minutes for its copy. A unit test covers it.
 - function: changes.appointment.what_became_of_leader
   old: member is not group.running(record.leader)
   new: 'False'
+  seed: 75
 - function: effects.holds._leader_without_quorum
   old: has_data and rules.has_majority(group, state.record, leader)
   new: has_data
+  seed: 36
 - function: machine._missing_prerequisite
   old: not group.pods_confirmed or group.ended_leader_answers
   new: group.ended_leader_answers
+  seed: 42
 - function: copies.in_sync.is_intact
   old: group.may_return(copy) and (not may_be_empty(group, copy))
   new: group.may_return(copy)
+  seed: 66
 - function: rules.never_two_leaders
   old: len(together) == len(apart) and all((m.is_lost(group.now) for m in apart if m.may_run))
   new: len(together) == len(apart)
+  seed: 27
 - function: machine._missing_prerequisite
   old: is_final or begins_handover
   new: is_final
@@ -122,13 +142,20 @@
 - function: effects.holds._old_pods_stay
   old: group.old_pods
   new: ()
+  seed: 381
 - function: changes.failover.replace_leader
   old: former and rules.time_to_step_down(group, state, former)
   new: former
 - function: rules.never_two_leaders
   old: m.supervisor and successor.sees(m)
   new: successor.sees(m)
+  seed: 129
 - function: evidence.group.Group.data_created
   old: self.claims_created.get((member.pod.namespace, member.claim)) or 0.0
   new: '0.0'
+  seed: 75
 
+# Fencing by followers.
+- {chosen: true, function: copies.replication.Fencing.has_every_write, old: "len(absent) > 1", new: "False", seed: 18}
+- {chosen: true, function: changes.failover._has_data, old: "not record.is_fetching", new: "True", seed: 18}
+- {chosen: true, function: copies.replication.of, old: "record.fencing or record.is_fetching", new: "False", seed: 15}

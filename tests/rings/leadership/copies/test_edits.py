@@ -62,6 +62,13 @@ def test_moved_pod_keeps_waiting_whatever_becomes_of_the_old_record(fields) -> N
     assert decided(moved(3, HELD), records=records, before=held).state.record.obstacle is Obstacle.DATA_ELSEWHERE
 
 
+def test_pod_that_has_moved_twice_names_the_group_with_the_data_and_not_the_one_that_waits() -> None:
+    between = Ring("shop", "between")
+    records = {(between, GROUP): decided(moved(3)).state.record} | OLD_RECORDS
+    decision = decided(moved(3), others=[pod(4, ring=between, **WEB), *OLD_PODS], records=records)
+    assert decision.state.record.moved_from.ring == str(OLD_RING)
+
+
 def test_claim_of_the_last_leader_leads_once_the_old_pods_are_gone() -> None:
     decision = decided(*(moved(n, HELD) for n in (3, 2, 1)), others=[])
     assert (leader_of(decision), decision.state.record.moved_from, decision.notices) == (1, None, ())

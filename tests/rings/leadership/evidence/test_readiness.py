@@ -38,11 +38,12 @@ def test_member_is_not_in_sync_by_the_status_that_it_had_before_it_followed(cont
     ("leader", "age", "followers"),
     [
         ({"created": NOW - 30}, 30, Followers.STANDBYS),
+        ({"created": NOW - 19}, 19, Followers.UNKNOWN),
         ({}, 30, Followers.UNKNOWN),
         ({"created": NOW - 30, **on_claim(1)}, 30, Followers.UNKNOWN),
         ({}, 600, Followers.STANDBYS),
     ],
-    ids=["nothing to copy", "first copy", "older volume", "ten minutes"],
+    ids=["nothing to copy", "slow start", "first copy", "older volume", "ten minutes"],
 )
 def test_followers_that_never_become_ready_are_standbys_unless_they_may_still_copy(leader, age, followers) -> None:
     before = state(1, followers=Followers.UNKNOWN)
@@ -50,7 +51,8 @@ def test_followers_that_never_become_ready_are_standbys_unless_they_may_still_co
 
 
 def test_group_that_has_had_a_ready_follower_never_has_standbys() -> None:
-    assert updated(group(leading(), new(2, age=9000)), state(1)).record.followers is Followers.REPLICAS
+    before = updated(group(leading(), member(2)), state(1, 2, followers=Followers.UNKNOWN))
+    assert updated(group(leading(), new(2, age=9000)), before).record.followers is Followers.REPLICAS
 
 
 def test_member_that_becomes_ready_just_after_a_cut_is_not_in_sync_yet() -> None:
