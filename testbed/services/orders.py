@@ -132,12 +132,12 @@ def _restore(checkout: _Checkout, application: Workload, *, binds: bool) -> Resu
     checkout.follow("Take a dump")
     _request(address, "POST", "after-the-dump")
     _provide_volumes(checkout.run, "restored")
-    steps_1_and_2, step_3 = slice(3), slice(3, None)
+    steps_1_and_2, later_steps = slice(3), slice(3, None)
     checkout.follow("Restore a dump", steps_1_and_2)
     if binds:
         template = {"metadata": {"annotations": {"habitat.sh/bind": "database:postgresql15.restored"}}}
         application.kubectl("patch", application.reference, "-p", json.dumps({"spec": {"template": template}}))
-    checkout.follow("Restore a dump", step_3)
+    checkout.follow("Restore a dump", later_steps)
     application.wait_for_rollout()
     _request(address, "POST", "after-the-restore")
     result.require(_request(address, "GET") == dumped | {"after-the-restore"}, "the orders differ from the dump")
