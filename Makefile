@@ -14,8 +14,9 @@ JOBS ?= 4
 WORKERS ?= $(JOBS)
 # Several control planes share a few cores. One thread each and fewer garbage collections save CPU time.
 GO_RUNTIME = GOGC=400 GOMAXPROCS=1
-# pytest keeps compiled tests beside them, unless this variable forbids it.
-TESTS = PYTHONDONTWRITEBYTECODE= $(BIN)/pytest -q
+# With this variable, which many containers set, each process would compile all of its modules again.
+unexport PYTHONDONTWRITEBYTECODE
+TESTS = $(BIN)/pytest -q
 PYTEST ?=
 DASHBOARD := deploy/chart/dashboards/habitat-webhook.json
 HOOKS := webhook/plans/postgresql/hooks
@@ -33,7 +34,7 @@ help: ## list the targets
 venv:
 	@$(PYTHON) .ci/venv $(VENV)
 
-run: ## see a service stay up while you change and break it, on a page; until Ctrl-C (ONCE=1: in the terminal)
+run: ## see pods being injected, and then change and break them, on a page; until Ctrl-C (ONCE=1: in the terminal)
 	@$(PYTHON) .ci/venv $(VENV)-run --playground
 	@$(VENV)-run/bin/python -m testbed.demo $(if $(filter-out 0,$(ONCE)),--once)
 

@@ -1,7 +1,7 @@
-"""Run the demo behind `make run` and `make cluster`: a service that stays up while you change and break it.
+"""Run the demo behind `make run` and `make cluster`: inject a service, and then change and break it.
 
-`session` starts a real API server with the product (`cluster`), and `director` deploys the `scene` on simulated nodes.
-A simulated `client` then sends requests to it. Several times a second, the director takes a `snapshot` of the cluster,
+`session` starts a real API server with the product (`cluster`), and the `tour` deploys the `scene` on simulated nodes.
+A simulated `client` then sends requests to it. Several times a second, `director` takes a `snapshot` of the cluster,
 and `narrator` describes what has changed, and why writes had their `pauses`. `actions` and `apply` are what the user
 can do, and each runs as a `task`.
 

@@ -1,4 +1,4 @@
-"""Show habitat-webhook on a real API server: a service that stays up while you change and break it."""
+"""Show habitat-webhook on a real API server: what it adds to pods, and how they handle changes and failures."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from testbed.demo.cluster.install import EXPECTED_ERRORS
 from testbed.demo.director import Director, UnavailableError
 from testbed.demo.session import ClusterOptions, NoClusterError, PictureFeed, start_session
 from testbed.demo.state import State
+from testbed.demo.task import TaskError
 from testbed.demo.terminal import TerminalListener, paint, print_line, wrap
 from testbed.demo.web import create_demo_app
 from webhook.cli.errors import CommandError
@@ -28,7 +29,7 @@ from webhook.playground.server import cpu_watchdog, serve_webhook
 
 PORT = 8632
 _CHECK_SECONDS = 0.5
-_ERRORS = (CommandError, UnavailableError, *EXPECTED_ERRORS)
+_ERRORS = (CommandError, TaskError, UnavailableError, *EXPECTED_ERRORS)
 _NO_SUPERVISORS = "This cluster runs no simulated Supervisors, so there is no live view."
 
 
@@ -72,18 +73,18 @@ def _parse_arguments(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def run_in_terminal(options: ClusterOptions, state: State) -> int:
-    """Tell the story, and return the exit code. A machine that cannot run a cluster gets only the first part."""
-    with serve_webhook() as webhook:
-        story.print_injection(webhook.send)
+    """Tell the story, and return the exit code. A machine that cannot run a cluster gets only a preview."""
     story.print_cluster_intro(is_own=not options.kubeconfig)
     try:
         with start_session(options, state, PictureFeed()) as session:
             if director := session.director:
                 succeeded = director.deploy() and all(map(director.run_action, story.ACTIONS))
             else:
-                succeeded = story.deploy_without_supervisors(session)
+                succeeded = story.deploy_without_supervisors(session, state)
             errors = session.roles.errors_logged()
     except NoClusterError as error:
+        with serve_webhook() as webhook:
+            state.add_chapter(story.preview_injection(webhook.send))
         print_line("\n" + wrap(f"The rest of the demo needs a cluster. {error}"))
         return 0
     for message in errors:
@@ -110,7 +111,7 @@ def run_with_page(options: ClusterOptions, state: State, port: int | None, *, no
                     director.deploy()
                 else:
                     state.set_unavailable(_NO_SUPERVISORS, has_dashboard=True)
-                    story.deploy_without_supervisors(session)
+                    story.deploy_without_supervisors(session, state)
                 story.print_next_steps(session, address)
                 while True:
                     time.sleep(_CHECK_SECONDS)

@@ -7,12 +7,15 @@ import shlex
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Literal
 
 from testbed.demo import client, node_failure, scene
+from testbed.demo.apply import Applier
 from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.demo.snapshot import PodView, Snapshot
 from testbed.demo.task import Task
+from testbed.demo.tour.chapters import Tour
 from testbed.simulation.pod import BROKEN_SUFFIX
 
 CUT_AFTER_FAILOVER_SECONDS = 3
@@ -53,21 +56,26 @@ def list_actions(snapshot: Snapshot) -> list[Action]:
     return [factory(snapshot) for factory in factories]
 
 
-def deploy_scene() -> Action:
-    """Return the action with which the demo begins."""
+def deploy_scene(applier: Applier) -> Action:
+    """Return the action with which the demo begins. It deploys the scene in the course of the tour."""
 
     def perform(task: Task) -> None:
-        task.run_command(scene.APPLY_COMMAND)
+        tour = Tour(task.cluster, task.shell, task.state)
+        tour.label_namespace()
+        tour.annotate_workload()
         for deployment in scene.REPLICAS:
             _wait_for_rollout(task, deployment)
+        pods = task.wait_until("a leader", lambda now: now.leader is not None).pods
+        tour.list_members({pod.uid: pod.nickname for pod in pods})
+        tour.mistype_annotation()
+        tour.set_policy(partial(applier.apply_policy, task))
 
     return Action(
         id="deploy",
         category="change",
         title="",
         description="",
-        heading="Deploy a web service and Redis",
-        commands=(scene.APPLY_COMMAND,),
+        heading="Deploy a web service and a database",
         perform=perform,
     )
 
@@ -142,7 +150,7 @@ def _switch_over(snapshot: Snapshot) -> Action:
     leader, follower = _leader_and_follower(snapshot)
     if not leader or not follower:
         return action
-    command = ("habitat-webhook", "switchover", f"deployment/{scene.REDIS}", "--to", follower.name)
+    command = ("habitat-webhook", "switchover", f"deployment/{scene.DATABASE}", "--to", follower.name)
 
     def perform(task: Task) -> None:
         task.run_command(command)
@@ -155,18 +163,18 @@ def _switch_over(snapshot: Snapshot) -> Action:
 
 def _roll_out(snapshot: Snapshot) -> Action:
     action = Action(
-        id="roll-out", category="change", title="Roll out a new version", description=f"Needs {scene.REDIS}."
+        id="roll-out", category="change", title="Roll out a new version", description=f"Needs {scene.DATABASE}."
     )
-    if scene.REDIS not in snapshot.images:
+    if scene.DATABASE not in snapshot.images:
         return action
-    image = next_version(snapshot.images[scene.REDIS].removesuffix(BROKEN_SUFFIX))
-    version, command = image.rpartition(":")[2], _set_image(scene.REDIS, image)
+    image = next_version(snapshot.images[scene.DATABASE].removesuffix(BROKEN_SUFFIX))
+    version, command = image.rpartition(":")[2], _set_image(scene.DATABASE, image)
     return replace(
         action,
-        description=f"Redis {version} replaces one pod at a time, the leader last.",
-        heading=f"Roll out Redis {version}",
+        description=f"db {version} replaces one pod at a time, the leader last.",
+        heading=f"Roll out db {version}",
         commands=(command,),
-        perform=lambda task: _run_rollout(task, command, scene.REDIS),
+        perform=lambda task: _run_rollout(task, command, scene.DATABASE),
     )
 
 
@@ -181,7 +189,7 @@ def _kill_leader(snapshot: Snapshot) -> Action:
         task.report(f"The Supervisor of {leader.nickname} is killed.")
         task.wait_for_new_leader(leader)
 
-    description = f"{leader.nickname} crashes. Its last writes can be lost."
+    description = f"{leader.nickname} crashes, and a follower takes over."
     return replace(action, description=description, heading=f"Kill the leader, {leader.nickname}", perform=perform)
 
 
@@ -197,7 +205,7 @@ def _cut_network(snapshot: Snapshot) -> Action:
         restore = task.nodes.call(task.nodes.network.cut, *sides)
         task.report(
             f"Neither the client nor the other pods can reach {leader.nickname}. The controller still can. It appoints"
-            f" the next leader after {leader.nickname} has noticed the cut and stepped down."
+            f" the next leader after {leader.nickname} has noticed that it is alone."
         )
         try:
             task.wait_for_new_leader(leader)
@@ -248,17 +256,16 @@ def _drain_node(snapshot: Snapshot) -> Action:
 
 
 def _turn_off_node(snapshot: Snapshot) -> Action:
-    missing = "Needs a leader and two Ready followers, one of them on another node."
+    missing = "Needs a leader and two Ready followers on other nodes."
     action = Action(id="turn-off-node", category="break", title="Turn off a node", description=missing)
-    failure = node_failure.plan(snapshot)
-    if failure is None:
+    leader = snapshot.leader
+    if leader is None or not node_failure.is_survivable(snapshot, leader):
         return action
-    leader = failure.leader
     return replace(
         action,
-        description=f"{leader.node} dies with {leader.nickname} while a new pod copies.",
+        description=f"{leader.node} dies with the leader, {leader.nickname}.",
         heading=f"Turn off the leader's node, {leader.node}",
-        perform=failure.perform,
+        perform=lambda task: node_failure.turn_off(task, leader),
         recovers_slowly=True,
     )
 
@@ -278,7 +285,7 @@ def _set_image(deployment: str, image: str) -> Command:
 
 
 def _leader_and_follower(snapshot: Snapshot) -> tuple[PodView | None, PodView | None]:
-    followers = (pod for pod in snapshot.pods_of(scene.REDIS) if pod.phase == "ready" and not pod.leads)
+    followers = (pod for pod in snapshot.pods_of(scene.DATABASE) if pod.phase == "ready" and not pod.leads)
     return snapshot.leader, next(followers, None)
 
 

@@ -65,8 +65,8 @@ class Applier:
         return outcome
 
     def apply(self, task: Task, manifest: str, policy: str) -> Outcome:
-        """Put the policy in force, and then apply the manifest. An empty policy removes all rules."""
-        self._apply_policy(task, policy or shipped_policy())
+        """Put the policy in force, and then apply the manifest."""
+        self.apply_policy(task, policy)
         if not manifest.strip():
             return Outcome(accepted=True, lines=[])
         outcome = self._kubectl_apply(manifest)
@@ -80,7 +80,9 @@ class Applier:
             completed.returncode == 0, _QUOTED_PATCH.sub("", completed.stdout + completed.stderr).splitlines()
         )
 
-    def _apply_policy(self, task: Task, text: str) -> None:
+    def apply_policy(self, task: Task, text: str) -> None:
+        """Change the cluster's policy, and wait until it is in force. An empty text removes all rules."""
+        text = text or shipped_policy()
         try:
             policy = Policy.from_bytes(text.encode())
         except PolicyError as error:

@@ -57,9 +57,9 @@ class ClusterCache:
         return self._configs.get(f"{DEMO_NAMESPACE}/{config_map}") or ""
 
     def leader_record(self) -> Record:
-        """Return what the controller has recorded about the scene's Redis group."""
+        """Return what the controller has recorded about the scene's database."""
         service = Ring(DEMO_NAMESPACE, scene.RING_NAME).service
-        return self._records.get(f"{DEMO_NAMESPACE}/{service}", {}).get(scene.REDIS_GROUP, NO_RECORD)
+        return self._records.get(f"{DEMO_NAMESPACE}/{service}", {}).get(scene.DATABASE_GROUP, NO_RECORD)
 
     def endpoints(self, service: str) -> list[RingPod]:
         """Return the pods to which kube-proxy would route a Service.

@@ -118,7 +118,7 @@ class WriteLedger:
 
 
 class SimulatedClient:
-    """Sends page requests to the web pods, and writes to the leader of Redis."""
+    """Sends page requests to the web pods, and writes to the leader of the database."""
 
     def __init__(self, nodes: SupervisorNodes, cache: ClusterCache) -> None:
         self.pages = Stream("Page requests", scene.WEB)

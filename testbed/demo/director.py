@@ -15,7 +15,7 @@ from testbed.demo import scene
 from testbed.demo.actions import Action, deploy_scene, list_actions
 from testbed.demo.apply import Applier, Outcome, follow_rollout
 from testbed.demo.cache import ClusterCache
-from testbed.demo.client import Counts, SimulatedClient
+from testbed.demo.client import REQUESTS_PER_SECOND, Counts, SimulatedClient
 from testbed.demo.cluster.roles import Roles
 from testbed.demo.cluster.shell import Shell
 from testbed.demo.narrator import Narrator
@@ -30,6 +30,11 @@ _AFTERMATH_SECONDS = 5.0
 """Changes within this time after the end of a task still belong to its entry."""
 
 _OTHER_CHANGES = "Other changes in the cluster"
+_CLIENT_STARTS = (
+    f"All pods are Ready. A client now sends {REQUESTS_PER_SECOND} page requests and {REQUESTS_PER_SECOND} writes per"
+    " second, and never retries. Like our PostgreSQL, the simulated database acknowledges a write only when a follower"
+    " has it."
+)
 
 
 class UnavailableError(Exception):
@@ -76,10 +81,10 @@ class Director:
             raise UnavailableError("the simulation has failed")
 
     def deploy(self) -> bool:
-        """Deploy the scene, and then start the client. Return whether the scene became healthy."""
-        action = deploy_scene()
+        """Run the tour, and then start the client. Return whether the scene became healthy."""
+        action = deploy_scene(self._applier)
         with self._lock:
-            task = self._start_action(action)
+            task = self._start_action(action, is_tour=True)
         succeeded = self._perform(action, task)
         self._client.start()
         return succeeded
@@ -131,16 +136,16 @@ class Director:
             raise UnavailableError(action.description if action else "This action is not available now.")
         return action
 
-    def _start_action(self, action: Action) -> Task:
-        task = self._start_task(action.heading, action.command_line, scene.RING)
+    def _start_action(self, action: Action, *, is_tour: bool = False) -> Task:
+        task = self._start_task(action.heading, action.command_line, scene.RING, is_tour=is_tour)
         self._running, self._before_action = (action, task.entry), self._snapshot
         return task
 
-    def _start_task(self, title: str, command: str = "", ring: str = "") -> Task:
+    def _start_task(self, title: str, command: str = "", ring: str = "", *, is_tour: bool = False) -> Task:
         """Open an entry. This closes the previous one, which may still follow the rollout after an Apply."""
         if previous := self._state.latest_entry:
             self._state.finish_entry(previous, "The story continues in the next entry.")
-        entry = self._state.start_entry(title, command, ring)
+        entry = self._state.start_entry(title, command, ring, is_tour=is_tour)
         return Task(entry, self._state, self._cluster, self._nodes, self._shell, lambda: self._snapshot)
 
     def _perform(self, action: Action, task: Task) -> bool:
@@ -151,7 +156,7 @@ class Director:
             time.sleep(2 * REFRESH_SECONDS)  # The next snapshot then shows the last step of the action.
             skips_recovery = task.is_brief and action.recovers_slowly
             after = task.wait_until("the ring to recover", lambda now: skips_recovery or has_recovered(before, now))
-            self._finish(task, summarize(before, after) or "All pods are Ready. The simulated client starts.")
+            self._finish(task, summarize(before, after) or _CLIENT_STARTS)
         except TaskError as error:
             self._finish(task, str(error), succeeded=False)
         finally:
@@ -236,7 +241,9 @@ def has_recovered(before: Snapshot, now: Snapshot) -> bool:
     ignored |= {pod.id for pod in now.pods if pod.version.endswith(BROKEN_SUFFIX)}
     pods = [pod for name in scene.REPLICAS for pod in now.pods_of(name) if pod.id not in ignored]
     errors = [e for e in now.errors if e["ring"] == scene.RING and not ignored.intersection(e["pods"])]
-    is_serving = (now.leader is not None or scene.REDIS not in now.images) and (before.is_failing or not now.is_failing)
+    is_serving = (now.leader is not None or scene.DATABASE not in now.images) and (
+        before.is_failing or not now.is_failing
+    )
     return all(pod.phase == "ready" for pod in pods) and now.ring_agrees and is_serving and not errors
 
 

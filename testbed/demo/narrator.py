@@ -22,7 +22,6 @@ _CERTAIN_ERRORS = (RingCode.CRASH_LOOP.code, Cause.WAITS_FOR_BIND.code)
 """`status` has already waited before it reports these."""
 
 _PHASE_SENTENCES = {
-    "copying": "{pod} has started empty, and copies the data of the leader.",
     "ready": "{pod} is Ready.",
     "unready": "{pod} is no longer Ready.",
     "crashing": "The service in {pod} crashes, so the pod does not become Ready and gets no requests.",
@@ -73,10 +72,11 @@ class Narrator:
         self._previous_at = now
         for name, outages in snapshot.outages.items():
             for seconds in outages[len(previous.outages.get(name, ())) :]:
-                explanation = ""
+                cause = ""
                 if name == WRITES:
-                    explanation, self._pause = self._pause.explain(), Pause()
-                yield "client", f"{name} failed for {seconds:.1f} s, and are served again.{explanation}"
+                    cause, self._pause = self._pause.main_cause(), Pause()
+                ending = f"mainly because {cause}" if cause else "and are served again"
+                yield "client", f"{name} failed for {seconds:.1f} s, {ending}."
         yield from self._lasting_conditions(snapshot, now)
 
     def _lasting_conditions(self, snapshot: Snapshot, now: float) -> Iterator[Sentence]:
@@ -107,7 +107,7 @@ def _pod_changes(old: PodView | None, new: PodView) -> Iterator[str]:
     if old is None:
         yield f"{new.nickname} is created with version {new.version}."
         return
-    if (old.phase, new.phase, new.leads) == ("ready", "unready", False) and new.workload[2] == scene.REDIS:
+    if (old.phase, new.phase, new.leads) == ("ready", "unready", False) and new.workload[2] == scene.DATABASE:
         yield f"{new.nickname} is not Ready until it follows a leader again."
     elif (old.phase, new.phase) == ("off", "restarting"):
         yield f"{new.nickname} starts again."

@@ -10,16 +10,16 @@ from testbed import ROOT
 from testbed.demo.cluster.target import DEMO_NAMESPACE
 
 MANIFEST = Path(__file__).with_name("scene.yaml")
-APPLY_COMMAND = ("kubectl", "apply", "-f", str(MANIFEST.relative_to(ROOT)))
+APPLY_COMMAND = f"kubectl apply -n {DEMO_NAMESPACE} -f {MANIFEST.relative_to(ROOT)}"
 
 RING_NAME = "demo"
 RING = f"{DEMO_NAMESPACE}/{RING_NAME}"
-WEB, REDIS = "demo-web", "demo-redis"
+WEB, DATABASE = "demo-web", "demo-db"
 """The Deployments. The ConfigMap and the Service of the web pods have the name of their Deployment."""
 
-REDIS_GROUP = "redis.default"
-LEADER_SERVICE = "demo-redis-leader"
-REPLICAS = {WEB: 2, REDIS: 3}
+DATABASE_GROUP = "db.default"
+LEADER_SERVICE = "demo-db-leader"
+REPLICAS = {WEB: 2, DATABASE: 3}
 
 _GREETING = re.compile(r'greeting = "([^"\n]*)"')
 

@@ -1,4 +1,4 @@
-# The demo: a web service that is bound to a Redis group with a leader.
+# The demo: a web service that is bound to a database with a leader.
 # These are plain Deployments. Edit them, and select Apply.
 apiVersion: apps/v1
 kind: Deployment
@@ -16,8 +16,8 @@ spec:
       annotations:
         habitat.sh/service: web
         habitat.sh/ring: demo
-        # The Supervisor finds Redis through the ring.
-        habitat.sh/bind: database:redis.default
+        # The Supervisor finds the database through the ring.
+        habitat.sh/bind: database:db.default
         habitat.sh/config-map: demo-web
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
@@ -31,43 +31,42 @@ spec:
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: demo-redis
+  name: demo-db
 spec:
   replicas: 3
   selector:
-    matchLabels: {app: demo-redis}
+    matchLabels: {app: demo-db}
   strategy:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   template:
     metadata:
-      labels: {app: demo-redis}
+      labels: {app: demo-db}
       annotations:
-        habitat.sh/service: redis
+        habitat.sh/service: db
         habitat.sh/ring: demo
         habitat.sh/topology: leader
+        # The health check passes only when a follower has the data.
+        habitat.sh/checks-replication: "true"
+        habitat.sh/health-check-interval: "1"
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
+        # Only the simulation reads this. As in our PostgreSQL, a write
+        # is acknowledged when a follower has it, too.
+        simulated.service/behavior: >-
+          {"synchronous": true, "fenced_by_followers": true,
+          "prints_position": true, "hooks": ["reconfigure", "health-check"]}
     spec:
       containers:
-        - name: redis
-          image: registry.example.com/demo/redis:7.2.0
+        - name: db
+          image: registry.example.com/demo/db:2.0.0
           ports:
-            - {name: redis, containerPort: 6379}
-          # A follower is Ready only when it has the leader's data.
-          readinessProbe:
-            exec:
-              command:
-                - /bin/sh
-                - -c
-                - redis-cli role | grep -Eqx "master|connected"
-            periodSeconds: 1
-            failureThreshold: 2
+            - {name: db, containerPort: 5432}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {app: demo-redis}
+            matchLabels: {app: demo-db}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -92,11 +91,11 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: demo-redis-leader
+  name: demo-db-leader
 spec:
-  selector: {app: demo-redis, habitat.sh/leader: "true"}
+  selector: {app: demo-db, habitat.sh/leader: "true"}
   ports:
-    - {name: redis, port: 6379}
+    - {name: db, port: 5432}
 ---
 # With these budgets, a drain evicts one pod of each group at a time.
 apiVersion: policy/v1
@@ -111,8 +110,8 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: demo-redis
+  name: demo-db
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {app: demo-redis}
+    matchLabels: {app: demo-db}

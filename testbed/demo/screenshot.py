@@ -24,8 +24,8 @@ from webhook.playground.server import cpu_watchdog, listening, serve_webhook
 
 DOCS = ROOT / "docs"
 _TIMEOUT_SECONDS = 300
-_TRAFFIC_SECONDS = 15
-"""The client runs undisturbed for this time before each action, so that its timelines show the difference."""
+_TRAFFIC_SECONDS = 60
+"""The client needs this time to fill its timelines."""
 
 _INJECTED_LINE = By.XPATH, "//button[contains(., '--topology=leader') and not(contains(., 'injected'))]"
 _FAILING_MEMBER = By.CSS_SELECTOR, ".member.error"
@@ -48,7 +48,7 @@ def screenshot_of(driver: Chrome, app: flask.Flask, name: str) -> Iterator[WebDr
 
 
 def take_demo_screenshot(driver: Chrome) -> None:
-    """Save the page of `make run` after a change of the configuration, while the node of the leader is off."""
+    """Save the page of `make run` with an injected pod, after a change of the configuration."""
 
     def wait_for_element(selector: str) -> WebElement:
         return WebDriverWait(driver, _TIMEOUT_SECONDS).until(lambda _: driver.find_element(By.CSS_SELECTOR, selector))
@@ -57,14 +57,11 @@ def take_demo_screenshot(driver: Chrome) -> None:
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as demo:
         assert demo.stdout is not None
         try:
-            resize(driver, 1440, 900)
+            resize(driver, 1440, 1100)
             driver.get(re.findall(r"http://\S+", demo.stdout.readline())[0])
-            for action in ("change-config", "turn-off-node"):
-                button = wait_for_element(f"[data-action={action}][aria-disabled=false]")
-                time.sleep(_TRAFFIC_SECONDS)
-                button.click()
-                wait_for_element(f"[data-action={action}][aria-busy=true]")
-            wait_for_element("#scene:has(.hold) ~ #details .error")
+            wait_for_element("[data-action=change-config][aria-disabled=false]").click()
+            time.sleep(_TRAFFIC_SECONDS)
+            wait_for_element("#details .healthy")
             save(driver, "ring.png")
         finally:
             demo.terminate()

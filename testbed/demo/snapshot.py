@@ -17,7 +17,6 @@ from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.simulation.nodes import SupervisorNodes
 from testbed.simulation.pod import SupervisorPod
 from testbed.simulation.whole import problems
-from testbed.supervisor.running.supervisor import Supervisor
 from webhook.diagnosis.rings.causes import Cause
 from webhook.playground.picture import OVERVIEW
 from webhook.rings.finding_codes import RingCode
@@ -27,7 +26,7 @@ from webhook.rings.pods import LEADS, RingPod, full_name
 POD_ERRORS = {RingCode.CRASH_LOOP.code, *(cause.code for cause in Cause)}
 """The findings that explain why a pod does not start. The controller repairs the others within seconds."""
 
-Phase = Literal["starting", "waiting", "copying", "ready", "unready", "crashing", "restarting", "terminating", "off"]
+Phase = Literal["starting", "waiting", "ready", "unready", "crashing", "restarting", "terminating", "off"]
 Workload = tuple[str, str, str]
 """A namespace, a kind and a name."""
 
@@ -71,7 +70,7 @@ class Snapshot:
     ring_agrees: bool = False
     """Whether the Supervisors of the scene's Ready pods see each other, and follow one leader."""
     hold: str = ""
-    """Why the controller holds the election of Redis. It is "" until a Supervisor's election is open, too."""
+    """Why the controller holds the election of the database. It is "" until a Supervisor's election is open, too."""
     errors: Sequence[Mapping[str, Any]] = ()
     """The errors that `status` reports, as JSON, each with the field "ring"."""
     events: Sequence[Mapping[str, Any]] = ()
@@ -93,11 +92,11 @@ class Snapshot:
     @property
     def leader(self) -> PodView | None:
         """The pod of the scene that has the leader label."""
-        return next((pod for pod in self.pods_of(scene.REDIS) if pod.leads), None)
+        return next((pod for pod in self.pods_of(scene.DATABASE) if pod.leads), None)
 
 
 class Nicknames:
-    """Gives each pod of a Deployment a name that is easy to follow, such as "redis A", in the order of creation."""
+    """Gives each pod of a Deployment a name that is easy to follow, such as "db A", in the order of creation."""
 
     def __init__(self) -> None:
         self._by_uid: dict[str, str] = {}
@@ -132,7 +131,7 @@ class Observer:
         ready = [self._nodes.pod(pod.uid) for pod in pods if pod.ring == scene.RING and pod.phase == "ready"]
         overview = picture.pop(OVERVIEW, {})
         record = self._cache.leader_record()
-        is_open = any(pod.election_open for pod in pods if (pod.ring, pod.group) == (scene.RING, scene.REDIS_GROUP))
+        is_open = any(pod.election_open for pod in pods if (pod.ring, pod.group) == (scene.RING, scene.DATABASE_GROUP))
         is_held = is_open and record.phase in (GroupPhase.HELD, GroupPhase.WAITING)
         streams = (self._client.pages, self._client.writes)
         return Snapshot(
@@ -197,11 +196,6 @@ def _waits_for(pod: SupervisorPod) -> str:
     return " and ".join(sorted(groups))
 
 
-def _copies_slowly(supervisor: Supervisor) -> bool:
-    service = supervisor.service
-    return supervisor.leads and service.copy_seconds > 0 and service.listens and not service.caught_up
-
-
 def _phase(pod: RingPod, simulated: SupervisorPod | None, *, is_waiting: bool) -> Phase:
     process = simulated.process if simulated else None
     has_service = process is not None and process.service.started_at is not None
@@ -217,6 +211,4 @@ def _phase(pod: RingPod, simulated: SupervisorPod | None, *, is_waiting: bool) -
         return "ready"
     if is_waiting:
         return "waiting"
-    if process and _copies_slowly(process):
-        return "copying"
     return "unready" if pod.has_been_ready and not pod.ready and has_service else "starting"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections import deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
@@ -27,6 +27,27 @@ class Step:
     title: str
     state: Literal["done", "running", "pending"] = "pending"
     seconds: float = 0.0
+
+
+@dataclass(frozen=True, slots=True)
+class Exhibit:
+    """A statement of the tour, and the evidence for it."""
+
+    text: str
+    source: Sequence[str] = ()
+    """The lines that the user has written."""
+    command: str = ""
+    output: Sequence[str] = ()
+    added: Mapping[str, str] = field(default_factory=dict)
+    """What was added to a pod, by the name of each part."""
+
+
+@dataclass(frozen=True, slots=True)
+class Chapter:
+    """A part of the tour with which the demo begins."""
+
+    title: str
+    exhibits: Sequence[Exhibit]
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +76,8 @@ class Entry:
     succeeded: bool = True
     lost: int = 0
     """The number of acknowledged writes that were lost. With any, the entry is not shown as a success."""
+    is_tour: bool = False
+    """Whether the chapters of the tour describe the same events. The terminal then prints only the result."""
 
 
 class Listener:
@@ -64,15 +87,17 @@ class Listener:
 
     def step_finished(self, step: Step) -> None: ...
 
+    def chapter_added(self, chapter: Chapter) -> None: ...
+
     def entry_started(self, entry: Entry) -> None: ...
 
-    def line_added(self, line: Line) -> None: ...
+    def line_added(self, entry: Entry, line: Line) -> None: ...
 
     def entry_finished(self, entry: Entry) -> None: ...
 
 
 class State:
-    """The startup, the story and the live view, which `feed` streams to all open pages. Any thread may use it."""
+    """The startup, the tour, the story and the live view, which `feed` streams to pages. Any thread may use it."""
 
     def __init__(self, steps: Iterable[str], listener: Listener | None = None) -> None:
         self.feed = Feed()
@@ -81,6 +106,7 @@ class State:
         self._steps = [Step(title) for title in steps]
         self._step_started_at = 0.0
         self._cluster: dict[str, Any] = {"phase": "starting", "reason": "", "export": "", "steps": self._steps}
+        self._tour: list[Chapter] = []
         self._story: deque[Entry] = deque(maxlen=MAX_ENTRIES)
         self._view: Mapping[str, bytes] = {}
         self._publish()
@@ -115,14 +141,21 @@ class State:
             self._view = parts
             self._publish()
 
+    def add_chapter(self, chapter: Chapter) -> None:
+        with self._lock:
+            self._tour.append(chapter)
+            self._listener.chapter_added(chapter)
+            self._publish()
+
     @property
     def latest_entry(self) -> Entry | None:
         with self._lock:
             return self._story[0] if self._story else None
 
-    def start_entry(self, title: str, command: str = "", ring: str = "") -> Entry:
+    def start_entry(self, title: str, command: str = "", ring: str = "", *, is_tour: bool = False) -> Entry:
         with self._lock:
-            entry = Entry(self._story[0].id + 1 if self._story else 1, title, command, time.time(), ring)
+            entry_id = self._story[0].id + 1 if self._story else 1
+            entry = Entry(entry_id, title, command, time.time(), ring, is_tour=is_tour)
             self._story.appendleft(entry)
             self._listener.entry_started(entry)
             self._publish()
@@ -132,7 +165,7 @@ class State:
         with self._lock:
             line = Line(round(time.time() - entry.started_at, 1), source, text)
             entry.lines = [*entry.lines[1 - MAX_LINES_PER_ENTRY :], line]
-            self._listener.line_added(line)
+            self._listener.line_added(entry, line)
             self._publish()
 
     def add_loss(self, entry: Entry, writes: int) -> None:
@@ -153,5 +186,5 @@ class State:
                 self._publish()
 
     def _publish(self) -> None:
-        own = {"cluster": orjson.dumps(self._cluster), "story": orjson.dumps(list(self._story))}
-        self.feed.publish({**self._view, **own})
+        own = {"cluster": self._cluster, "tour": self._tour, "story": list(self._story)}
+        self.feed.publish({**self._view, **{name: orjson.dumps(part) for name, part in own.items()}})

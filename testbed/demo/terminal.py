@@ -8,7 +8,7 @@ import sys
 import textwrap
 from collections.abc import Sequence
 
-from testbed.demo.state import Entry, Line, Listener, Step
+from testbed.demo.state import Chapter, Entry, Line, Listener, Step
 
 _ANSI_CODES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33", "cyan": "36", "plain": "0"}
 _MIN_COLUMNS, _MAX_COLUMNS = 72, 110
@@ -53,14 +53,13 @@ def print_command(text: str) -> None:
     print_line(paint(f"$ {text}", "cyan"))
 
 
-def print_table(rows: Sequence[Sequence[str]]) -> None:
+def format_table(rows: Sequence[Sequence[str]]) -> list[str]:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    for row in rows:
-        print_line("  " + "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip())
+    return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
 
 class TerminalListener(Listener):
-    """Prints the steps of the startup and the lines of the story as they happen."""
+    """Prints the steps of the startup, the tour, and the lines of the story as they happen."""
 
     def step_started(self, step: Step) -> None:
         if sys.stdout.isatty():
@@ -70,17 +69,36 @@ class TerminalListener(Listener):
         start = "\r" if sys.stdout.isatty() else ""
         print_line(f"{start}  {paint('✓', 'green')} {step.title:44} {step.seconds:5.1f} s")
 
+    def chapter_added(self, chapter: Chapter) -> None:
+        print_heading(chapter.title)
+        for exhibit in chapter.exhibits:
+            print_line(wrap(exhibit.text))
+            for line in exhibit.source:
+                print_line(paint(f"    {line}", "bold"))
+            if exhibit.command:
+                print_command(exhibit.command)
+            for line in exhibit.output:
+                print_line(wrap(line, " " * 4))
+            for part, items in exhibit.added.items():
+                print_line(paint(f"  + {part:8}{wrap(items, ' ' * 12).strip()}", "green"))
+
     def entry_started(self, entry: Entry) -> None:
+        if entry.is_tour:
+            return
         print_heading(entry.title)
         if entry.command:
             print_command(entry.command)
 
-    def line_added(self, line: Line) -> None:
+    def line_added(self, entry: Entry, line: Line) -> None:
+        if entry.is_tour and not entry.result:
+            return
         text = f"{line.source}: {line.text}" if line.source in _NAMED_SOURCES else line.text
         painted = paint(wrap(text, " " * 10).strip(), _STYLE_BY_SOURCE[line.source])
         print_line(f"{paint(f'{line.seconds:6.1f} s', 'dim')}  {painted}")
 
     def entry_finished(self, entry: Entry) -> None:
+        if entry.is_tour:
+            print_line()
         sign, style = ("✗", "red") if not entry.succeeded else ("!", "yellow") if entry.lost else ("✓", "green")
         text = f"Data was lost. {entry.result}" if entry.lost else entry.result
         print_line(paint(f"  {sign} {wrap(text, ' ' * 4).strip()}", style))

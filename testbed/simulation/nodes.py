@@ -22,7 +22,6 @@ from testbed.simulation.network import LoopbackAddresses, LoopNetwork
 from testbed.simulation.pod import Reference, SupervisorPod
 from testbed.simulation.ports import Port
 from testbed.simulation.process import Process
-from testbed.supervisor.running.service import Service
 from testbed.supervisor.startup import Exit, Foreign, Image, World, probe_passes, start
 
 BLOCKED = "simulated.network/blocked"
@@ -70,23 +69,6 @@ class SupervisorNodes(Nodes[SupervisorPod]):
         """Kill the pod's Supervisor with SIGKILL. The container starts again after its back-off."""
         assert pod.process is not None, f"the Supervisor of {pod.name} has never run"
         self.call(partial(self.restart, pod, clean=False))
-
-    @contextlib.contextmanager
-    def slow_copies(self, seconds: float) -> Iterator[None]:
-        """Within this block, a container that starts needs this time to copy the data of its leader."""
-        slowed: list[Service] = []
-
-        def slow_down(_: SupervisorPod, process: Process) -> None:
-            process.service.copy_seconds = seconds
-            slowed.append(process.service)
-
-        self.on_started = slow_down
-        try:
-            yield
-        finally:
-            self.on_started = lambda *_: None
-            for service in slowed:
-                service.copy_seconds = service.package.copy_seconds
 
     @contextlib.contextmanager
     def turned_off(self, node: str) -> Iterator[None]:

@@ -12,10 +12,16 @@ from testbed.demo.apply import Outcome
 from testbed.demo.client import Stream
 from testbed.demo.director import UnavailableError, describe_buttons
 from testbed.demo.snapshot import PodView, Snapshot
-from testbed.demo.state import State
+from testbed.demo.state import Chapter, Exhibit, State
+from testbed.demo.tour.injection import describe_workload
 
 STEPS = ("Getting Kubernetes", "Starting the API server")
 EXPORT_LINE = "export KUBECONFIG=kubeconfig"
+TOUR = (
+    Chapter("Label", [Exhibit("Label it.", command="kubectl label namespace", output=["labeled"])]),
+    Chapter("Annotate", [describe_workload(scene.APPLY_COMMAND), Exhibit("It adds:", added={"args": "--peer " * 30})]),
+    Chapter("Set a policy", [Exhibit("Set it.", source=["rules: []"])]),
+)
 
 
 def sample_pod(nickname: str, **fields: Any) -> PodView:
@@ -39,11 +45,11 @@ def sample_pod(nickname: str, **fields: Any) -> PodView:
 
 HEALTHY = Snapshot(
     pods=(
-        sample_pod("redis A", leads=True),
-        sample_pod("redis B"),
-        sample_pod("web A", binds={"database": "redis.default"}, greeting="Hello"),
+        sample_pod("db A", leads=True),
+        sample_pod("db B"),
+        sample_pod("web A", binds={"database": "db.default"}, greeting="Hello"),
     ),
-    images={scene.WEB: "registry.example.com/demo/web:1.0.0", scene.REDIS: "registry.example.com/demo/redis:7.2.0"},
+    images={scene.WEB: "registry.example.com/demo/web:1.0.0", scene.DATABASE: "registry.example.com/demo/db:2.0.0"},
     greeting="Hello",
     ring_agrees=True,
 )

@@ -72,18 +72,28 @@ def assert_tools_agree(run: Run, exit_code: int = 0) -> None:
 def test_scene_starts_with_a_bound_web_service_and_traffic(run: Run) -> None:
     parts = run.follow(lambda parts: is_idle(parts) and all(stream["served"] for stream in parts["traffic"]))
     assert {step["state"] for step in parts["cluster"]["steps"]} == {"done"}
-    assert sorted(pod["nickname"] for pod in parts["pods"]) == ["redis A", "redis B", "redis C", "web A", "web B"]
-    assert [pod["binds"] for pod in parts["pods"] if pod["group"] == "web.default"] == [
-        {"database": "redis.default"}
-    ] * 2
+    assert sorted(pod["nickname"] for pod in parts["pods"]) == ["db A", "db B", "db C", "web A", "web B"]
+    assert [pod["binds"] for pod in parts["pods"] if pod["group"] == "web.default"] == [{"database": "db.default"}] * 2
     assert parts["story"][0]["succeeded"]
     assert_tools_agree(run)
+
+
+def test_tour_shows_the_three_ways_with_their_results(run: Run) -> None:
+    parts = run.follow(is_idle)
+    [label], [_, pod], [members], [typo], [_, default, refusal] = (chapter["exhibits"] for chapter in parts["tour"])
+    assert label["output"] == ["namespace/habitat-demo labeled"]
+    assert pod["added"].keys() >= {"args", "env", "ports", "probes", "peers"}
+    assert {line.split()[2] for line in members["output"]} == {member["name"] for member in parts["pods"]}
+    assert "leeder" in " ".join(typo["output"])
+    assert "--json-logging" in default["output"][0]
+    assert "--json-logging" not in pod["added"]["args"]
+    assert "platform" in " ".join(refusal["output"])
 
 
 def test_command_of_a_pod_prints_its_log(run: Run) -> None:
     member = run.follow(is_idle)[scene.RING]["groups"][0]["members"][0]
     assert member["command"].startswith("kubectl logs ")
-    assert "redis.default(SV): Starting service" in run.assert_works(member["command"])
+    assert "db.default(SV): Starting service" in run.assert_works(member["command"])
 
 
 def test_config_change_reaches_running_pods_and_the_editor(run: Run) -> None:
@@ -142,20 +152,14 @@ def test_cut_is_shown_while_it_lasts_and_the_ring_heals(run: Run) -> None:
     assert_tools_agree(run)
 
 
-def test_dead_node_holds_the_election_and_the_member_with_the_data_takes_over(run: Run) -> None:
+def test_dead_node_loses_no_write_and_its_pause_is_explained(run: Run) -> None:
     former = leader(run)
-    entry_id = run.post("/live/action", action="turn-off-node")["entry"]
-    pods = run.follow(lambda parts: parts["hold"] and any(pod["phase"] == "off" for pod in parts["pods"]))["pods"]
-    members = [pod for pod in pods if pod["group"] == scene.REDIS_GROUP and pod["phase"] != "terminating"]
-    assert [pod["name"] for pod in members if pod["phase"] == "off"] == [former]
-    assert [pod["entries"] for pod in members if pod["phase"] == "copying"] == [0]
-    [with_data] = [pod for pod in members if pod["entries"]]
-    entry = run.finished_entry(entry_id)
-    assert entry["succeeded"], entry
-    assert leader(run) == with_data["name"]
+    entry = perform(run, "turn-off-node")
+    assert leader(run) != former
+    assert (entry["writes_failed"] > 0, entry["lost"]) == (True, 0)
     texts = [line["text"] for line in entry["lines"]]
-    assert any(text.startswith(f"{with_data['nickname']} has {'the' if entry['lost'] else 'all'} ") for text in texts)
-    assert any("the time to notice that it is alone" in text and "its whole ring" in text for text in texts)
+    assert any("has every write that" in text for text in texts)
+    assert any(text.startswith("Writes failed for") and "mainly because" in text for text in texts)
     assert not any("NoQuorum" in text for text in texts)
     assert_tools_agree(run)
 
@@ -226,10 +230,11 @@ def test_run_ends_everything_that_it_started(run: Run) -> None:
 def test_once_begins_with_the_webhook_and_tells_the_story() -> None:
     completed = subprocess.run([*COMMAND, "--once"], cwd=ROOT, capture_output=True, text=True)
     assert completed.returncode == 0, completed.stdout + completed.stderr
-    headings = re.findall(r"^── (\w+ \w+)", completed.stdout, re.MULTILINE)
-    expected = ["What the", "Start a", "Deploy a", "Change the", "Roll out", "Roll back", "Switch over", "Turn off"]
+    headings = re.findall(r"^── (\S+ \w+)", completed.stdout, re.MULTILINE)
+    tour = ["1. Label", "2. Annotate", "The pods", "A mistake", "3. Set"]
+    expected = ["Start a", *tour, "Change the", "Roll out", "Roll back", "Turn off"]
     assert [heading for heading in headings if heading != "Other changes"] == expected
-    assert len(_SUMMARY.findall(" ".join(completed.stdout.split()))) == 5
+    assert [lost for *_, lost in _SUMMARY.findall(" ".join(completed.stdout.split()))] == ["0"] * 4
 
 
 WITHOUT_PROGRAMS = f"{GUARD_VARIABLE}=none"
@@ -240,8 +245,8 @@ def test_once_without_kubernetes_shows_the_injection_and_what_is_missing() -> No
     completed = subprocess.run([*COMMAND, "--once"], cwd=ROOT, capture_output=True, text=True, env=environment)
     assert (completed.returncode, completed.stderr) == (0, "")
     assert "Installing etcd" in " ".join(completed.stdout.split())  # This is part of the reason.
-    assert "habitat.sh/topology: leader" in completed.stdout
-    assert "--topology=leader" in completed.stdout
+    assert "habitat.sh/bind: database:db.default" in completed.stdout
+    assert "--bind=database:db.default" in completed.stdout
 
 
 def test_page_without_kubernetes_stays_up_and_says_why() -> None:

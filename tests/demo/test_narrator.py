@@ -11,7 +11,6 @@ from testbed.demo.snapshot import Snapshot
 from testbed.demo.state import State
 from testbed.demo.terminal import TerminalListener
 from tests.demo.sample import HEALTHY, with_pod
-from webhook.rings.leadership.record import Obstacle
 
 
 def narrate(narrator: Narrator, snapshot: Snapshot, now: float = 0.0) -> list[str]:
@@ -21,28 +20,33 @@ def narrate(narrator: Narrator, snapshot: Snapshot, now: float = 0.0) -> list[st
 def test_narrator_reports_a_failover_once() -> None:
     narrator = Narrator()
     narrate(narrator, HEALTHY)
-    after = with_pod(with_pod(HEALTHY, "redis A", leads=False, phase="restarting"), "redis B", leads=True)
-    event = {"reason": "LeaderElected", "note": "demo-redis-b leads redis.default.", "warning": False}
+    after = with_pod(with_pod(HEALTHY, "db A", leads=False, phase="restarting"), "db B", leads=True)
+    event = {"reason": "LeaderElected", "note": "demo-db-b leads db.default.", "warning": False}
     after = replace(after, events=[event], outages={"Writes": [1.5]})
     assert narrate(narrator, after) == [
-        "The container of redis A has exited. Kubernetes restarts it after a back-off.",
-        "redis B is the leader now.",
-        "redis B leads redis.default.",
+        "The container of db A has exited. Kubernetes restarts it after a back-off.",
+        "db B is the leader now.",
+        "db B leads db.default.",
         "Writes failed for 1.5 s, and are served again.",
     ]
     assert narrate(narrator, after) == []
 
 
-@pytest.mark.parametrize("shares_ring", [True, False])
-def test_narrator_says_what_the_writes_have_waited_for(shares_ring: bool) -> None:
-    narrator, healthy = Narrator(), replace(HEALTHY, pods=HEALTHY.pods[: 3 if shares_ring else 2])
-    off = replace(with_pod(healthy, "redis A", phase="off"), writes_are_failing=True)
+@pytest.mark.parametrize(
+    ("unlabeled_at", "cause"),
+    [
+        (6, "the controller first made sure that db A could no longer acknowledge any"),
+        (1, "the Service selects no pod until the next leader has taken over"),
+    ],
+)
+def test_narrator_explains_a_pause_by_its_longest_part(unlabeled_at: int, cause: str) -> None:
+    narrator = Narrator()
+    off = replace(with_pod(HEALTHY, "db A", phase="off"), writes_are_failing=True)
     narrate(narrator, off, 0)
-    narrate(narrator, replace(off, hold=Obstacle.LEADER_UNREACHABLE.explanation), 6)
-    *_, text = narrate(narrator, replace(healthy, outages={"Writes": [27.0]}), 27)
-    assert "For 6.0 s, the failure of redis A was not certain yet. For 21.0 s, the controller gave the former" in text
-    assert ("its whole ring, which has 3 pods" in text) is shares_ring
-    assert narrate(narrator, replace(healthy, outages={"Writes": [27.0, 0.1]}), 60) == [
+    narrate(narrator, with_pod(off, "db A", leads=False), unlabeled_at)
+    *_, text = narrate(narrator, replace(HEALTHY, outages={"Writes": [8.0]}), 8)
+    assert text == f"Writes failed for 8.0 s, mainly because {cause}."
+    assert narrate(narrator, replace(HEALTHY, outages={"Writes": [8.0, 0.1]}), 60) == [
         "Writes failed for 0.1 s, and are served again."
     ]
 

@@ -13,7 +13,7 @@ from testbed.browser import Page, resize, start_browser
 from testbed.demo import scene
 from testbed.demo.web import create_demo_app
 from testbed.processes.command_line import policy
-from tests.demo.sample import EXPORT_LINE, HEALTHY, STEPS, SampleDemo, with_pod
+from tests.demo.sample import EXPORT_LINE, HEALTHY, STEPS, TOUR, SampleDemo, with_pod
 from tests.playground.marks import needs_browser
 from webhook.playground.feed import Feed
 from webhook.playground.server import WebhookClient, cpu_watchdog, listening, serve_webhook
@@ -94,32 +94,44 @@ def test_page_shows_the_startup_and_then_the_scene(starting_page: LivePage, demo
     page = starting_page
     assert not page.driver.find_element("id", "apply").is_enabled()
     demo.show()
-    page.until(lambda: page.texts(".pod .name") == ["web A", "redis A", "redis B"])
+    page.until(lambda: page.texts(".pod .name") == ["web A", "db A", "db B"])
     assert page.texts(".pod .role") == ["Ready", "★ Leader", "Follower"]
-    assert page.texts(".bind.adjacent") == ["Bind database to redis.default"]
+    assert page.texts(".bind.adjacent") == ["Bind database to db.default"]
     assert (page.flows(".dots"), page.visible_text("#steps")) == (2, "")
     page.click("#own-shell")
     assert EXPORT_LINE in page.visible_text("#shell")
 
 
+def test_tour_opens_the_injected_pod_until_the_user_selects_a_chapter(page: LivePage, demo: SampleDemo) -> None:
+    label, annotate, set_policy = TOUR
+    demo.state.add_chapter(label)
+    page.until(lambda: page.visible_text(".exhibit pre") == "labeled")
+    demo.state.add_chapter(annotate)
+    page.until(lambda: page.visible_text(".added dt") == "+ args")
+    page.click("#chapters button")
+    demo.state.add_chapter(set_policy)
+    page.until(lambda: page.texts("#chapters button") == [chapter.title for chapter in TOUR])
+    assert (page.visible_text(".exhibit pre"), page.focused().text) == ("labeled", "Label")
+
+
 def test_page_shows_a_cut_and_failing_writes(page: LivePage, demo: SampleDemo) -> None:
-    demo.show(with_pod(HEALTHY, "redis A", cut_off=True))
-    page.until(lambda: page.texts(".pod.cut-off .name") == ["redis A"])
+    demo.show(with_pod(HEALTHY, "db A", cut_off=True))
+    page.until(lambda: page.texts(".pod.cut-off .name") == ["db A"])
     assert (page.flows(".dots"), page.flows(".failed"), len(page.texts(".meter.failing"))) == (1, 1, 1)
 
 
 def test_page_shows_a_dead_node_the_held_election_and_who_has_the_data(page: LivePage, demo: SampleDemo) -> None:
-    snapshot = with_pod(with_pod(HEALTHY, "redis A", phase="off"), "redis B", phase="unready", entries=1200)
-    demo.show(replace(with_pod(snapshot, "redis C", phase="copying", entries=0), hold="the leader does not answer"))
+    snapshot = with_pod(with_pod(HEALTHY, "db A", phase="off"), "db B", phase="unready", entries=1200)
+    demo.show(replace(with_pod(snapshot, "db C", phase="starting", entries=0), hold="the leader does not answer"))
     page.until(lambda: page.texts(".hold") == ["The election is held open, because the leader does not answer."])
-    assert page.texts(".pod .role") == ["Ready", "Node is off", "Not Ready", "Copying"]
+    assert page.texts(".pod .role") == ["Ready", "Node is off", "Not Ready", "Starting"]
     assert page.texts(".pod .entries") == ["1,200 entries", "0 entries"]
 
 
 def test_page_marks_a_ready_pod_that_status_reports(page: LivePage, demo: SampleDemo) -> None:
-    error = {"ring": scene.RING, "code": "RingSplit", "meaning": "It is split.", "pods": ["habitat-demo/demo-redis-b"]}
+    error = {"ring": scene.RING, "code": "RingSplit", "meaning": "It is split.", "pods": ["habitat-demo/demo-db-b"]}
     demo.show(replace(HEALTHY, errors=[error]))
-    page.until(lambda: page.texts(".pod.has-error :is(.name, .role)") == ["redis B", "RingSplit"])
+    page.until(lambda: page.texts(".pod.has-error :is(.name, .role)") == ["db B", "RingSplit"])
     assert "reports RingSplit. It is split." in page.visible_text("#details")
 
 
@@ -132,9 +144,9 @@ def test_page_shows_the_ring_of_the_newest_entry(page: LivePage, demo: SampleDem
     assert "no pod in this ring runs" in page.visible_text(".bind.missing")
     page.click(".pod")
     assert "It is waiting for db.default." in page.visible_text("#details")
-    assert "redis A" in page.visible_text("[data-action=kill-leader]"), "an action names its target"
+    assert "db A" in page.visible_text("[data-action=kill-leader]"), "an action names its target"
     page.click("[data-action=kill-leader]")
-    page.until(lambda: "redis A" in page.texts(".pod .name"))
+    page.until(lambda: "db A" in page.texts(".pod .name"))
 
 
 def test_story_keeps_the_end_of_a_long_entry_in_view(page: LivePage, demo: SampleDemo) -> None:
@@ -159,13 +171,13 @@ def test_lost_write_is_no_success_even_if_it_is_found_late(page: LivePage, demo:
 
 def test_what_the_webhook_added_is_one_click_away(page: LivePage) -> None:
     page.click("#show-added")
-    page.until(lambda: "--bind=database:redis.default" in page.visible_text("#result .new"))
+    page.until(lambda: "--bind=database:db.default" in page.visible_text("#result .new"))
 
 
 def test_editor_follows_a_rollout_and_keeps_edits(page: LivePage, demo: SampleDemo) -> None:
     page.write("workload", page.editor_text().replace("replicas: 2", "replicas: 4"))
-    demo.show(replace(HEALTHY, images={scene.REDIS: "registry.example.com/demo/redis:7.2.1"}))
-    page.until(lambda: "redis:7.2.1" in page.editor_text())
+    demo.show(replace(HEALTHY, images={scene.DATABASE: "registry.example.com/demo/db:2.0.1"}))
+    page.until(lambda: "db:2.0.1" in page.editor_text())
     assert "replicas: 4" in page.editor_text()
 
 
@@ -207,9 +219,11 @@ def test_page_is_readable_and_clips_nothing(
     page: LivePage, demo: SampleDemo, size: tuple[int, int], dark: bool
 ) -> None:
     resize(page.driver, *size, dark=dark)
-    snapshot = with_pod(with_pod(HEALTHY, "web B", phase="crashing"), "redis C", phase="terminating")
-    snapshot = with_pod(with_pod(snapshot, "web C", phase="off"), "redis B", entries=12_000)
-    demo.show(replace(with_pod(snapshot, "redis D", phase="starting"), hold="the leader does not answer"))
+    for chapter in TOUR:
+        demo.state.add_chapter(chapter)
+    snapshot = with_pod(with_pod(HEALTHY, "web B", phase="crashing"), "db C", phase="terminating")
+    snapshot = with_pod(with_pod(snapshot, "web C", phase="off"), "db B", entries=12_000)
+    demo.show(replace(with_pod(snapshot, "db D", phase="starting"), hold="the leader does not answer"))
     page.click("[data-action=kill-leader]")
     page.until(lambda: page.texts(".entry") and page.texts(".pod.starting"))
     page.until(lambda: page.contrasts() == {})  # Colors change with a transition.

@@ -23,7 +23,7 @@ from testbed.controlplane.progress import Progress
 from testbed.demo.cluster.roles import Roles, start_controller, start_webhook
 from testbed.demo.cluster.target import CAN_SIMULATE_SUPERVISORS, DEMO_NAMESPACE, SYSTEM_NAMESPACE, Target, TargetError
 from testbed.installation.chart import command_line
-from testbed.installation.manifests import DEPLOY, Document, as_text, install, named
+from testbed.installation.manifests import Document, as_text, install, named
 from testbed.installation.mount import mounted
 from testbed.installation.rights import (
     ACCOUNT,
@@ -63,12 +63,12 @@ _WAIT_SECONDS = 120
 def install_product(
     target: Target, directory: Path, cleanup: contextlib.ExitStack, *, stream: TextIO | None = None
 ) -> Roles:
-    """Install the product and create the demo's namespace. `cleanup` stops and removes both roles.
+    """Install the product and create the demo's namespace, without a label. `cleanup` stops and removes both roles.
 
     Certificates, kubeconfigs and logs are written to `directory`, and progress to `stream`.
     Raises KubectlError, ProcessError and WaitError.
     """
-    target.cluster.kubectl("apply", "-f", str(DEPLOY / "examples" / "namespace.yaml"))
+    target.cluster.kubectl("create", "namespace", DEMO_NAMESPACE)
     with Progress("installing habitat-webhook", stream) as progress:
         return (_install_as_shipped if target.own else _install_confined)(target, directory, cleanup, progress)
 

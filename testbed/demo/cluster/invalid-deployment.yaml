@@ -10,6 +10,7 @@ spec:
     metadata:
       labels: {app: wrong}
       annotations:
+        habitat.sh/inject: "true"
         habitat.sh/service: redis
         habitat.sh/topology: cluster
         habitat.sh/license: accept-no-persist

@@ -5,6 +5,7 @@ metadata:
   name: probe
   namespace: habitat-demo
   annotations:
+    habitat.sh/inject: "true"
     habitat.sh/service: probe
     habitat.sh/license: accept-no-persist
 spec:

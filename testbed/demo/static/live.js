@@ -8,6 +8,7 @@ import { ManifestView } from "./manifest.js";
 import { post } from "./request.js";
 import { Stage } from "./stage.js";
 import { showStory } from "./story.js";
+import { showTour } from "./tour.js";
 
 const SUGGESTIONS = ["kubectl get pods -L habitat.sh/leader", "kubectl habitat status -A", "kubectl habitat doctor"];
 const byId = (id) => document.getElementById(id);
@@ -34,6 +35,7 @@ function build() {
     open("manifest");
     manifest.showScene();
   });
+  byId("show-actions").addEventListener("click", () => byId("actions").scrollIntoView({ block: "end" }));
   byId("actions").addEventListener("click", ({ target }) => startAction(target.closest("[data-action]")));
   return { open, manifest, stage: new Stage(parts) };
 }
@@ -66,6 +68,7 @@ function update(changes) {
     renew(byId("steps"), ...steps.map(stepItem));
     renew(byId("export"), command(parts.cluster.export));
   }
+  if (changes.tour) showTour(parts.tour);
   if (changes.actions) showActions(parts.actions);
   if (changes.story) showStory(parts.story);
   views.manifest.update(parts.manifest, isLive, parts.story[0]?.result);

@@ -72,7 +72,7 @@ export class ManifestView {
       playground.manifest = scene;
     }
     this.#scene = scene;
-    playground.addExample({ name: "demo", title: "The web service and Redis of this page", text: scene });
+    playground.addExample({ name: "demo", title: "The web service and the database of this page", text: scene });
   }
 
   // Says what Apply would do. If the preview has an error, the playground already shows it.

@@ -6,8 +6,8 @@ import { drawFlows } from "./flows.js";
 
 const HISTORY_SECONDS = 60;
 const SCENE_RING = "habitat-demo/demo";
-const LEADER_GROUP = "redis.default";
-const PHASES = { starting: "Starting", ready: "Ready", unready: "Not Ready", crashing: "Crashing", restarting: "Restarting", terminating: "Terminating", waiting: "Waiting", copying: "Copying", off: "Node is off" };
+const LEADER_GROUP = "db.default";
+const PHASES = { starting: "Starting", ready: "Ready", unready: "Not Ready", crashing: "Crashing", restarting: "Restarting", terminating: "Terminating", waiting: "Waiting", off: "Node is off" };
 const byId = (id) => document.getElementById(id);
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 

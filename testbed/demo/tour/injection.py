@@ -1,0 +1,52 @@
+"""Describe the scene's web Deployment, and what the webhook has added to one of its pods."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from testbed.demo import scene
+from testbed.demo.state import Exhibit
+from testbed.installation.manifests import named, parse
+from webhook.annotations.keys import PEERS
+from webhook.diagnosis.explain.parts import injected_parts
+
+
+def web_template(manifest: str) -> dict[str, Any]:
+    """Return the pod template of the web Deployment in a manifest."""
+    return dict(named(parse(manifest), "Deployment", scene.WEB)["spec"]["template"])
+
+
+def describe_workload(command: str = "") -> Exhibit:
+    """Return the lines of the web Deployment that concern the webhook. `command` has applied it."""
+    template = web_template(scene.MANIFEST.read_text())
+    [container] = template["spec"]["containers"]
+    annotations = (f"  {name}: {value}" for name, value in template["metadata"]["annotations"].items())
+    return Exhibit(
+        "The pod template of a plain Deployment, whose image contains Habitat:",
+        source=("annotations:", *annotations, f"image: {container['image']}"),
+        command=command,
+    )
+
+
+def describe_injection(pod: Mapping[str, Any]) -> Exhibit:
+    """Return what was added to an injected pod, or to an injected pod template."""
+    [container] = pod["spec"]["containers"]
+    parts = injected_parts(pod, container["name"])
+    added = {part: _summarize(part, items) for part, items in parts.items() if items}
+    if peers := pod["metadata"]["annotations"].get(PEERS, "").split():
+        added["peers"] = f"{', '.join(peers)} (written by the controller)"
+    return Exhibit(
+        "The webhook configures the image's Supervisor, Habitat's process manager, in each new pod. It has added:",
+        added=added,
+    )
+
+
+def _summarize(part: str, items: list[str]) -> str:
+    """Return short items in full, and only the names of the others."""
+    if part == "args":
+        return " ".join(items)
+    if part in ("ports", "preStop"):
+        return ", ".join(items)
+    return ", ".join(re.split(r"[ =:]", item)[0] for item in items)
