@@ -34,7 +34,8 @@ def run(programs: dict[str, Path]) -> Iterator[Run]:
 
 
 def is_idle(parts: Parts) -> bool:
-    return all(action["enabled"] for action in parts["actions"])
+    """Return whether no action runs. Whether a node can be turned off also depends on where the pods are."""
+    return all(action["enabled"] for action in parts["actions"] if action["id"] != "turn-off-node")
 
 
 def perform(run: Run, action: str) -> dict[str, Any]:

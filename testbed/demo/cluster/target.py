@@ -31,6 +31,9 @@ DEMO_NAMESPACE = "habitat-demo"
 SYSTEM_NAMESPACE = "habitat-demo-system"
 """This namespace holds the ServiceAccounts in an existing cluster."""
 
+_NODES = 4
+"""With a spare node, the three pods of the database stay apart in a drain."""
+
 NAMESPACES = (DEMO_NAMESPACE, SYSTEM_NAMESPACE)
 ADDRESS_NEEDED = """\
 make cluster KUBECONFIG=… also needs ADDRESS=…, the IP address at which the cluster's API server reaches this machine.
@@ -67,7 +70,10 @@ def own_control_plane(*, stream: TextIO | None = None) -> Iterator[Target]:
         with ControlPlane(stream=stream) as cluster:
             yield Target(cluster, LOOPBACK, own=True)
         return
-    with ControlPlane(nodes=0, stream=stream) as cluster, SupervisorNodes(KubeletClient.of(cluster.access), 3) as nodes:
+    with (
+        ControlPlane(nodes=0, stream=stream) as cluster,
+        SupervisorNodes(KubeletClient.of(cluster.access), _NODES) as nodes,
+    ):
         yield Target(cluster, LOOPBACK, own=True, nodes=nodes)
 
 
