@@ -18,6 +18,7 @@ GO_RUNTIME = GOGC=400 GOMAXPROCS=1
 unexport PYTHONDONTWRITEBYTECODE
 TESTS = $(BIN)/pytest -q
 PYTEST ?=
+LINTERS := lint-types lint-style docs-check
 DASHBOARD := deploy/chart/dashboards/habitat-webhook.json
 HOOKS := webhook/plans/postgresql/hooks
 SHELLCHECK_HOOK = $(BIN)/shellcheck --shell=busybox --external-sources --source-path=SCRIPTDIR/../config
@@ -26,7 +27,7 @@ SHELLCHECK_HOOK = $(BIN)/shellcheck --shell=busybox --external-sources --source-
 .SUFFIXES:
 MAKEFLAGS += --no-print-directory --no-builtin-rules
 SHELL := /bin/sh
-.PHONY: help venv run cluster test test-cluster test-faults test-mutations test-go test-node test-services test-all lint bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check screenshot install-yaml compatibility record-release clean lock fmt
+.PHONY: help venv run cluster test test-cluster test-faults test-mutations test-go test-node test-services test-all lint lint-types lint-style bench soak bench-rings bench-heal bench-images controlplane image image-check docs docs-check screenshot install-yaml compatibility record-release clean lock fmt
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -43,8 +44,13 @@ cluster: venv ## the same demo, but compile Kubernetes if necessary, or use an e
 	@$(BIN)/python -m testbed.demo --require-cluster $(if $(filter-out 0,$(ONCE)),--once) \
 	  $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(if $(ADDRESS),--address '$(ADDRESS)')
 
-test: lint ## lint, and every test that needs neither a cluster nor Go (PYTEST='-k name' passes options on)
+test: venv ## lint, and every test that needs neither a cluster nor Go (PYTEST='-k name' passes options on)
+	@$(MAKE) -s -j 2 $(LINTERS) tests/__pycache__
 	@$(TESTS) -n $(WORKERS) -m 'not cluster and not go' $(PYTEST)
+
+# In a new checkout, compile the tests while mypy runs, instead of once in each worker. The real run reports any error.
+tests/__pycache__: | venv
+	@$(TESTS) --collect-only >/dev/null 2>&1 || true
 
 test-cluster: venv ## the tests on a real API server, and those of the chart and the image
 	@$(GO_RUNTIME) $(TESTS) -n $(JOBS) -m cluster $(PYTEST)
@@ -60,13 +66,18 @@ test-go: venv ## the tests that compile Go programs, promtool among them (fetche
 
 test-all: test test-cluster test-go test-node test-faults ## test, test-cluster, test-go, test-node, and test-faults
 
-lint: venv docs-check ## ruff, mypy --strict, ShellCheck, the layers of the code, workflows, stale documentation
+lint: venv ## ruff, mypy --strict, ShellCheck, the layers of the code, workflows, stale documentation
+	@$(MAKE) -s -j 2 $(LINTERS)
+
+lint-types: venv
+	@echo "  mypy" && $(BIN)/mypy --no-error-summary
+
+lint-style: venv
 	@echo "  ruff check" && $(BIN)/ruff check -q .
 	@echo "  ruff format" && $(BIN)/ruff format -q --check .
 	@echo "  zizmor" && $(BIN)/zizmor --offline --quiet .github deploy/workflows/*.yaml >$(VENV)/zizmor.log || { cat $(VENV)/zizmor.log; exit 1; }
 	@echo "  shellcheck" && $(BIN)/shellcheck .ci/run .ci/image
 	@$(SHELLCHECK_HOOK) --check-sourced $(HOOKS)/run && $(SHELLCHECK_HOOK) $(HOOKS)/health-check $(HOOKS)/reconfigure
-	@echo "  mypy" && $(BIN)/mypy --no-error-summary
 	@echo "  import-linter" && $(BIN)/lint-imports --no-logo >$(VENV)/lint-imports.log || { cat $(VENV)/lint-imports.log; exit 1; }
 
 # As with `make cluster`, an exported KUBECONFIG is ignored.

@@ -15,10 +15,17 @@ from selenium.webdriver.support.ui import WebDriverWait
 
 PROGRAMS = ("chromium", "chromedriver")
 TIMEOUT_SECONDS = 60
+_DISABLED_FEATURES = (
+    *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "InitialWebUI"),
+    *("BackForwardCache", "RenderDocument", "ProactivelySwapBrowsingInstance", "SpareRendererForSitePerProcess"),
+)
 ARGUMENTS = (
     *("--headless=new", "--disable-gpu", "--disable-dev-shm-usage"),
     # These keep it from contacting Google.
     *("--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"),
+    # These save a third of its CPU time: it renders no address bar, and starts fewer processes.
+    f"--disable-features={','.join(_DISABLED_FEATURES)}",
+    *("--disable-site-isolation-trials", "--disable-extensions"),
     *(("--no-sandbox",) if os.geteuid() == 0 else ()),  # Chromium does not start as root with its sandbox
 )
 

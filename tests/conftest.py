@@ -68,6 +68,7 @@ _shared_run = pytest.StashKey[SharedRun]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    gc.set_threshold(20_000)  # With the default of 700, collections take 4 % of the time of `make test`.
     if not hasattr(config, "workerinput"):
         config.stash[_shared_run] = SharedRun()
 

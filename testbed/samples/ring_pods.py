@@ -106,10 +106,11 @@ def a_ring_pod(name: str, address: str = "", namespace: str = "shop", /, **optio
 
 def with_fields(pod: RingPod, **fields: Any) -> RingPod:
     """Return a copy of the pod with other values. A name such as `key_secret` sets the field of a part."""
+    changes: dict[str, Any] = {}
     for name, value in fields.items():
         part, _, field = name.partition("_")
         if field and part in ("key", "config", "gateway"):
-            pod = replace(pod, **{part: replace(getattr(pod, part), **{field: value})})
+            changes[part] = replace(changes.get(part, getattr(pod, part)), **{field: value})
         else:
-            pod = replace(pod, **{name: value})
-    return pod
+            changes[name] = value
+    return replace(pod, **changes)

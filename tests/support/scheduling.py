@@ -29,11 +29,15 @@ CLUSTERS = (
 SERVERS = (
     "tests/golden/",
     "tests/playground/",
+    "tests/demo/test_page.py",
     "tests/server/test_http_protocol.py",
     "tests/server/test_observability.py",
     "tests/server/test_slow_clients.py",
 )
 """Tests of `make test` that share a server or a browser."""
+
+LONG_TESTS = ("tests/controller/rings/", "tests/playground/", "tests/demo/test_page.py")
+"""The folders and files with the longest units of `make test`. xdist would leave a test with one case for the end."""
 
 
 class SharedFixtureScheduling(LoadScopeScheduling):
@@ -46,7 +50,8 @@ class SharedFixtureScheduling(LoadScopeScheduling):
 
     def _assign_work_unit(self, node: WorkerController) -> None:
         """Start with the folders that take longest, so that no worker is busy with one at the end."""
-        if slowest := next((path for path in CLUSTERS if path in self.workqueue), None):
+        long_units = (scope for scope in self.workqueue if scope.startswith(LONG_TESTS))
+        if slowest := next((path for path in CLUSTERS if path in self.workqueue), None) or next(long_units, None):
             self.workqueue.move_to_end(slowest, last=False)
         super()._assign_work_unit(node)
 
