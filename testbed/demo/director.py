@@ -31,8 +31,8 @@ _AFTERMATH_SECONDS = 5.0
 
 _OTHER_CHANGES = "Other changes in the cluster"
 _CLIENT_STARTS = (
-    f"All pods are Ready. A client now sends {REQUESTS_PER_SECOND} page requests and {REQUESTS_PER_SECOND} writes per"
-    " second, and never retries. Like our PostgreSQL, the simulated database acknowledges a write only when a follower"
+    f"A client now sends {REQUESTS_PER_SECOND} page requests and {REQUESTS_PER_SECOND} writes per"
+    " second, without retries. Like our PostgreSQL, the simulated database acknowledges a write only when a follower"
     " has it."
 )
 

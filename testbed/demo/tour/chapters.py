@@ -62,14 +62,16 @@ class Tour:
             for pod in map(ring_pod, self._pods(selector))
         )
         exhibit = Exhibit(
-            "The same file has deployed a database. All Supervisors form a ring, in which they find each other and"
-            f" elect leaders. The controller has created the headless Service {name}, which selects these pods:",
+            "The file also has a database. All Supervisors form a ring, in which they gossip and elect leaders."
+            f" The controller has created the headless Service {name}, which selects these pods:",
             output=format_table(rows),
         )
         self.state.add_chapter(Chapter("The pods find each other", [exhibit]))
 
     def mistype_annotation(self) -> None:
-        exhibit = self._expect_refusal("A mistyped annotation is refused before any pod starts:", "typo.yaml")
+        exhibit = self._expect_refusal(
+            "An annotation with a mistyped value is refused before any pod starts:", "typo.yaml"
+        )
         self.state.add_chapter(Chapter("A mistake is caught", [exhibit]))
 
     def set_policy(self, enforce: Callable[[str], None]) -> None:

@@ -38,7 +38,7 @@ def describe_injection(pod: Mapping[str, Any]) -> Exhibit:
     if peers := pod["metadata"]["annotations"].get(PEERS, "").split():
         added["peers"] = f"{', '.join(peers)} (written by the controller)"
     return Exhibit(
-        "The webhook configures the image's Supervisor, Habitat's process manager, in each new pod. It has added:",
+        "To configure the image's Supervisor, Habitat's process manager, the webhook has added to the pod:",
         added=added,
     )
 
