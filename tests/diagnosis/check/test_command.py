@@ -19,7 +19,7 @@ from testbed.controlplane.cluster import ControlPlane
 from testbed.controlplane.ports import LOOPBACK
 from testbed.demo.cluster.install import install_product
 from testbed.demo.cluster.roles import Roles
-from testbed.demo.cluster.target import Target
+from testbed.demo.cluster.target import DEMO_NAMESPACE, Target
 from testbed.installation.rights import NAMESPACE
 from testbed.processes.command_line import DEPLOYMENT, policy, run
 from webhook import __version__
@@ -55,10 +55,9 @@ def empty_cluster(programs: dict[str, Path]) -> Iterator[Cluster]:
 @pytest.fixture(scope="module")
 def installation(empty_cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installed]:
     with contextlib.ExitStack() as cleanup:
-        yield Installed(
-            empty_cluster,
-            install_product(Target(empty_cluster, LOOPBACK, own=True), tmp_path_factory.mktemp("check"), cleanup),
-        )
+        roles = install_product(Target(empty_cluster, LOOPBACK, own=True), tmp_path_factory.mktemp("check"), cleanup)
+        empty_cluster.kubectl("label", "namespace", DEMO_NAMESPACE, "habitat.sh/injection=enabled")
+        yield Installed(empty_cluster, roles)
 
 
 def test_check_pre_accepts_an_empty_cluster_until_a_name_is_taken(empty_cluster: Cluster) -> None:
