@@ -161,6 +161,7 @@ class Observer:
         namespace, kind, owner = pod.workload
         waits_for = _waits_for(simulated) if simulated else ""
         member = supervisor if supervisor and supervisor.leads and supervisor.service.runs else None
+        is_off = pod.node in self._nodes.off and not pod.terminating_or_finished
         return PodView(
             id=full_name(pod),
             uid=pod.uid,
@@ -171,7 +172,7 @@ class Observer:
             workload=(namespace, "Deployment" if kind == "ReplicaSet" else kind, owner),
             node=pod.node,
             version=_version_of(pod.image),
-            phase="off" if pod.node in self._nodes.off else _phase(pod, simulated, is_waiting=bool(waits_for)),
+            phase="off" if is_off else _phase(pod, simulated, is_waiting=bool(waits_for)),
             leads=pod.leader_label == LEADS,
             waits_for=waits_for,
             binds=supervisor.binds if supervisor else {},
