@@ -32,7 +32,7 @@ _AFTERMATH_SECONDS = 5.0
 _OTHER_CHANGES = "Other changes in the cluster"
 _CLIENT_STARTS = (
     f"A client now sends {REQUESTS_PER_SECOND} page requests and {REQUESTS_PER_SECOND} writes per"
-    " second, without retries. Like our PostgreSQL, the simulated database acknowledges a write only when a follower"
+    " second, without retries. The simulated database acknowledges a write only when a follower"
     " has it."
 )
 

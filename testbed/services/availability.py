@@ -20,8 +20,8 @@ from testbed.services.workload import Pod, until
 
 PER_SECOND = 5
 FAILOVER_SECONDS, CRASH_LOOP_SECONDS, READ_SECONDS, HUNG_SECONDS = 16, 20, 20, 60
-SYNCHRONOUS_FAILOVER_SECONDS = 21
-"""The target for PostgreSQL is 0.7 of Patroni's time. Its leader lock expires after 30 s by default."""
+SYNCHRONOUS_FAILOVER_SECONDS = 18
+"""The target for PostgreSQL is 0.6 of Patroni's time. Its leader lock expires after 30 s by default."""
 KUBELET_SECONDS, PAIR_SECONDS = 10, 20
 """These two limits count from the time at which Kubernetes marks the pod as not Ready."""
 MARGIN_SECONDS = 5

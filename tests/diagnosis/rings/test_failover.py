@@ -22,7 +22,7 @@ FENCING = replace(LEADING, synchronous=True, in_sync=tuple(replace(copy, fencing
     [
         ([LEADER, B, C], LEADING, 16, "\n"),
         ([LEADER, B, C, *OTHERS], LEADING, 46, "; 16 s in a ring of its own"),
-        ([LEADER, B, C, *OTHERS], FENCING, 12, "\n"),
+        ([LEADER, B, C, *OTHERS], FENCING, 10, "\n"),
         ([LEADER, B], LEADING, 60, "; a third pod shortens that"),
     ],
 )

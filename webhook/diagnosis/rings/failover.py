@@ -19,8 +19,8 @@ _PAIR = 2
 _TAKEOVER_SECONDS = 3
 """The Supervisor applies the result, the pod gets the label and becomes Ready, and kube-proxy routes to it."""
 
-_DETACH_SECONDS, _PROMOTION_SECONDS = 6.5, 1
-"""With our PostgreSQL hooks, these are `wal_receiver_timeout` and the next health check, and a promotion."""
+_DETACH_SECONDS = 5.5
+"""With our hooks, a follower of PostgreSQL reports a lost stream in its first check after `wal_receiver_timeout`."""
 
 
 def failover_times(facts: RingFacts) -> dict[str, FailoverTime]:
@@ -43,7 +43,7 @@ def _pause(record: Record, group_size: int, ring_size: int) -> int:
     if group_size == _PAIR:
         return round(NODE_LOST)
     if record.fencing:
-        return round(_DETACH_SECONDS + POSITION + _PROMOTION_SECONDS + _TAKEOVER_SECONDS)
+        return round(_DETACH_SECONDS + POSITION + _TAKEOVER_SECONDS)
     # The suspicion of any member of the ring must spread to the followers, which takes logarithmic time.
     suspicion = PROBE_SECONDS * math.log2(ring_size / group_size)
     return round(min(suspicion + step_down_seconds(group_size, ring_size), MAX_STEP_DOWN) + _TAKEOVER_SECONDS)
