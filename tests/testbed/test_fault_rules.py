@@ -108,13 +108,15 @@ def test_unrelated_failure_does_not_hide_the_writes_that_a_switchover_loses(earl
     ("package", "fault", "written_at", "expected"),
     [
         (Package(), Fault("power_off", 100, 140, node="n0"), 100, LostWrite.LAST_WRITES),
+        (Package(), Fault("cut_off", 83, 98, node="n0"), 99, LostWrite.RETURNED),
+        (Package(), Fault("cut_off", 65, 80, node="n0"), 99, None),
         (Package(), Fault("power_off", 100, 140, node="n2"), 100, None),
         (Package(), Fault("power_off", 20, 60, node="n0"), 100, None),
         (Package(), Fault("power_off", 100, 140, node="n0"), 70, None),
         (Package(), Fault("block_node", 100, 140, node="n0"), 100, None),
         (FENCED_BY_FOLLOWERS, Fault("power_off", 100, 140, node="n0"), 100, None),
     ],
-    ids=["last write", "other node", "earlier fault", "old write", "harmless fault", "synchronous"],
+    ids=["last write", "just back", "long back", "other node", "earlier fault", "old write", "harmless fault", "synchronous"],
 )
 def test_fault_explains_only_a_write_that_it_can_have_lost(
     package: Package, fault: Fault, written_at: float, expected: LostWrite | None

@@ -17,7 +17,7 @@ HOLD_SECONDS = 5.0
 """The controller protects a member that it has reached for this long."""
 LOOP_SECONDS = 1.5
 """A service may keep a role for this long after its Supervisor has lost it."""
-PROBE_SECONDS = 3.0
+PROBE_SECONDS = RESTART_SECONDS = 3.0
 REPAIR_SECONDS = 15.0
 """A controller that nothing hinders has made a second leader step down after this time."""
 
@@ -80,6 +80,9 @@ def _cause_in_replication(facts: Facts, loss: Loss, remaining: list[Copy]) -> Lo
     has_failed = facts.during(write.time, loss.time, MEMBER_FAILURES, write.member, last.member)
     if has_failed and last.time - write.time <= REPLICATION_SECONDS:
         return LostWrite.LAST_WRITES
+    for fault in facts.during(0, write.time, CRASHES | {"cut_off"}, write.member):
+        if last.time <= _repaired_at(facts, fault.end, RESTART_SECONDS + HOLD_SECONDS):
+            return LostWrite.RETURNED
     # The controller learns of a lag from the leader's Supervisor, and from the follower's kubelet.
     blind = facts.during(write.time, last.time, UNMANAGED)
     blind += facts.during(write.time, last.time, RESTARTS | {"block_node", "hang_kubelet"}, last.member, loss.leader)

@@ -21,6 +21,7 @@ class Rule(StrEnum):
 
 class LostWrite(Enum):
     LAST_WRITES = "asynchronous: the last second before the leader failed"
+    RETURNED = "asynchronous: a leader was back from a crash or a cut just as it was being replaced"
     UNNOTICED_LAG = "asynchronous: the successor had fallen behind, and the controller could not know that yet"
     DELETED_ALONE = "asynchronous: the last writes of a leader that was deleted while no follower was Ready"
     NO_COPY = "every copy had ended (DataLost)"
