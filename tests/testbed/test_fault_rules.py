@@ -116,7 +116,16 @@ def test_unrelated_failure_does_not_hide_the_writes_that_a_switchover_loses(earl
         (Package(), Fault("block_node", 100, 140, node="n0"), 100, None),
         (FENCED_BY_FOLLOWERS, Fault("power_off", 100, 140, node="n0"), 100, None),
     ],
-    ids=["last write", "just back", "long back", "other node", "earlier fault", "old write", "harmless fault", "synchronous"],
+    ids=[
+        "last write",
+        "just back",
+        "long back",
+        "other node",
+        "earlier fault",
+        "old write",
+        "harmless fault",
+        "synchronous",
+    ],
 )
 def test_fault_explains_only_a_write_that_it_can_have_lost(
     package: Package, fault: Fault, written_at: float, expected: LostWrite | None

@@ -6,6 +6,8 @@ right time. This module knows nothing of the controller, and its times are those
 
 from __future__ import annotations
 
+from itertools import pairwise
+
 from testbed.rings.faults.facts import Copy, Facts, Loss, Member, Overlap
 from testbed.rings.faults.verdict import FalseAlarm, LostWrite, OwnElection, Rule, SecondWriter, Verdict
 
@@ -47,8 +49,7 @@ def judge(facts: Facts, verdict: Verdict) -> None:
             verdict.attribute(cause, Rule.ELECTION, time, f"The members have elected {winner.pod} by themselves.")
     for time in facts.warnings:
         if not any(_reports(facts, time, loss) for loss in facts.losses):
-            has_reason = facts.during(0, time, MEMBER_FAILURES | {"deletion_without_follower", "delete_claim", "force"})
-            cause = FalseAlarm.COPY_GIVEN_UP if has_reason else None
+            cause = _cause_of_false_alarm(facts, time)
             verdict.attribute(cause, Rule.EVENT, time, "There is a Warning DataLost, although every copy is intact.")
 
 
@@ -83,22 +84,32 @@ def _cause_in_replication(facts: Facts, loss: Loss, remaining: list[Copy]) -> Lo
     for fault in facts.during(0, write.time, CRASHES | {"cut_off"}, write.member):
         if last.time <= _repaired_at(facts, fault.end, RESTART_SECONDS + HOLD_SECONDS):
             return LostWrite.RETURNED
-    # The controller learns of a lag from the leader's Supervisor, and from the follower's kubelet.
-    blind = facts.during(write.time, last.time, UNMANAGED)
-    blind += facts.during(write.time, last.time, RESTARTS | {"block_node", "hang_kubelet"}, last.member, loss.leader)
-    noticed_at = write.time + NOTICE_SECONDS
-    for fault in sorted(blind, key=lambda fault: fault.start):
-        if fault.start <= noticed_at:
-            noticed_at = max(noticed_at, fault.end + NOTICE_SECONDS)
     copies = (copy for copy in facts.copies if copy.member.pod == loss.leader.pod and write.entry not in copy.entries)
     has_older_writes = any(min(copy.entries, default=write.entry) < write.entry for copy in copies)
-    if last.time > noticed_at or not has_older_writes:
+    if not has_older_writes or last.time > _lag_noticed_at(facts, loss):
         return None
     if facts.during(write.time, loss.time, {"deletion_without_follower"}, write.member, last.member):
         return LostWrite.DELETED_ALONE
     was_hit = facts.during(write.time - NOTICE_SECONDS, loss.time, MEMBER_FAILURES, loss.leader)
     has_better = any(_is_known_to_be_better(facts, copy, loss) for copy in remaining)
     return LostWrite.UNNOTICED_LAG if (has_failed or was_hit) and not has_better else None
+
+
+def _lag_noticed_at(facts: Facts, loss: Loss) -> float:
+    """Return when the controller knows that a follower lacks a write. Only the time in which the leader serves counts.
+
+    It learns that from the leader's Supervisor, and from the follower's kubelet.
+    """
+    start, end = loss.write.time, loss.last.time
+    times = [write.time for write in facts.writes if start <= write.time <= end]
+    paused = sum(later - time for time, later in pairwise(times) if later - time > REPLICATION_SECONDS)
+    noticed_at = start + paused + NOTICE_SECONDS
+    blind = facts.during(start, end, UNMANAGED)
+    blind += facts.during(start, end, RESTARTS | {"block_node", "hang_kubelet"}, loss.last.member, loss.leader)
+    for fault in sorted(blind, key=lambda fault: fault.start):
+        if fault.start <= noticed_at:
+            noticed_at = max(noticed_at, fault.end + NOTICE_SECONDS)
+    return noticed_at
 
 
 def _is_known_to_be_better(facts: Facts, copy: Copy, loss: Loss) -> bool:
@@ -128,6 +139,12 @@ def _needs_warning(facts: Facts, loss: Loss, cause: LostWrite | None) -> bool:
     if cause is LostWrite.FORCED:
         return loss.last.time - loss.write.time > NOTICE_SECONDS
     return cause in (LostWrite.NO_COPY, LostWrite.NEVER_READY)
+
+
+def _cause_of_false_alarm(facts: Facts, time: float) -> FalseAlarm | None:
+    if facts.during(0, time, MEMBER_FAILURES | {"deletion_without_follower", "delete_claim", "force"}):
+        return FalseAlarm.COPY_GIVEN_UP
+    return FalseAlarm.ELECTED if _have_members_elected(facts, time, time) else None
 
 
 def _reports(facts: Facts, warned_at: float, loss: Loss) -> bool:

@@ -51,6 +51,7 @@ class OwnElection(Enum):
 
 class FalseAlarm(Enum):
     COPY_GIVEN_UP = "a member had failed or was given up, but the next leader had every write"
+    ELECTED = LostWrite.ELECTED.value
 
 
 class Help(Enum):
