@@ -29,8 +29,8 @@
 
 # Generated.
 - function: copies.edits._has_data
-  old: other.moved_from or not other.in_sync or other.followers is Followers.STANDBYS
-  new: not other.in_sync or other.followers is Followers.STANDBYS
+  old: other.moved_from or not (other.in_sync or other.data_lost_at) or other.followers is Followers.STANDBYS
+  new: not (other.in_sync or other.data_lost_at) or other.followers is Followers.STANDBYS
   survives: The pods wait in either case, but their message names another group. A unit test covers that.
 - function: effects.roles.repair
   old: other is not member

@@ -69,6 +69,13 @@ def test_pod_that_has_moved_twice_names_the_group_with_the_data_and_not_the_one_
     assert decision.state.record.moved_from.ring == str(OLD_RING)
 
 
+@pytest.mark.parametrize(("data_lost_at", "waits"), [(NOW - 3, True), (0, False)], ids=["after a loss", "never Ready"])
+def test_only_one_group_of_a_workload_starts_empty_after_a_loss(data_lost_at: float, waits: bool) -> None:
+    starting = replace(state(1).record, in_sync=(), data_lost_at=data_lost_at)
+    decision = decided(moved(3), records={(OLD_RING, GROUP): starting})
+    assert (decision.state.record.obstacle is Obstacle.DATA_ELSEWHERE) is waits
+
+
 def test_claim_of_the_last_leader_leads_once_the_old_pods_are_gone() -> None:
     decision = decided(*(moved(n, HELD) for n in (3, 2, 1)), others=[])
     assert (leader_of(decision), decision.state.record.moved_from, decision.notices) == (1, None, ())

@@ -54,8 +54,8 @@ def _known_predecessor(record: Record, by_group: Mapping[tuple[Ring, str], Seque
 
 
 def _has_data(group: Group, own: Record, other: Record, pods: Sequence[RingPod]) -> bool:
-    """Return whether there is evidence that another leader group has the data."""
-    if other.moved_from or not other.in_sync or other.followers is Followers.STANDBYS:
+    """Return whether there is evidence that another leader group has the data, or is starting anew after its loss."""
+    if other.moved_from or not (other.in_sync or other.data_lost_at) or other.followers is Followers.STANDBYS:
         return False
     is_later = own.moved_from is not None or other.led_since > own.led_since
     if any(pod.keeps_data for pod in pods) and (is_later or any(pod.leader_label for pod in pods)):
