@@ -50,8 +50,12 @@ def _installed() -> Path:
 
 class _PatroniWorkload(Workload):
     def leader(self) -> Pod:
-        address = postgresql.server_id(self.address("-leader"))
-        return next(pod for pod in self.pods() if pod.address == address)
+        def serving() -> Pod | None:
+            address = postgresql.server_id(self.address("-leader"))
+            return next((pod for pod in self.pods() if pod.address == address), None)
+
+        # After a reboot, the Service can briefly reach a server whose address no pod reports.
+        return until("the leader's pod", serving, 60)
 
 
 class _PatroniGroup(Group):
