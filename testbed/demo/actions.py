@@ -205,7 +205,7 @@ def _cut_network(snapshot: Snapshot) -> Action:
         restore = task.nodes.call(task.nodes.network.cut, *sides)
         task.report(
             f"Neither the client nor the other pods can reach {leader.nickname}. The controller still can. It appoints"
-            f" the next leader after {leader.nickname} has noticed that it is alone."
+            f" the next leader after the members have noticed that {leader.nickname} is alone."
         )
         try:
             task.wait_for_new_leader(leader)

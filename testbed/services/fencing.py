@@ -31,6 +31,16 @@ def _cut_from_follower(group: Group, leader: Pod) -> contextlib.AbstractContextM
 
 
 @contextlib.contextmanager
+def _cut_from_ring(group: Group, leader: Pod) -> Iterator[None]:
+    """Cut the leader off from all other pods of its namespace, at least until one of them is promoted."""
+    pods = map(Pod, group.workload.product.cluster.get("pods", "-n", group.workload.namespace)["items"])
+    followers = [pod.address for pod in group.pods() if pod.uid != leader.uid]
+    with containers.cut_off(leader, [pod for pod in pods if pod.uid != leader.uid]):
+        yield
+        until("a promotion", lambda: any(map(group.database.is_master, followers)), RETURN_SECONDS, POLL_SECONDS)
+
+
+@contextlib.contextmanager
 def _frozen(_: Group, leader: Pod) -> Iterator[None]:
     containers.kill(leader, number=signal.SIGSTOP)
     try:
@@ -97,6 +107,11 @@ SCENARIOS = [
             functools.partial(_disturb, fault=fault, must_stay=must_stay),
         )
         for name, fault, must_stay in _FAULTS
+    ),
+    without_failure(
+        "availability/postgresql/cut-from-ring",
+        Setup(POSTGRESQL, volumes=True, application_pods=6),
+        functools.partial(_disturb, fault=_cut_from_ring, must_stay=False),
     ),
     with_failure("availability/postgresql/follower-returns", _SPREAD, TWO_WORKERS_OFF, _follower_returns),
     with_failure("availability/postgresql/forced", _SPREAD, TWO_WORKERS_OFF, _forced),

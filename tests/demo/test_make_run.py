@@ -38,11 +38,15 @@ def is_idle(parts: Parts) -> bool:
     return all(action["enabled"] for action in parts["actions"] if action["id"] != "turn-off-node")
 
 
+def assert_succeeded(entry: dict[str, Any]) -> None:
+    assert entry["succeeded"], "\n".join([*(line["text"] for line in entry["lines"]), entry["result"]])
+
+
 def perform(run: Run, action: str) -> dict[str, Any]:
     """Carry out an action, and return its entry with the client's counts."""
     run.follow(is_idle)
     entry = run.finished_entry(run.post("/live/action", action=action)["entry"])
-    assert entry["succeeded"], entry
+    assert_succeeded(entry)
     counts = [int(count.replace(",", "")) for count in _SUMMARY.findall(entry["result"])[0]]
     assert entry["lost"] == counts[-1]
     return entry | dict(zip(("pages", "pages_failed", "writes", "writes_failed", "lost"), counts, strict=True))
@@ -137,7 +141,7 @@ def test_double_click_kills_the_leader_once(run: Run) -> None:
         )
         [entry] = [e for e in run.follow(lambda parts: "Kill" in str(parts["story"]))["story"] if "Kill" in e["title"]]
         assert entry["title"] == f"Kill the leader, {former}"
-        assert run.finished_entry(entry["id"])["succeeded"]
+        assert_succeeded(run.finished_entry(entry["id"]))
         page.until(lambda: page.texts(".pod.leader .name") not in ([], [former]))
         assert (page.texts("#refused"), page.errors()) == ([""], [])
     assert run.follow(is_idle)["traffic"][1]["failed"] > 0
@@ -147,7 +151,7 @@ def test_cut_is_shown_while_it_lasts_and_the_ring_heals(run: Run) -> None:
     former = leader(run)
     entry_id = run.post("/live/action", action="cut-network")["entry"]
     run.follow(lambda parts: [pod["name"] for pod in parts["pods"] if pod["cut_off"]] == [former])
-    assert run.finished_entry(entry_id)["succeeded"]
+    assert_succeeded(run.finished_entry(entry_id))
     assert leader(run) != former
     run.follow(lambda parts: {(pod["phase"], pod["cut_off"]) for pod in parts["pods"]} == {("ready", False)})
     assert_tools_agree(run)

@@ -111,7 +111,7 @@ class Healer:
         ended = set(observed.ended).difference(*(group.not_departing for group in leadership.values()))
         departed = self._history.recently_departed(now)
         repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
-        if doubted := {group.doubted for group in leadership.values() if group.doubted}:
+        if doubted := {member_id for group in leadership.values() for member_id in group.doubted}:
             repairs = [r for r in repairs if not (r.subject and {r.recipient.member_id, r.subject.member_id} & doubted)]
         if any(group.is_changing for group in leadership.values()):
             # Checking that a pod is gone can take a second, and clients are waiting for the leader.

@@ -188,9 +188,9 @@ class Leadership:
     messages: Sequence[Repair] = ()
     not_departing: frozenset[str] = frozenset()
     """The ids of the members whose departure would open an election, or lower a quorum without a record."""
-    doubted: str = ""
-    """The id of a leader that has just lost contact with most members. Introducing them across a broken network would
-    give it a false quorum, and delay its replacement."""
+    doubted: frozenset[str] = frozenset()
+    """The ids of a leader and of the members with which it has just lost contact. Introducing one of them to any pod
+    across a broken network would give the leader a false quorum, and delay its replacement."""
     record: Record | None = None
     change: Change | None = None
     notices: Sequence[Notice] = ()

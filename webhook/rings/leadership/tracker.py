@@ -233,7 +233,7 @@ def _leadership(group: Group, decision: Decision) -> Leadership:
         is_changing=pace.is_changing,
         messages=decision.messages,
         not_departing=frozenset() if group.members_elect else group.followed.union(*voters),
-        doubted=failover.doubted_leader(group, state),
+        doubted=failover.doubted_members(group, state),
         record=None if state.record is NO_RECORD else state.record,
         change=state.change,
         notices=decision.notices,

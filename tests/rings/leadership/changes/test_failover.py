@@ -24,7 +24,7 @@ from tests.rings.leadership.groups import (
     state,
     view,
 )
-from webhook.rings.leadership.changes.failover import doubted_leader
+from webhook.rings.leadership.changes.failover import doubted_members
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import Obstacle, Phase
 from webhook.rings.leadership.state import Prerequisite
@@ -122,17 +122,27 @@ def test_leader_that_is_cut_off_from_its_group_is_replaced_unless_it_refutes_tha
     assert (leader_of(first), leader_of(decide(group(*members, after=6.3), first.state))) == (1, 2)
 
 
+@pytest.mark.parametrize(
+    ("verdict", "returned_at", "leader"), [("dead", 0, 2), ("suspect", 0, 1), ("dead", NOW - 1, 1)]
+)
+def test_leader_with_a_quorum_is_replaced_if_it_has_failed_to_refute_its_death(verdict, returned_at, leader) -> None:
+    followers = (member(number, view(2, 3, leader=None, **{verdict: [1]})) for number in (2, 3))
+    members = replace(leading(1), returned_at=returned_at), *followers
+    first = decide(group(*members), state())
+    assert leader_of(decide(group(*members, after=6.3), first.state)) == leader
+
+
 def test_leader_that_notices_a_partition_before_its_followers_is_replaced() -> None:
     members = leading(1, view(1, suspect=[2, 3], leader=None)), member(2), member(3)
     first = decide(group(*members), state())
     assert (leader_of(first), leader_of(decide(group(*members, after=6.3), first.state))) == (1, 2)
 
 
-@pytest.mark.parametrize(("returned_at", "doubted"), [(0, "id1"), (NOW - 1, "")])
+@pytest.mark.parametrize(("returned_at", "doubted"), [(0, {"id1", "id2", "id3"}), (NOW - 1, set())])
 def test_members_are_introduced_to_their_leader_at_once_if_they_are_back_from_a_cut(returned_at, doubted) -> None:
     followers = (replace(member(n, view(2, 3, dead=[1], leader=None)), returned_at=returned_at) for n in (2, 3))
     observed = group(leading(1, view(1, dead=[2, 3], leader=None)), *followers)
-    assert doubted_leader(observed, decide(observed, state()).state) == doubted
+    assert doubted_members(observed, decide(observed, state()).state) == doubted
 
 
 def test_quorum_is_that_of_the_group_and_not_of_the_ring() -> None:

@@ -51,6 +51,12 @@ def test_leader_that_answers_is_not_fenced() -> None:
     assert decide(group(*members), vouched()).state.failure is None
 
 
+@pytest.mark.parametrize(("seconds", "in_sync"), [(59, [1, 2, 3]), (60, [1])])
+def test_synchronous_followers_stay_in_sync_until_a_large_ring_has_noticed_a_partition(seconds, in_sync) -> None:
+    followers = (member(number, ready=False, position=DETACHED) for number in (2, 3))
+    assert in_sync_after(seconds, leading(position=STREAMING), *followers, before=vouched()) == in_sync
+
+
 def test_election_is_held_if_a_follower_goes_away_before_the_successor_has_fetched_its_writes() -> None:
     successor = member(2, view(1, 2, 3, leader=2, term=20), position=DETACHED)
     decision = decide(group(silent(1, 1), successor, silent(3, 0), after=3), after_silence(DETACHED).state)

@@ -34,9 +34,21 @@ def _failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
         return ChangeReason.UNREACHABLE if is_lost or rules.is_fenced(group, record, leader) else None
     if leader.has_just_crashed(record.leader, group.now):
         return ChangeReason.CRASH_LOOP if leader.crash_looping else ChangeReason.SERVICE_CRASHED
+    can_continue = not _is_cut_off(group, state, leader) and _has_data(group, record, leader)
+    return None if can_continue else ChangeReason.QUORUM_LOST
+
+
+def _is_cut_off(group: Group, state: GroupState, leader: Member) -> bool:
+    """Return whether a leader that answers the controller has lost most of its group.
+
+    The larger its ring, the later it notices that. The verdict of the others therefore counts, too. It comes before
+    the controller introduces them to the leader again, which would hide the partition. A leader that is just back from
+    a cut has had no chance to refute it.
+    """
     is_doubted = state.doubted_since is not None and group.now - state.doubted_since >= timings.REFUTATION
-    is_cut_off = is_doubted and leader.report is not None and not leader.has_quorum and group.has_majority_of_followers
-    return ChangeReason.QUORUM_LOST if is_cut_off or not _has_data(group, record, leader) else None
+    if not is_doubted or leader.report is None or not group.has_majority_of_followers:
+        return False
+    return not leader.has_quorum or (group.is_confirmed_dead(leader) and not leader.is_back_from_cut(group.now))
 
 
 def _has_data(group: Group, record: Record, leader: Member) -> bool:
@@ -45,19 +57,21 @@ def _has_data(group: Group, record: Record, leader: Member) -> bool:
     return has_last_writes and rules.only_a_member_with_the_data_leads(group, record, leader)
 
 
-def doubted_leader(group: Group, state: GroupState) -> str:
-    """Return the id of a leader that has just lost contact with most members, if one of them could replace it.
+def doubted_members(group: Group, state: GroupState) -> frozenset[str]:
+    """Return the ids of a leader that has just lost most members, and of those it suspects, if it could be replaced.
 
     Members that are just back from a cut have lost it long ago, and need only an introduction. So do the first
     followers of a leader, which would otherwise join it `timings.ISOLATION` later.
     """
-    record, since = state.record, state.doubted_since
-    if record.leader is None or since is None or group.now - since >= timings.ISOLATION:
-        return ""
+    record, since, leader = state.record, state.doubted_since, group.running(state.record.leader)
+    if leader is None or since is None or group.now - since >= timings.ISOLATION:
+        return frozenset()
     has_cut_ended = any(member.is_back_from_cut(group.now) for member in group.members)
     has_only_copy = len(record.in_sync) == 1 and in_sync.keeps_data(group, record)
     has_one_follower = len(group.members) <= 2  # That is no majority.
-    return "" if has_cut_ended or has_only_copy or has_one_follower else record.leader.member_id
+    if has_cut_ended or has_only_copy or has_one_follower:
+        return frozenset()
+    return frozenset(member.member_id for member in group.members if member is leader or leader.suspects(member))
 
 
 def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[GroupState, Obstacle]:

@@ -4,7 +4,8 @@ A follower falls behind if it is not Ready or the leader does not reach it, *whi
 that stops being Ready because the leader has failed stays in sync.
 
 That takes up to `timings.ISOLATION`, about 13 s, plus the time until Kubernetes reports the pod as not Ready. If the
-leader fails meanwhile, the follower can succeed it, and no loss is reported.
+leader fails meanwhile, the follower can succeed it, and no loss is reported. A synchronous group can wait longer,
+because its positions show which follower has the last write.
 """
 
 from __future__ import annotations
@@ -65,7 +66,7 @@ def _overdue(group: Group, record: Record, leader: Member, since: Mapping[str, f
     if leader.report and group.is_isolated(leader) and group.has_majority_of_followers:
         limits |= dict.fromkeys(answering, math.inf)  # One of them is about to replace the leader.
     elif 2 * len(answering) > group.size:
-        limits |= dict.fromkeys(answering, timings.ISOLATION)  # The leader may be cut off from them.
+        limits |= dict.fromkeys(answering, replication.of(record).majority_lag_seconds)
     return [copy for copy in copies if group.now - since[copy.uid] >= limits[copy]]
 
 

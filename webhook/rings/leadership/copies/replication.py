@@ -26,6 +26,9 @@ class Replication:
     awaits_ended_copies = False
     """Whether a copy whose service has ended stays in sync for as long as one that only lags."""
 
+    majority_lag_seconds = timings.ISOLATION
+    """How long most members stay in sync if they lag together, because the leader may be cut off from them."""
+
     def has_every_write(self, _group: Group, _record: Record, _member: Member, /) -> bool:
         """Return whether a member in sync has all writes that the service has promised to keep."""
         return True
@@ -72,6 +75,7 @@ class Synchronous(Replication):
 
     drains_before_handover = False
     awaits_ended_copies = True  # The leader's position must include the writes that only such a copy had.
+    majority_lag_seconds = timings.MAX_STEP_DOWN  # A large ring needs that, and the positions protect every write.
 
     def has_every_write(self, group: Group, record: Record, member: Member, /) -> bool:
         """Return whether a member is the last leader, or is known to be the most advanced follower.

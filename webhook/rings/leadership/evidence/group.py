@@ -221,3 +221,7 @@ class Group:
         """Return whether gossip fails between a member and most others that have reported. Either side may notice."""
         others = [other for other in self.reporting if other is not member]
         return 2 * sum(not other.reaches(member) or member.suspects(other) for other in others) > len(others)
+
+    def is_confirmed_dead(self, member: Member) -> bool:
+        """Return whether a majority of the group has suspected a member, and has waited in vain for a refutation."""
+        return 2 * sum(other.health_of(member) is Health.CONFIRMED for other in self.reporting) > self.size

@@ -1,0 +1,40 @@
+"""Test a leader that is cut off from its group while the controller still reaches it, in virtual time."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.faults.history import History
+from testbed.rings.faults.runner import Run
+from testbed.rings.model.apiserver import Volume
+from testbed.rings.model.cluster import WORKERS, Setup
+from testbed.supervisor.running.fencing import FENCED_BY_FOLLOWERS
+from testbed.supervisor.running.service import Package
+
+PACKAGES = {
+    "asynchronous": Package(fences=True),
+    "synchronous": replace(FENCED_BY_FOLLOWERS, fenced_by_followers=False),
+    "fenced by followers": FENCED_BY_FOLLOWERS,
+}
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("kind", PACKAGES)
+def test_leader_is_replaced_in_a_ring_so_large_that_it_is_slow_to_notice(kind: str, seed: int) -> None:
+    package = PACKAGES[kind]
+    run = Run(History(seed, Setup(package=package, stateful_set=True, volume=Volume.CLAIM), ()))
+    with closing(run.cluster) as cluster:
+        cluster.add_workload("shop", Setup(WORKERS * 2, elects_leader=False, stateless=True), group="shop")
+        assert cluster.wait(lambda: all(workload.is_available for workload in cluster.workloads))
+        cluster.run(20)
+        former = cluster.labeled
+        cluster.nodes.cut([former.node], set(WORKERS) - {former.node})
+        assert cluster.wait(lambda: cluster.labeled not in (None, former), 40)
+        successor = cluster.labeled
+        cluster.run(10)
+        assert not cluster.wait(lambda: cluster.labeled is not successor or not run.clients.is_served, 30)
+    assert not run.clients.facts.overlaps
+    assert not (package.synchronous and run.clients.facts.losses)
