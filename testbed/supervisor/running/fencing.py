@@ -162,7 +162,8 @@ class FencingService(Service):
                 return
             self._take_data(leader)
             self._source, self._receives_until = leader, 0.0
-            self.storage.group_size = min(self.storage.group_size, _USUAL_GROUP_SIZE)
+            if leader.accepts_writes:
+                self.storage.group_size = min(self.storage.group_size, _USUAL_GROUP_SIZE)
             if self not in leader._followers:
                 leader._followers.append(self)
         self._streams_until = self.clock.now + SILENCE_SECONDS

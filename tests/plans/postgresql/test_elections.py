@@ -5,12 +5,14 @@ from __future__ import annotations
 import shutil
 import signal
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from tests.plans.postgresql.group import (
     ROWS,
+    SENDER,
     UNCONFIRMED,
     assert_rows,
     base_backups,
@@ -88,6 +90,32 @@ def test_successor_waits_for_a_member_that_still_confirms_commits(postgresql: li
     assert "Promoting" not in b.log
     elect(b, c)
     assert_rows([b, c], "first second third")
+
+
+def test_absent_members_count_until_a_leader_is_promoted_without_them(postgresql: list[Member]) -> None:
+    a, b, c = postgresql
+
+    def wait_for_size(member, size):
+        member.wait(f"a group of {size}", lambda: (member.data / "group-size").read_text() == f"{size}\n")
+
+    for member in postgresql:
+        member.tell(a, [*postgresql, replace(a, address="127.0.0.5"), replace(a, address="127.0.0.6")])
+    for member in postgresql:
+        wait_for_size(member, 5)
+    a.stop()  # Only it and an absent member may have the last commit.
+    for leader, follower in ((b, c), (c, b)):
+        for member in (b, c):
+            member.tell(leader, postgresql)
+        follower.wait_for_result(SENDER, leader.address)
+        follower.wait("its role", lambda follower=follower: "detached" not in follower.health().stdout)
+        assert "Promoting" not in leader.log
+        assert (follower.data / "group-size").read_text() == "5\n"
+
+    elect(c, b)
+    a.tell(c, postgresql)
+    a.start()
+    for member in (c, a):
+        wait_for_size(member, 3)
 
 
 def test_followers_report_a_frozen_leader_and_fence_it_while_the_ring_takes_it_for_alive(postgresql) -> None:

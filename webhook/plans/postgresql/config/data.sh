@@ -15,15 +15,17 @@ recover_data() {
   fi
 }
 
-# Store the most members that this one has seen under its leader. The number cannot fall in a network partition. With
-# the argument `anew`, or after a minute in its role beside fewer members, it falls to no less than three, because a
-# member may only be away.
+# Store the most members that this one has seen under its leader. With the argument `anew`, or after a minute in its
+# role beside fewer members, the number falls to no less than three, because a member may only be away. It never falls
+# before the leader is promoted: until then, the absent members may have the only copies of a commit.
 record_group_size() {
   local stored size alive
   stored=$(group_size) alive=$(distinct "$ALIVE" | wc -l)
   size=$stored
   [ "$alive" -lt "$stored" ] || complete_at=$now
-  if [ "$size" -gt 3 ] && { [ "$1" = anew ] || [ "$now" -gt $((complete_at + 60)) ]; }; then size=3; fi
+  if [ "$size" -gt 3 ] && [ "$alive" -lt "$size" ] && { [ "$1" = anew ] || [ "$now" -gt $((complete_at + 60)) ]; }; then
+    if [ "$leader" = "$ME" ] || starts_with "$(observe_peers)" "$leader primary "; then size=3; fi
+  fi
   [ "$alive" -le "$size" ] || size=$alive
   [ "$size" = "$stored" ] && return
   echo "$size" | replace_file "$VOLUME/group-size" && sync "$VOLUME/group-size" "$VOLUME"
