@@ -22,6 +22,7 @@ TERMINATING, LEADS, LOST = {"terminating_or_finished": True}, {"leader_label": "
 COPY = Copy.of(numbered_pod(0), "", 0, NOW - 3600)
 REPLICAS = Record(leader=COPY, in_sync=(COPY,), followers=Followers.REPLICAS)
 STANDBYS, SYNCHRONOUS = replace(REPLICAS, followers=Followers.STANDBYS), replace(REPLICAS, synchronous=True)
+FENCING = replace(SYNCHRONOUS, in_sync=(replace(COPY, fencing=True),))
 
 
 def owned_by(kind: str, name: str = "other") -> dict[str, Owner]:
@@ -52,6 +53,7 @@ OUTAGES = {
     "the leader of standbys is deleted": (STANDBYS, [STANDBY, PENDING], 60, "NoReadyPod"),
     "a standby takes over": (replace(STANDBYS, leader=replace(COPY, since=NOW)), [STANDBY | LEADS], 60, "NoReadyPod"),
     "no follower confirms": (SYNCHRONOUS, [LEADS, PENDING], 60, "NoFollower"),
+    "all followers have lost their stream": (FENCING, [LEADS, FAILED, FAILED], 40, "NoFollower"),
 }
 QUIET = {
     "a slow rollout": (None, [READY, STARTING]),
@@ -61,6 +63,8 @@ QUIET = {
     "a handover": (REPLICAS, [READY, FAILED]),
     "asynchronous followers": (REPLICAS, [LEADS, PENDING]),
     "a follower that lags": (SYNCHRONOUS, [LEADS, FAILED]),
+    "a follower that lags, and streams": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS, FAILED, FAILED]),
+    "a follower that has just caught up": (FENCING, [LEADS, READY, FAILED]),
     "a Job that waits": (None, [PENDING | owned_by("Job")]),
     "a finished pod": (None, [FAILED | TERMINATING | {"finished": True}]),
     "scaled to 0": (REPLICAS, [FAILED | TERMINATING | LEADS]),

@@ -33,7 +33,7 @@ class Symptom(Enum):
 
     NO_READY_POD = "NoReadyPod", "no pod is Ready"
     LEADER_NOT_READY = "LeaderNotReady", "its leader is not Ready"
-    NO_FOLLOWER = "NoFollower", "its writes wait for a follower, and none runs"
+    NO_FOLLOWER = "NoFollower", "its writes wait for a follower, and none replicates"
 
     def __init__(self, code: str, clause: str) -> None:
         self.code, self.clause = code, clause
@@ -108,9 +108,17 @@ def _symptoms(members: Sequence[RingPod], record: Record) -> Iterator[tuple[Symp
         yield Symptom.NO_READY_POD, members
     if not any(pod.ready for pod in leaders):
         yield Symptom.LEADER_NOT_READY, leaders
-    # A running follower can confirm writes even if it lags too far to be Ready.
-    elif record.synchronous and record.followers is Followers.REPLICAS and not any(p.running_since for p in followers):
+    elif record.synchronous and record.followers is Followers.REPLICAS and not _may_confirm(followers, record):
         yield Symptom.NO_FOLLOWER, followers
+
+
+def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
+    """Return whether a follower may confirm writes. A running one can, even if it lags too far to be Ready.
+
+    With fencing by followers, it then reports its stream, and stays in sync.
+    """
+    has_lost_all_streams = record.fencing and len(record.in_sync) == 1
+    return any(pod.ready if has_lost_all_streams else pod.running_since for pod in followers)
 
 
 def _deadline(awaited: Sequence[RingPod], active: Sequence[RingPod], record: Record) -> float:
