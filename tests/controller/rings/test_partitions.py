@@ -40,15 +40,16 @@ def test_leader_is_replaced_in_a_ring_so_large_that_it_is_slow_to_notice(kind: s
     assert not (package.synchronous and run.clients.facts.losses)
 
 
-@pytest.mark.parametrize("seed", range(3))
-def test_majority_is_not_promoted_without_the_writes_of_a_leader_and_its_follower(seed: int) -> None:
-    setup = Setup((*WORKERS, *WORKERS), package=FENCED_BY_FOLLOWERS, stateful_set=True, volume=Volume.CLAIM)
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("kind", ["synchronous", "fenced by followers"])
+def test_synchronous_leader_keeps_serving_with_a_follower_on_its_side(kind: str, seed: int) -> None:
+    setup = Setup((*WORKERS, *WORKERS), package=PACKAGES[kind], stateful_set=True, volume=Volume.CLAIM)
     run = Run(History(seed, setup, ()))
     with closing(run.cluster) as cluster:
         assert cluster.wait(lambda: cluster.workload.is_available)
         cluster.run(20)
-        restore = cluster.nodes.cut([cluster.labeled.node], set(WORKERS) - {cluster.labeled.node})
-        cluster.run(120)
-        restore()
-        assert cluster.wait(run.clients.is_served_steadily)
+        leader = cluster.labeled
+        cluster.clock.after(90, cluster.nodes.cut([leader.node], set(WORKERS) - {leader.node}))
+        assert not cluster.wait(lambda: cluster.labeled is not leader or not run.clients.is_served, 120)
+        assert cluster.workload.is_available
     assert (run.clients.facts.overlaps, run.clients.facts.losses) == ([], [])

@@ -25,6 +25,7 @@ from webhook.rings.gossip.reported import Position
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.pace import pace_after
 from webhook.rings.leadership.record import Obstacle, Phase
+from webhook.rings.leadership.switchover import forced
 
 STREAMING = Position(5, synchronous=True, fencing=True)
 DETACHED = replace(STREAMING, detached=True)
@@ -55,6 +56,15 @@ def test_leader_that_answers_is_not_fenced() -> None:
 def test_synchronous_followers_stay_in_sync_until_a_large_ring_has_noticed_a_partition(seconds, in_sync) -> None:
     followers = (member(number, ready=False, position=DETACHED) for number in (2, 3))
     assert in_sync_after(seconds, leading(position=STREAMING), *followers, before=vouched()) == in_sync
+
+
+@pytest.mark.parametrize(("request_to_lead", "leader"), [(None, 1), (forced("web-3"), 3)])
+def test_only_force_replaces_a_leader_that_is_cut_off_with_a_follower(request_to_lead, leader) -> None:
+    minority, majority = view(1, 2, dead=[3, 4, 5], leader=None), view(3, 4, 5, dead=[1, 2], leader=None)
+    members = [leading(1, minority), member(2, minority), member(3, majority, switchover=request_to_lead)]
+    members += [member(4, majority), member(5, majority)]
+    first = decide(group(*members), vouched(1, 2, 3, 4, 5))
+    assert leader_of(decide(group(*members, after=7), first.state)) == leader
 
 
 def test_election_is_held_if_a_follower_goes_away_before_the_successor_has_fetched_its_writes() -> None:

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from webhook.rings.leadership import rules, timings
 from webhook.rings.leadership.changes import appointment
-from webhook.rings.leadership.copies import comparison, in_sync, losses, order
+from webhook.rings.leadership.copies import comparison, in_sync, losses, order, replication
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import NO_RECORD, Obstacle, Record
@@ -47,6 +47,8 @@ def _is_cut_off(group: Group, state: GroupState, leader: Member) -> bool:
     """
     is_doubted = state.doubted_since is not None and group.now - state.doubted_since >= timings.REFUTATION
     if not is_doubted or leader.report is None or not group.has_majority_of_followers:
+        return False
+    if replication.of(state.record).keeps_acknowledging(group, leader) and group.forced is None:
         return False
     return not leader.has_quorum or (group.is_confirmed_dead(leader) and not leader.is_back_from_cut(group.now))
 

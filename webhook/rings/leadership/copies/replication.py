@@ -65,6 +65,10 @@ class Replication:
         """Return whether a member that is being appointed relies on its followers for the last writes."""
         return False
 
+    def keeps_acknowledging(self, _group: Group, _leader: Member, /) -> bool:
+        """Return whether a leader without a majority still accepts writes that the service promises to keep."""
+        return False
+
     def is_fenced(self, _group: Group, _leader: Member, /) -> bool:
         """Return whether an unreachable leader may be replaced although it has not stepped down."""
         return False
@@ -107,6 +111,9 @@ class Synchronous(Replication):
         if not member.claims_to_lead or leader is None:
             return False
         return bool(member.position and leader.position and member.position.value < leader.position.value)
+
+    def keeps_acknowledging(self, group: Group, leader: Member, /) -> bool:
+        return leader.serves and any(m.sees(leader) and leader.sees(m) for m in group.ready if m is not leader)
 
     def may_drop_copies(self, leader: Member, /) -> bool:
         return leader.position is not None and not leader.position.detached
