@@ -5,8 +5,9 @@ See testbed/supervisor.md#command-line.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
+from webhook.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, UID_VARIABLE, ServiceBind
 from webhook.annotations.container import ContainerSettings
 from webhook.annotations.context import ARGS, POD
 from webhook.annotations.flag_values import check_variables
@@ -14,6 +15,7 @@ from webhook.annotations.flags import NEWER_THAN_START
 from webhook.annotations.keys import PREFIX
 from webhook.annotations.options import FLAG_OPTIONS, Options
 from webhook.annotations.problems import ProblemCollector
+from webhook.annotations.spec import RING_DISCOVERY, annotated_service_binds
 from webhook.annotations.variables import MAX_STRING_BYTES, is_unresolved
 
 STRICT_ENV = frozenset(
@@ -66,6 +68,8 @@ def check_consistency(
     """Report problems and warnings about a pod's settings. `service` is None if the package is unknown."""
     _check_annotations(options, collector)
     _check_container(options, sources, container, collector)
+    if binds := annotated_service_binds(options, container.command):
+        _check_service_binds(binds, options, container, collector)
     if options.event_stream_url:
         _check_event_stream(options, container, collector)
     if service:
@@ -146,6 +150,25 @@ def _check_container(
             if option.field in vars(options) and flag.name in NEWER_THAN_START and flag.name not in flags:
                 what = f"images whose args begin with start do not support {flag.name}"
                 add_problem(option.key, what, "remove the annotation, or use a newer image, whose args begin with run")
+
+
+def _check_service_binds(
+    binds: Sequence[ServiceBind], options: Options, container: ContainerSettings, collector: ProblemCollector
+) -> None:
+    """Check that the controller can deliver the binds to Services."""
+    key = PREFIX + "bind"
+    if options.discovery not in RING_DISCOVERY:
+        what = f"the controller delivers binds to Services, and does not manage pods with discovery {options.discovery}"
+        collector.add_problem(key, what, "bind to a service group, or use discovery managed or dns")
+    if options.gateway_auth_secret:
+        what = "the controller delivers binds to Services, and cannot open a gateway with gateway-auth-secret"
+        collector.add_problem(key, what, f"bind to a service group, or set {PREFIX}gateway-auth: managed instead")
+    if len(binds) > MAX_SERVICE_BINDS:
+        what = f"{len(binds)} binds name a Service, and at most {MAX_SERVICE_BINDS} are allowed"
+        collector.add_problem(key, what, "remove some")
+    for name in (BINDS_VARIABLE, UID_VARIABLE):
+        if name in container.env:
+            collector.add_problem(f"{container.field}.env", f"{name} is needed for the binds to Services", "remove it")
 
 
 def _check_event_stream(options: Options, container: ContainerSettings, collector: ProblemCollector) -> None:

@@ -30,7 +30,7 @@ _ACCEPTED_VALUES = {
     # Words without a colon or an equals sign are reported as a misplaced package (overrides.py).
     "--bind": (
         re.compile(r"[^:]*(?::(?:[^#@:]+#)?[^#@.:]+\.[^#@.:]+(?:@[^#@.:]+)?)?"),
-        "name:service.group or name:service.group@org",
+        "name:service.group or name:service.group@org; only habitat.sh/bind can name a Service",
     ),
     "--event-meta": (re.compile(r"[^=]+(?:=[^=]+)?"), "key=value"),
     "--url": (re.compile(r"\s*[a-z][a-z0-9+.-]*:.*", re.IGNORECASE | re.DOTALL), "a URL"),

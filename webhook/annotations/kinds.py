@@ -145,9 +145,10 @@ PEER = pattern_kind(
     max_length=260,
 )
 BIND = pattern_kind(
-    r"[A-Za-z0-9_-]+:[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+(?:@[A-Za-z0-9_-]+)?",
+    r"[A-Za-z0-9_-]+:(?:[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+(?:@[A-Za-z0-9_-]+)?"
+    rf"|service/{_DNS_LABEL}(?:\.{_DNS_LABEL})?)",
     "a bind",
-    "allowed: name:service.group or name:service.group@org",
+    "allowed: name:service/NAME[.NAMESPACE] for a Kubernetes Service, or name:service.group[@org]",
     max_length=255,
 )
 META = pattern_kind(

@@ -126,7 +126,8 @@ class Options:
     )
     bind: tuple[str, ...] = option(
         kinds.list_of(kinds.BIND),
-        "Other services in the ring that this one uses.",
+        "Other services that this one uses. name:service/NAME binds to a Kubernetes Service, which survives rollouts. "
+        "name:service.group binds to each member of a service group in the ring.",
         example="database:postgresql.production",
         default=(),
         scope=POD_OR_POLICY,

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import orjson
 
+from webhook.annotations.binds import ServiceBind, service_binds
 from webhook.annotations.command_line import CommandLine
 from webhook.annotations.context import ARGS
 from webhook.annotations.declaration import FIRST_VERSION
@@ -49,6 +50,11 @@ class SupervisorSpec(NamedTuple):
         return self.options.discovery in RING_DISCOVERY
 
     @property
+    def service_binds(self) -> tuple[ServiceBind, ...]:
+        """The binds to Kubernetes Services."""
+        return annotated_service_binds(self.options, self.command)
+
+    @property
     def has_managed_token(self) -> bool:
         """Whether the gateway requires the token that the controller creates."""
         return self.options.gateway_auth == "managed"
@@ -72,6 +78,14 @@ class SupervisorSpec(NamedTuple):
         newer = [o.field for o, _ in FLAG_OPTIONS if o.since != FIRST_VERSION and self.sources.get(o.field) == ARGS]
         omissions = (names for count in range(len(newer) + 1) for names in combinations(newer, count))
         return {_digest(self.service, {k: v for k, v in values.items() if k not in names}) for names in omissions}
+
+
+def annotated_service_binds(options: Options, command: CommandLine) -> tuple[ServiceBind, ...]:
+    """Return the binds to Services. The user's own args reach the Supervisor unchanged, so they name only groups."""
+    if not options.bind:
+        return ()
+    in_args = frozenset(command.flags.get("--bind", ()))
+    return service_binds(bind for bind in options.bind if bind not in in_args)
 
 
 def _digest(service: str, values: Mapping[str, object]) -> str:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from webhook.annotations.binds import ServiceBind
 from webhook.annotations.context import ARGS
 from webhook.annotations.flags import PEERS_FILE
 from webhook.annotations.keys import PREFIX
@@ -38,7 +39,7 @@ def missing_flags(spec: SupervisorSpec, dns_peer: str, *, has_pod_ip: bool) -> l
         value = values[option.field]
         if flag.repeat:
             user_values = frozenset(user_flags.get(flag.name, ()))
-            texts += [f"{flag.name}={escape_references(item)}" for item in value if item not in user_values]
+            texts += [f"{flag.name}={_flag_value(option.field, item)}" for item in value if item not in user_values]
         elif flag.name in user_flags:
             continue
         elif flag.switch is None:
@@ -53,6 +54,11 @@ def missing_flags(spec: SupervisorSpec, dns_peer: str, *, has_pod_ip: bool) -> l
     ):  # too new for `start` images
         texts.append("--sys-ip-address=$(POD_IP)")
     return texts
+
+
+def _flag_value(field: str, item: str) -> str:
+    bind = ServiceBind.parse(item) if field == "bind" else None
+    return bind.flag_value if bind else escape_references(item)
 
 
 def _discovery_flags(spec: SupervisorSpec, dns_peer: str) -> list[str]:

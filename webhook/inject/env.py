@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from ipaddress import ip_address
 from typing import Any
 
+from webhook.annotations.binds import BINDS_VARIABLE, UID_VARIABLE
 from webhook.annotations.consistency import config_variable
 from webhook.annotations.options import SECRET_OPTIONS
 from webhook.annotations.problems import ProblemCollector
@@ -19,6 +20,7 @@ from webhook.inject.target import Target
 
 _POD_IP = ("POD_IP", "status.podIP")
 RING_KEY = ("HAB_RING_KEY", "ring-key")
+RING_SERVICE_VARIABLE = "HABITAT_RING_SERVICE"
 _START_TIMEOUT = ("HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS", "60")
 """The launcher exits if the Supervisor does not start in time. Its default of 5 seconds is too short on a busy node."""
 
@@ -48,7 +50,9 @@ def desired_variables(
         desired.append(_literal("HAB_LISTEN_CTL", f"127.0.0.1:{options.ctl_port}"))
     desired.append(_literal(*_START_TIMEOUT))
     if spec.in_ring:
-        desired += [_literal("HABITAT_RING", options.ring), _literal("HABITAT_RING_SERVICE", ring_service)]
+        desired += [_literal("HABITAT_RING", options.ring), _literal(RING_SERVICE_VARIABLE, ring_service)]
+    if binds := spec.service_binds:
+        desired += [_from_field(UID_VARIABLE, "metadata.uid"), _literal(BINDS_VARIABLE, ",".join(map(str, binds)))]
     if options.license:
         desired.append(_literal("HAB_LICENSE", options.license))
     if options.config:

@@ -93,7 +93,7 @@ class World:
         fixed = {
             "metadata.name": metadata.get("name") or f"{metadata.get('generateName') or 'pod-'}x7k2p",
             "metadata.namespace": metadata.get("namespace") or "default",
-            "metadata.uid": "6f1c4a52-0000-4000-8000-1b1b1b1b1b1b",
+            "metadata.uid": metadata.get("uid") or "6f1c4a52-0000-4000-8000-1b1b1b1b1b1b",
             "spec.nodeName": "node-1",
             "spec.serviceAccountName": (pod.get("spec") or {}).get("serviceAccountName") or "default",
             "status.hostIP": "192.0.2.10",
