@@ -25,11 +25,15 @@ from testbed.installation.chart import HelmError
 from testbed.node.machine import NodeError
 from testbed.servers.builder import fake_builder
 from testbed.services import (
+    age,
     availability,
+    binds,
+    bound_databases,
     cuts,
     data,
     edits,
     fencing,
+    first,
     gateway,
     new_again,
     operations,
@@ -48,11 +52,13 @@ from testbed.services.packages import (
     PLANS,
     POSTGRESQL,
     POSTGRESQL_PORT,
+    PROXIES,
     PUBLIC_REDIS,
     RECONFIGURING_REDIS,
     REDIS,
     REDIS_DEFAULTS,
     REDIS_PORT,
+    REPORT,
     WEB,
     packages,
 )
@@ -63,7 +69,7 @@ from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, restarts, edits, new_again, upgrade)
-MODULES += (gateway, orders, postgresql_lifecycle)
+MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -108,6 +114,7 @@ def _parser(available: Sequence[Scenario]) -> argparse.ArgumentParser:
     add("--jobs", type=_parse_count, default=1, help="scenarios that run side by side (default: %(default)s)")
     add("--kept-connection", action="store_true", help="add a Redis client that keeps its connection; not judged")
     add("--annotation", type=_parse_pair, action="append", default=[], metavar="NAME=VALUE", help="add it to all pods")
+    add("--former-members", type=_parse_count, default=0, metavar="N", help="start each ring with N former members")
     add("--keep", action="store_true", help="leave the cluster and the installation running")
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--reuse", action="store_true", help="test the installed product, without upgrading it")
@@ -146,6 +153,7 @@ def _installed_product(
     ensure_program("helm")
     upgrades = [scenario.batch.name for scenario in scenarios if scenario.batch and scenario in upgrade.SCENARIOS]
     upgrades += [gateway.BEFORE_TOKENS for scenario in scenarios if "gateway/rollback" in scenario.operations]
+    upgrades += [first.BEFORE_STAND_INS for scenario in scenarios if "binds/first/upgrade" in scenario.operations]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:
@@ -154,7 +162,7 @@ def _installed_product(
     with contextlib.ExitStack() as cleanup:
         cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
         product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
-        for ident in WEB.values():
+        for ident in (*WEB.values(), *PROXIES.values(), REPORT):
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))
@@ -177,6 +185,7 @@ def _heading(arguments: argparse.Namespace) -> str:
     settings += [f"{name}={value}" for name, value in arguments.annotation]
     settings += [f"readiness command every {arguments.probe_period} s"] if arguments.probe_period else []
     settings += ["the active controller fails with the worker"] if arguments.with_controller else []
+    settings += [f"{arguments.former_members:,} former members in each ring"] if arguments.former_members else []
     return ", ".join(settings)
 
 
@@ -209,7 +218,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/")
-    return operation.startswith(areas) or operation.endswith(upgrade.NODE_OPERATIONS)
+    return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies"))
 
 
 def _select(

@@ -24,6 +24,7 @@ CLUSTER, WORKERS = "services", 3
 
 _PACKAGES = {
     "redis-server": "redis-server",
+    "haproxy": "haproxy",
     "redis-cli": "redis-tools",
     f"{POSTGRESQL_FOLDER}/bin/postgres": f"postgresql-{POSTGRESQL_FOLDER.name}",
     "busybox": "busybox-static",

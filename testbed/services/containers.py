@@ -19,13 +19,20 @@ _OWN_NETWORK = Path("/proc/thread-self/ns/net")
 def kill(pod: Pod, program: str | None = None, number: signal.Signals = signal.SIGKILL) -> list[int]:
     """Signal the processes of a program in the Supervisor's container, or all of them, and return their ids."""
     killed = []
+    for pid in processes(pod, program):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+            killed.append(pid)
+    assert killed, f"{program or 'the container'} does not run in {pod.name}"
+    return killed
+
+
+def processes(pod: Pod, program: str | None = None) -> Iterator[int]:
+    """Yield the ids of the processes of a program in the Supervisor's container, or of all of them."""
     for pid in _processes(pod):
         with contextlib.suppress(ProcessLookupError, FileNotFoundError):
             if program in (None, Path(f"/proc/{pid}/comm").read_text().strip()):
-                os.kill(pid, number)
-                killed.append(pid)
-    assert killed, f"{program or 'the container'} does not run in {pod.name}"
-    return killed
+                yield pid
 
 
 def path(pod: Pod, absolute: str) -> Path:

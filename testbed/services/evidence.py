@@ -18,15 +18,19 @@ from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 GATEWAY_PORT = 9631
 
 
-def gateway_token(pod: Pod) -> str:
-    """Return the token in the environment of a pod's Supervisor, or "" if it has none. Raises OSError."""
-    if all(variable["name"] != GATEWAY_TOKEN_VARIABLE for variable in pod.raw["spec"]["containers"][0].get("env", ())):
+def variable(pod: Pod, name: str) -> str:
+    """Return a variable in the environment of a pod's Supervisor, or "" if it has none. Raises OSError."""
+    if all(declared["name"] != name for declared in pod.raw["spec"]["containers"][0].get("env", ())):
         return ""
     try:
         entries = containers.path(pod, "/").with_name("environ").read_text().split("\0")
     except (AssertionError, KeyError):
         raise ConnectionRefusedError(f"the container of {pod.name} does not run") from None
-    return dict(entry.partition("=")[::2] for entry in entries).get(GATEWAY_TOKEN_VARIABLE, "")
+    return dict(entry.partition("=")[::2] for entry in entries).get(name, "")
+
+
+def gateway_token(pod: Pod) -> str:
+    return variable(pod, GATEWAY_TOKEN_VARIABLE)
 
 
 def query_gateway(pod: Pod, path: str) -> bytes:

@@ -46,6 +46,11 @@ POSTGRESQL = f"core/postgresql15/15.0/{RELEASE}"
 """It has the name of a public plan, so `new` replaces its hooks."""
 BINDING_WEB = f"acme/shop/1.0.0/{RELEASE}"
 """It binds to PostgreSQL, and serves the password that it has received."""
+PROXIES = {form: f"acme/proxy/1.{n}.0/{RELEASE}" for n, form in enumerate(("first", "members", "leader"))}
+"""HAProxy in front of the bind `backend`, for each way in which a template can read a bind. It does not reload."""
+REPORT = f"acme/report/1.0.0/{RELEASE}"
+"""It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
+REPORT_PATH = "/cgi-bin/query"
 POSTGRESQL_FOLDER = Path("/usr/lib/postgresql/15")
 _POSTGRESQL_PROGRAMS = ("postgres", "initdb", "pg_ctl", "psql", "pg_basebackup", "pg_rewind")
 _POSTGRESQL_PROGRAMS += ("pg_controldata", "pg_waldump", "pg_dump", "pg_dumpall")
@@ -67,6 +72,38 @@ exec {{pkg.path}}/bin/redis-server {{pkg.svc_config_path}}/redis.conf"""
 _MIN_REPLICAS = """\
 {{#if cfg.fenced}}{{#if svc.me.leader}}{{#if svc.election_is_finished}}0{{else}}99{{/if}}{{else}}99{{/if}}{{/if}}
 """
+
+# It neither checks its servers nor tries again, so that each mistake in a bind shows as a failed request.
+_PROXY_CONFIG = """\
+global
+  maxconn 256
+  nbthread 1
+defaults
+  mode http
+  retries 0
+  timeout connect 1s
+  timeout client 5s
+  timeout server 5s
+listen proxy
+  bind :{{cfg.port}}
+"""
+_PROXY_SERVERS = {
+    "first": "  server first {{bind.backend.first.sys.ip}}:{{bind.backend.first.cfg.port}}\n",
+    "members": "{{#each bind.backend.members as |m|}}\n  server s{{@index}} {{m.sys.ip}}:{{m.cfg.port}}\n{{/each}}\n",
+    "leader": "  server leader {{bind.backend.leader.sys.ip}}:{{bind.backend.leader.cfg.port}}\n",
+}
+
+_REPORT_QUERY = """\
+#!/bin/sh
+export PGPASSWORD='{{bind.database.first.cfg.superuser_password}}' PGCONNECT_TIMEOUT=2
+{{pkg.path}}/bin/psql -h {{bind.database.first.sys.ip}} -p {{bind.database.first.cfg.port}} \\
+  -U {{bind.database.first.cfg.superuser_name}} -d postgres -Atc 'select pg_is_in_recovery()' 2>&1 | grep -qx f ||
+  printf 'Status: 503 Unavailable\\r\\n'
+printf 'Content-Type: text/plain\\r\\n\\r\\n'
+"""
+_REPORT_RUN = """\
+install -D -m 755 {{pkg.svc_config_path}}/query {{pkg.svc_var_path}}/cgi-bin/query
+exec /bin/httpd -f -p {{cfg.port}} -h {{pkg.svc_var_path}}"""
 
 _RECONFIGURE = """\
 #!/bin/sh
@@ -113,7 +150,8 @@ class Packages:
 def packages(supervisor: Path) -> Packages:
     """Return the packages for the Supervisor in a folder. They are cached until a program or this file changes."""
     programs = {name: supervisor / name for name in SUPERVISOR_PROGRAMS.values()}
-    programs |= {name: Path(shutil.which(name) or name) for name in ("redis-server", "redis-cli", "busybox")}
+    programs |= {name: Path(shutil.which(name) or name) for name in ("redis-server", "redis-cli", "busybox", "haproxy")}
+    programs["psql"] = POSTGRESQL_FOLDER / "bin/psql"
     version = _output(programs["hab-sup"], "--version").split()[1].partition("/")[0]
     sources = [Path(__file__), Path(harts.__file__), *sorted(file for file in PLANS.rglob("*") if file.is_file())]
     key = content_key([], [*programs.values(), POSTGRESQL_FOLDER / "bin/postgres", *sources])
@@ -149,6 +187,12 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     page = {"config/index.html": "{{bind.database.first.cfg.superuser_password}}"}
     run = "exec /bin/httpd -f -p {{cfg.port}} -h {{pkg.svc_config_path}}"
     _service(origins, BINDING_WEB, HTTP_PORT, run, page, BINDS="database=port superuser_name superuser_password")
+    query = {**relocated("psql"), "config/query": _REPORT_QUERY}
+    _service(origins, REPORT, HTTP_PORT, _REPORT_RUN, query, BINDS="database=port superuser_name superuser_password")
+    haproxy, run = relocated("haproxy"), "exec {{pkg.path}}/bin/haproxy -db -f {{pkg.svc_config_path}}/haproxy.conf"
+    for form, ident in PROXIES.items():
+        files = {**haproxy, "config/haproxy.conf": _PROXY_CONFIG + _PROXY_SERVERS[form]}
+        _service(origins, ident, HTTP_PORT, run, files, BINDS="backend=port")
 
 
 def _plan_files(name: str) -> dict[str, str]:

@@ -13,6 +13,7 @@ from subprocess import CompletedProcess
 
 from testbed.services import evidence, silence
 from testbed.services.cohort import Cohort, Member
+from testbed.services.former_members import make_old
 from testbed.services.product import Product
 from testbed.services.results import Result, progress_line, report
 from testbed.services.workload import Workload, until
@@ -38,6 +39,7 @@ class Options:
     tries: int
     probe_period: int | None
     with_controller: bool
+    former_members: int = 0
 
     def selects(self, operation: str) -> bool:
         return any(matches(operation, pattern) for pattern in self.patterns or ["*"])
@@ -87,10 +89,13 @@ class Run:
     namespace: str = ""
     finished: bool = False
     results: list[Result] = field(default_factory=list)
+    _old_rings: set[tuple[str, str]] = field(default_factory=set)
 
     def new(self, ident: str, *options: str, tree: Path | None = None) -> Workload:
         workload = Workload.new(self.product, self.namespace, ident, *options, tree=tree)
         workload.annotations.update(self.options.annotations)
+        if self.options.former_members:
+            workload.on_rolled_out = lambda pods: make_old(pods, self.options.former_members, self._old_rings)
         if self.options.probe_period and "readinessProbe" in workload.container:
             workload.container["readinessProbe"]["periodSeconds"] = self.options.probe_period
         return workload

@@ -105,6 +105,7 @@ class Workload:
     product: Product
     namespace: str
     manifests: list[Manifest]
+    on_rolled_out: Callable[[list[Pod]], None] | None = None
     kind: str = field(init=False)
     name: str = field(init=False)
     spec: Manifest = field(init=False)
@@ -185,6 +186,8 @@ class Workload:
 
     def wait_for_rollout(self) -> None:
         until(f"the rollout of {self.reference}", self.rolled_out)
+        if self.on_rolled_out:
+            self.on_rolled_out(self.pods())
 
     def restart(self) -> None:
         self.kubectl("rollout", "restart", self.reference)

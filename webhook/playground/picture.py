@@ -14,6 +14,7 @@ from typing import Any
 import orjson
 
 from webhook.diagnosis.formatting import finding_json
+from webhook.diagnosis.rings.binds import describe_service_binds
 from webhook.diagnosis.rings.failover import describe_failovers
 from webhook.diagnosis.rings.leaders import describe_copies
 from webhook.diagnosis.rings.report import KeyStatus, PodState, PodStatus, Presence, RingReport, RingStatus
@@ -220,6 +221,9 @@ def _facts(status: RingStatus) -> list[tuple[str, str]]:
         facts.append(("Supervisors see", pluralize(status.health.members, "member") + agreement))
     elif any(pod.pod.has_leader_topology for pod in status.pods):
         facts.append(("Supervisors see", "unknown, because none has responded to the controller"))
+    if status.health and status.health.former_members:
+        facts.append(("Former members", str(status.health.former_members)))
+    facts += [(f"Binds of {group}", binds) for group, binds in describe_service_binds(status)]
     facts += [(f"Data of {group}", copies) for group, copies in describe_copies(status)]
     return facts + [(f"Failover of {group}", failover) for group, failover in describe_failovers(status)]
 

@@ -16,6 +16,8 @@ WITHOUT_KEY = (
 )
 _NETWORK_POLICY = f"{DOCS_URL}/rings.md#let-the-controller-reach-the-supervisors"
 _CLOSE_GATEWAY = f"{DOCS_URL}/security.md#close-the-gateway"
+_SUPPLY_EXPORTS = f"{DOCS_URL}/binds.md#supply-exports"
+_OLD_RINGS = f"{DOCS_URL}/rings.md#old-rings"
 _KEEP_DATA = f"{DOCS_URL}/leaders.md#run-a-group-that-keeps-data"
 _LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/rings.md#rings-without-a-key"
 _IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true".'
@@ -192,6 +194,42 @@ class RingCode(FindingKind, Enum):
             "kubectl rollout undo."
         ),
     )
+    BOUND_SERVICE_MISSING = (
+        "BoundServiceMissing",
+        Severity.ERROR,
+        "A bind names a Service that does not exist. New pods wait for it, and running pods keep its last address.",
+        "Create the Service, or correct its name in habitat.sh/bind.",
+    )
+    BOUND_SERVICE_HEADLESS = (
+        "BoundServiceHeadless",
+        Severity.ERROR,
+        "A bind names a Service that has no cluster IP, so it has no stable address.",
+        "Bind to a Service without clusterIP: None, or to the service group if the clients need each member.",
+    )
+    BOUND_SERVICE_EMPTY = (
+        "BoundServiceEmpty",
+        Severity.ERROR,
+        "A bind names a Service that leads to no pod, so connections to it fail.",
+        "Start its pods, or correct its selector: kubectl describe service NAME.",
+    )
+    EXPORT_MISSING = (
+        "BindExportMissing",
+        Severity.ERROR,
+        "A bind to a Service lacks a value that the package requires. New pods wait, and running pods keep the last.",
+        f"Start the provider in the same ring, or add the value to the consumer's configuration: {_SUPPLY_EXPORTS}",
+    )
+    FIRST_DEAD = (
+        "BindFirstDead",
+        Severity.ERROR,
+        (
+            "The member that a bind has as `first` is gone, and the controller cannot replace it. Templates that read "
+            "`first` have a dead address."
+        ),
+        (
+            "If a template reads it, restart these pods: kubectl rollout restart. Another finding says what stops the "
+            "controller."
+        ),
+    )
     PORTS_CLOSED = (
         "PortsClosed",
         Severity.ERROR,
@@ -267,6 +305,21 @@ class RingCode(FindingKind, Enum):
         Severity.ERROR,
         "The controller cannot connect to Supervisors. New pods still join, but a split ring stays split.",
         f"Allow TCP ports 9631 and 9638 from the controller's pods. For a NetworkPolicy, see {_NETWORK_POLICY}",
+    )
+    MANY_FORMER_MEMBERS = (
+        "ManyFormerMembers",
+        Severity.NOTE,
+        "A Supervisor never forgets a member. Each one slows down gossip, and takes CPU time and memory in every pod.",
+        f"Services still work. Plan a move to a fresh ring before there are 10,000: {_OLD_RINGS}",
+    )
+    RESPONSE_TOO_LARGE = (
+        "ResponseTooLarge",
+        Severity.ERROR,
+        (
+            "A Supervisor remembers too many former members for the controller, or has megabytes of configuration. The "
+            "controller neither heals it nor keeps its binds current."
+        ),
+        f"Replace the pod, which drops the services of former members. Then move to a fresh ring: {_OLD_RINGS}",
     )
     GATEWAY_CLOSED = (
         "GatewayClosed",

@@ -9,15 +9,17 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Any
 
+from webhook.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, ServiceBind, service_binds
 from webhook.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.annotations.keys import CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
+from webhook.annotations.kinds import BIND
 from webhook.annotations.rings import Ring
 from webhook.inject import record
-from webhook.inject.env import RING_KEY
+from webhook.inject.env import RING_KEY, RING_SERVICE_VARIABLE
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.inject.membership import (
     APPOINTMENT_LABEL,
@@ -31,6 +33,7 @@ from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 from webhook.inject.startup import checked_ports
 from webhook.objects.raw import containers_of, controller_of, mapping, sequence
 from webhook.plans.protection import read_protection
+from webhook.rings.bound_services import Selectable, selectable
 from webhook.rings.data_volume import DataVolume, data_volume
 from webhook.rings.gossip.message import GOSSIP_PORT
 from webhook.rings.service import HTTP_PORT, RING_LABEL
@@ -181,6 +184,13 @@ class RingPod:
     gateway: Gateway = Gateway()
     config: MountedConfig = MountedConfig()
 
+    # Binds
+    service_binds: tuple[ServiceBind, ...] = ()
+    """Its binds to Services. Each has a namespace."""
+    cluster_domain: str = ""
+    """This is "" unless it binds to a Service."""
+    selectable: Selectable = field(default_factory=Selectable)
+
     # Leadership
     service_group: str
     has_leader_topology: bool
@@ -266,6 +276,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         _find_by_name(reversed(sequence(target, "env")), GATEWAY_TOKEN_VARIABLE),
     )
     token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
+    binds = _service_binds(target, namespace)
     return RingPod(
         namespace=namespace,
         name=str(metadata.get("name") or ""),
@@ -304,6 +315,9 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
             declined=annotations.get(PREFIX + "ring-key") == "none",
             entry=sys.intern(_bounded_name(key.get("key")) or RING_KEY[1]),
         ),
+        service_binds=binds,
+        cluster_domain=_cluster_domain(target) if binds else "",
+        selectable=selectable(labels, containers_of(pod)),
         owner=pod_owner(metadata),
         gateway=Gateway(
             hostname=_hostname(metadata, spec),
@@ -385,6 +399,21 @@ def _find_by_name(containers: Any, name: str) -> Mapping[str, Any]:
     return next((c for c in containers if c.get("name") == name), {}) if name else {}
 
 
+def _variable(container: Mapping[str, Any], name: str) -> str:
+    return str(_find_by_name(reversed(sequence(container, "env")), name).get("value") or "")
+
+
+def _service_binds(container: Mapping[str, Any], namespace: str) -> tuple[ServiceBind, ...]:
+    texts = _variable(container, BINDS_VARIABLE).split(",", MAX_SERVICE_BINDS)[:MAX_SERVICE_BINDS]
+    binds = service_binds(text for text in texts if text and not BIND.describe_problem(text))
+    return tuple(replace(bind, namespace=bind.namespace or namespace) for bind in binds)
+
+
+def _cluster_domain(container: Mapping[str, Any]) -> str:
+    """Return the end of the name of the ring's Service, which is SERVICE.NAMESPACE.svc.DOMAIN."""
+    return sys.intern(_bounded_name(_variable(container, RING_SERVICE_VARIABLE).split(".", 3)[-1]))
+
+
 def _address(status: Mapping[str, Any], port: int) -> str:
     """Return the IPv4 address, because the Supervisor panics on an IPv6 peer (testbed/supervisor.md#peers)."""
     addresses = [entry.get("ip") or "" for entry in sequence(status, "podIPs")] or [status.get("podIP") or ""]
@@ -402,8 +431,7 @@ def _port(field: str, injection: record.Record | None, container: Mapping[str, A
         return injection.ports[field]
     name, variable, default = _PORT_FALLBACKS[field]
     declared = _find_by_name(sequence(container, "ports"), name).get("containerPort")
-    listen_address = _find_by_name(reversed(sequence(container, "env")), variable).get("value") or ""
-    configured = str(listen_address).rpartition(":")[2]
+    configured = _variable(container, variable).rpartition(":")[2]
     listen_port = (
         int(configured) if configured.isascii() and configured.isdigit() and len(configured) <= _MAX_PORT_DIGITS else 0
     )

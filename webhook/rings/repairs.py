@@ -6,7 +6,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from webhook.rings.gossip.message import ElectionRumor, Rumor
+from webhook.rings.gossip.message import Rumor
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.runtime.backoff import backoff
 
@@ -29,6 +29,9 @@ class RepairKind(StrEnum):
     DEPARTURE = "departure"
     RESULT = "result"
     HOLD = "hold"
+    COPY = "copy"
+    FIRST = "first"
+    SERVICE_BIND = "service-bind"
 
 
 Topic = tuple[str, RepairKind, str]
@@ -43,18 +46,21 @@ class Repair:
     recipient: LiveSupervisor
     rumor: Rumor
     subject: LiveSupervisor | None = None
-    """The member that the rumor declares alive or the leader. A departure has none."""
+    """The member that the rumor declares alive or the leader, or whose address it has. A departure has none."""
     grace_period: float = 0.0
     """The seconds for which the repair must be needed before it is sent, because the ring may recover by itself."""
     preceded_by: tuple[Rumor, ...] = ()
     """The rumors without which the recipient would ignore this one."""
 
     @property
+    def rumors(self) -> tuple[Rumor, ...]:
+        """All rumors, in the order in which they are sent."""
+        return (*self.preceded_by, self.rumor)
+
+    @property
     def topic(self) -> Topic:
-        """The key for backoff. It has the candidate and the terms, so that one failover does not delay the next."""
-        rumors = (*self.preceded_by, self.rumor)
-        subject = " ".join(f"{r.candidate} {r.term}" if isinstance(r, ElectionRumor) else r.member for r in rumors)
-        return self.recipient.member_id, self.kind, subject
+        """The key for backoff."""
+        return self.recipient.member_id, self.kind, " ".join(rumor.subject for rumor in self.rumors)
 
 
 @dataclass(slots=True)

@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 
+import orjson
+
 from testbed.rings.model.pods import NOW, numbered_pod
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.rings.gossip.large_response import parse_large_state
 from webhook.rings.gossip.message import Health, Rumor, frame
 from webhook.rings.gossip.reported import (
+    NO_FOCUS,
     Election,
+    Focus,
     MembershipEntry,
     Position,
     ReportedState,
@@ -23,6 +28,7 @@ from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
 
 GROUP = "web.default"
+LARGE_RING = 200
 
 
 def pod(number: int, **fields: object) -> RingPod:
@@ -50,6 +56,13 @@ def supervisor(number: int, state: ReportedState | None = None, **fields: object
     return LiveSupervisor(pod(number, **fields), f"id{number}", reported=state)
 
 
+def read_state(process: Supervisor, focus: Focus) -> ReportedState:
+    """Parse the report of a simulated Supervisor. That of an old ring is large, and takes the path for those."""
+    if len(process.members) > LARGE_RING:
+        return parse_large_state(memoryview(orjson.dumps(process.butterfly())), focus)
+    return parse_reported_state(process.butterfly(), focus)
+
+
 class ScriptedClient:
     """A client whose Supervisors all report the same state. The pods whose uids are in `blocked` do not respond."""
 
@@ -62,7 +75,7 @@ class ScriptedClient:
     def identify(self, target: RingPod) -> SupervisorIdentity | ProbeError:
         return ProbeError.UNREACHABLE if target.uid in self.blocked else SupervisorIdentity(f"id{int(target.uid[1:])}")
 
-    def fetch_state(self, target: RingPod) -> ReportedState | ProbeError:
+    def fetch_state(self, target: RingPod, focus: Focus = NO_FOCUS) -> ReportedState | ProbeError:
         return ProbeError.UNREACHABLE if target.uid in self.blocked else self.reports
 
     def fetch_census_leader(self, target: RingPod, group: str) -> str | ProbeError:
@@ -71,6 +84,9 @@ class ScriptedClient:
 
     def refuses_ports(self, target: RingPod, ports: Collection[int]) -> bool:
         return target.uid in self.refusing
+
+    def key_of(self, _: RingPod) -> None:
+        return None
 
     def can_send(self, _: RingPod) -> bool:
         return True
@@ -101,9 +117,9 @@ class ModelClient:
             else parse_identity(process.services()) or ProbeError.INVALID_RESPONSE
         )
 
-    def fetch_state(self, target: RingPod) -> ReportedState | ProbeError:
+    def fetch_state(self, target: RingPod, focus: Focus = NO_FOCUS) -> ReportedState | ProbeError:
         process = self.connect(target)
-        return process if isinstance(process, ProbeError) else parse_reported_state(process.butterfly())
+        return process if isinstance(process, ProbeError) else read_state(process, focus)
 
     def fetch_census_leader(self, target: RingPod, group: str) -> str | ProbeError:
         process = self.connect(target)

@@ -9,7 +9,7 @@ from typing import Any
 
 from testbed.installation.manifests import install, named
 from testbed.rings.model.apiserver import NAMESPACE, SHARED, ApiClient, Event
-from testbed.rings.model.client import ModelClient
+from testbed.rings.model.client import ModelClient, read_state
 from testbed.rings.model.connections import IdleConnections, Link
 from testbed.rings.model.runtime import VirtualInformer, VirtualQueue, VirtualTime
 from testbed.supervisor.running.supervisor import Supervisor
@@ -21,7 +21,7 @@ from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.settings import ControllerSettings
 from webhook.kube.election import LeaseElection
 from webhook.rings.gossip.message import Rumor
-from webhook.rings.gossip.reported import ReportedState, parse_reported_state
+from webhook.rings.gossip.reported import NO_FOCUS, Focus, ReportedState
 from webhook.rings.healing.observer import SILENCE_SECONDS
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
@@ -58,13 +58,13 @@ class LinkClient(ModelClient):
         arrives = self.link.connect(target.address, is_message=is_message)
         return super().connect(target) if arrives else ProbeError.UNREACHABLE
 
-    def fetch_state(self, target: RingPod) -> ReportedState | ProbeError:
+    def fetch_state(self, target: RingPod, focus: Focus = NO_FOCUS) -> ReportedState | ProbeError:
         """Parse a response only when it has changed, which saves a sixth of the time of a run."""
         process = self.connect(target)
         if isinstance(process, ProbeError):
             return process
         if self._parsed.get(process, (None,))[0] is not process.shown:
-            self._parsed[process] = process.shown, parse_reported_state(process.butterfly())
+            self._parsed[process] = process.shown, read_state(process, focus)
         return self._parsed[process][1]
 
     def refuses_ports(self, target: RingPod, ports: Collection[int]) -> bool:

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import tomllib
+from dataclasses import dataclass
 from ipaddress import IPv4Address
 
 from nacl.exceptions import CryptoError
 from nacl.secret import SecretBox
 
 from testbed.supervisor.running.election import Election, Status
-from testbed.supervisor.running.gossip import Known
+from testbed.supervisor.running.gossip import Known, ServiceEntry
 from testbed.supervisor.running.peersfile import with_port
 
-MEMBER, ELECTION = 1, 3
+MEMBER, SERVICE, ELECTION, DEPARTURE = 1, 2, 3, 9
+SYS_FIELDS = ("ip", "hostname", "gossip_ip", "gossip_port", "http_gateway_ip", "http_gateway_port")
 Fields = dict[int, list["int | bytes"]]
 
 
@@ -19,8 +22,15 @@ class NoIPv4AddressError(Exception):
     """A member has a name or an IPv6 address. A thread of a real Supervisor panics when it contacts that member."""
 
 
-def read(frame: bytes, key: bytes | None) -> tuple[str, Known] | Election | None:
-    """Return the member or the election in a frame, or None if a Supervisor with this key ignores the frame."""
+@dataclass(frozen=True, slots=True)
+class Departure:
+    """The rumor of `hab sup depart`."""
+
+    member: str
+
+
+def read(frame: bytes, key: bytes | None) -> tuple[str, Known] | ServiceEntry | Election | Departure | None:
+    """Return the rumor in a frame, or None if a Supervisor with this key ignores the frame."""
     try:
         wire = _fields(frame)
         payload = _bytes(wire, 3)
@@ -30,6 +40,10 @@ def read(frame: bytes, key: bytes | None) -> tuple[str, Known] | Election | None
         kind = _number(rumor, 1)
         if kind == MEMBER:
             return _member(_fields(_bytes(rumor, 4)))
+        if kind == SERVICE:
+            return _service(_fields(_bytes(rumor, 5)))
+        if kind == DEPARTURE:
+            return Departure(_text(_fields(_bytes(rumor, 9)), 1))
         return _election(_text(rumor, 3), _fields(_bytes(rumor, 8))) if kind == ELECTION else None
     except (CryptoError, IndexError, KeyError, TypeError, ValueError):
         return None
@@ -46,6 +60,15 @@ def _member(membership: Fields) -> tuple[str, Known]:
         raise NoIPv4AddressError(address) from None
     endpoint = with_port(address, _number(member, 5))
     return identity, Known(endpoint, _number(membership, 2, 1) - 1, _number(member, 2))
+
+
+def _service(service: Fields) -> ServiceEntry:
+    """Parse a Service rumor. It needs an address and a host name."""
+    fields = _fields(_bytes(service, 12))
+    present = ((number, name) for number, name in enumerate(SYS_FIELDS, 1) if number in fields or number <= 2)
+    sys = {name: (_number if name.endswith("port") else _text)(fields, number) for number, name in present}
+    exports = tomllib.loads(_text(service, 10))
+    return ServiceEntry(_text(service, 1), _text(service, 2), _number(service, 3), _text(service, 9), sys, exports)
 
 
 def _election(sender: str, election: Fields) -> Election:

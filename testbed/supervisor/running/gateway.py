@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from testbed.supervisor.running.election import Election, Status
-from testbed.supervisor.running.gossip import Known
+from testbed.supervisor.running.gossip import Known, ServiceEntry
 from testbed.supervisor.running.peersfile import GOSSIP_PORT
 from testbed.supervisor.running.service import ProcessStatus
 
@@ -24,17 +24,21 @@ CENSUS_STATUS = {
 
 
 def butterfly(
-    known_members: Mapping[str, Known], known_elections: Mapping[str, Election], groups: Mapping[str, str]
+    known_members: Mapping[str, Known],
+    known_elections: Mapping[str, Election],
+    services: Mapping[str, Mapping[str, ServiceEntry]],
 ) -> dict[str, Any]:
-    """Return the response to GET /butterfly. `groups` has the service group of each member."""
+    """Return the response to GET /butterfly. `services` has the Service rumors by member and group."""
     members = {identity: _member(identity, known) for identity, known in known_members.items()}
     health = {identity: HEALTH[known.health] for identity, known in known_members.items()}
     elections = {group: {"election": _election(election)} for group, election in known_elections.items()}
     rumors: dict[str, dict[str, Any]] = {}
-    for identity, group in groups.items():
-        rumors.setdefault(group, {})[identity] = {"member_id": identity}
+    for entry in (entry for entries in services.values() for entry in entries.values()):
+        fields = {"incarnation": entry.incarnation, "package": entry.package, "cfg": entry.exports, "sys": entry.sys}
+        rumors.setdefault(entry.group, {})[entry.member] = fields
     return {
         "member": {"members": members, "health": health},
+        "membership": {identity: member | {"health": health[identity]} for identity, member in members.items()},
         "service": {"list": rumors},
         "election": {"list": elections},
     }
@@ -58,7 +62,7 @@ def _election(election: Election) -> dict[str, Any]:
 
 
 def services(
-    group: str, sys: Mapping[str, Any], hooks: Collection[str], status: ProcessStatus, epoch: float
+    group: str, sys: Mapping[str, Any], hooks: Collection[str], status: ProcessStatus, epoch: float, **fields: Any
 ) -> list[dict[str, Any]]:
     """Return the response to GET /services. `epoch` is the time at which the clock started."""
     last_state = None
@@ -78,6 +82,7 @@ def services(
             },
             "restart_count": status.restart_count,
             "last_process_state": last_state,
+            **fields,
         }
     ]
 

@@ -7,6 +7,7 @@ The model includes each behavior that can break a ring:
 - A member refutes a rumor about its own death as soon as it receives it.
 - Each rumor is sent to each member twice, and then never again.
 - An election of a higher term is ignored unless it comes from the current leader.
+- No member is ever forgotten, and a round of gossip takes a second for every five, whether they are alive or not.
 - A message with another ring key is dropped silently.
 
 Unlike real messages, those of the model take no time.
@@ -14,10 +15,10 @@ Unlike real messages, those of the model take no time.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from random import Random
-from typing import Protocol
+from typing import Any, Protocol
 
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.election import LAST_LEADER, Election, Electorate, Status, merge
@@ -57,6 +58,18 @@ class Known:
     address: str
     health: int
     incarnation: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class ServiceEntry:
+    """The Service rumor of one member about one group."""
+
+    member: str
+    group: str
+    incarnation: int
+    package: str
+    sys: Mapping[str, Any]
+    exports: Mapping[str, Any]
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +129,7 @@ class Gossip:
         self.restarts = 0
         """How often the process has ended, while its container has kept running."""
         self.members: dict[str, Known] = {}
-        self.groups: dict[str, str] = {}  # The service group of each member.
+        self.rumors: dict[str, Mapping[str, ServiceEntry]] = {}  # The Service rumors, by member and by group.
         self.elections: dict[str, Election] = {}
         self.on_elected: Callable[[], None] = lambda: None
         """This is called when the members' votes, and not a finished rumor, make this member the leader."""
@@ -265,7 +278,7 @@ class Gossip:
             if not self._sent_something:
                 self._idle_version = self.heat.news
             self._sent_something = False
-            self._to_push = [i for i, known in self.members.items() if known.health <= SUSPECT and i != self.identity]
+            self._to_push = [i for i in self.members if i != self.identity]
             self.random.shuffle(self._to_push)
         for _ in range(min(PUSH_FANOUT, len(self._to_push))):
             identity = self._to_push.pop()
@@ -285,7 +298,8 @@ class Gossip:
             if kind == MEMBER:
                 other.receive_member(subject, self.members[subject])
             elif kind == SERVICE:
-                other.receive_service(self.groups[subject], subject)
+                for entry in self.rumors[subject].values():
+                    other.receive_service(entry)
             else:
                 other.receive_election(self.elections[subject])
 
@@ -328,23 +342,24 @@ class Gossip:
                 other.receive_swim(replace(self.build_swim(identity), health=DEPARTED))
 
     # -- service groups and their leaders ------------------------------------------------------------------------------
-    def receive_service(self, group: str, member: str) -> None:
-        """Add a member to a group. If the group has no quorum, one dead member is marked as departed."""
-        if member in self.groups:
+    def receive_service(self, entry: ServiceEntry) -> None:
+        """Store a newer Service rumor. If it adds a member to a group without a quorum, one dead member departs."""
+        rumors = self.rumors.get(entry.member, {})
+        known = rumors.get(entry.group)
+        if known and known.incarnation >= entry.incarnation:
             return
-        others = [identity for identity, its_group in self.groups.items() if its_group == group]
-        self.groups[member] = group
+        others = [] if known else self.members_with_rumor(entry.group)
+        self.rumors[entry.member] = {**rumors, entry.group: entry}
         dead = [i for i in others if i in self.members and self.members[i].health == CONFIRMED]
-        if dead and not self.electorate(group).has_quorum:
+        if dead and not self.electorate(entry.group).has_quorum:
             self._store_member(min(dead), replace(self.members[min(dead)], health=DEPARTED))
-        self.heat.start((SERVICE, member))
+        self.heat.start((SERVICE, entry.member))
+
+    def members_with_rumor(self, group: str) -> list[str]:
+        return [identity for identity, rumors in self.rumors.items() if group in rumors]
 
     def electorate(self, group: str) -> Electorate:
-        healths = [
-            (i, self.members[i].health)
-            for i, its_group in self.groups.items()
-            if its_group == group and i in self.members
-        ]
+        healths = [(i, self.members[i].health) for i in self.members_with_rumor(group) if i in self.members]
         alive = {identity for identity, health in healths if health == ALIVE}
         return Electorate(alive, sum(health != DEPARTED for _, health in healths))
 
@@ -364,7 +379,7 @@ class Gossip:
         """Process another view of an election, as `insert_election` in components/butterfly/src/server.rs does."""
         group, was_finished = received.group, received.finished
         known = self.elections.get(group)
-        if self.groups.get(self.identity) == group:
+        if group in self.rumors.get(self.identity, ()):
             if known is None:
                 self.start_election(group, received.term)
             elif received.term > known.term:

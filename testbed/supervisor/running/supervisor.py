@@ -8,12 +8,16 @@ The model includes each behavior that can break a ring:
 - After a panic, the launcher starts it again as the same member, and it adopts its service without running a hook.
 - A service in leader topology starts when an election has finished, and keeps running whatever happens to its ring.
 - Services follow the census, which can miss the last rumor that arrived.
-- A service with strict binds starts when each bound group has a live member.
+- A service with strict binds starts when each bound group has a live member with the required exports.
+- `first` of a bind is the leader, or else the lowest member id that was ever seen in the group, alive or not.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import contextlib
+import tomllib
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass, field
 from functools import partial
 from random import Random
 from typing import Any
@@ -22,8 +26,17 @@ from testbed.supervisor.running import gateway
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.election import Election
 from testbed.supervisor.running.fencing import FencingService
-from testbed.supervisor.running.frames import read
-from testbed.supervisor.running.gossip import ALIVE, PUSH_SECONDS, SERVICE, SUSPECT, Gossip, Known, Network
+from testbed.supervisor.running.frames import Departure, read
+from testbed.supervisor.running.gossip import (
+    ALIVE,
+    PUSH_SECONDS,
+    SERVICE,
+    SUSPECT,
+    Gossip,
+    Known,
+    Network,
+    ServiceEntry,
+)
 from testbed.supervisor.running.peersfile import parse
 from testbed.supervisor.running.service import HEALTHY, Package, Service, Storage
 
@@ -38,12 +51,22 @@ PERSIST_SECONDS = 30.0
 FATAL_EXIT_CODE = 86
 
 
+@dataclass(frozen=True, slots=True)
+class BindData:
+    """What templates read of a bind (`BindGroup` in components/sup/src/manager/service/context.rs)."""
+
+    first: ServiceEntry | None = None
+    leader: ServiceEntry | None = None
+    members: list[ServiceEntry] = field(default_factory=list)
+
+
 class Supervisor(Gossip):
     """One process, from its start to its end.
 
     `identity` is the member id, which is new for each process. `file` reads the mounted peers file, and `peers` holds
     the addresses of `--peer` instead. `key` is the 32 bytes of the ring key. `group` is the service group of its one
     service, and `leads` says that this has the leader topology. `binds` maps the name of each bind to a service group.
+    `required` has the exports that each bind needs, and `exported` the names of the settings that the service exports.
     `exited` is called with the exit code if the process ends by itself. `storage` is the service's data directory.
     """
 
@@ -63,6 +86,8 @@ class Supervisor(Gossip):
         hostname: str = "",
         binds: Mapping[str, str] | None = None,
         waits_for_binds: bool = True,
+        required: Mapping[str, Collection[str]] | None = None,
+        exported: Collection[str] = ("port",),
         read_config: Callable[[], str] = str,
         package: Package = HEALTHY,
         storage: Storage | None = None,
@@ -73,6 +98,10 @@ class Supervisor(Gossip):
         self.file, self.initial = file, list(peers or ())
         self.group, self.leads, self.hostname = group, leads, hostname
         self.binds, self._waits_for_binds = binds or {}, waits_for_binds
+        self._required, self._exported = required or {}, exported
+        self._config_text: str | None = None
+        self._config: dict[str, Any] = {}
+        self._bind_leaders: dict[str, str] = {}  # The census keeps a leader while the next election is open.
         self.exited, self._read_config, self._log = exited, read_config, log
         self.running = True
         self.on_ended: list[Callable[[], None]] = []
@@ -107,7 +136,7 @@ class Supervisor(Gossip):
         self._last_wait: list[str] = []
         self.shown: tuple[Mapping[str, Known], Mapping[str, Election]] = ({}, {})
         """The members and the elections that the HTTP gateway reports."""
-        self._shown_groups: Mapping[str, str] = {}
+        self._shown_rumors: Mapping[str, Mapping[str, ServiceEntry]] = {}
         self._shown_version = 0
         self._peers_text: str | None = None
         self._peers_changed = True
@@ -120,7 +149,8 @@ class Supervisor(Gossip):
         self._log(f"hab-sup(MR): Supervisor Member-ID {self.identity}")
         self._log("hab-sup(MR): Starting gossip-listener on 0.0.0.0:9638")
         self._log("hab-sup(MR): Starting http-gateway on 0.0.0.0:9631")
-        self.receive_service(self.group, self.identity)
+        self._config_text = None
+        self._load_config()
         self._stand()
         self.round()  # The file has not been read yet, so the first ping is sent in the second round.
         self._peers_text = self.file() if self.file else None
@@ -128,6 +158,21 @@ class Supervisor(Gossip):
         if self.file:
             self._after(self.random.uniform(0, POLL_SECONDS), self._watch_peers_file)
         self._after(self.random.uniform(0, PUSH_SECONDS), self.push)
+
+    def _load_config(self) -> None:
+        """Announce the service with its exports, whenever its configuration has changed. Invalid TOML is ignored."""
+        if (text := self._read_config()) == self._config_text:
+            return
+        self._config_text = text
+        with contextlib.suppress(tomllib.TOMLDecodeError):
+            self._config = tomllib.loads(text)
+        known = self.rumors.get(self.identity, {}).get(self.group)
+        sys = {"ip": self.address.partition(":")[0], "hostname": self.hostname}
+        exports = {name: value for name, value in self._config.items() if name in self._exported}
+        package = f"acme/{self.group.partition('.')[0]}"
+        self.receive_service(
+            ServiceEntry(self.identity, self.group, known.incarnation + 1 if known else 1, package, sys, exports)
+        )
 
     def _stand(self) -> None:
         """Stand for election in term 0, as a Supervisor does whenever it loads a service in leader topology."""
@@ -176,10 +221,10 @@ class Supervisor(Gossip):
 
     def _restart(self) -> None:
         self._start_afresh()
-        self.members, self.groups, self.elections = map(dict, self._persisted)
+        self.members, self.rumors, self.elections = map(dict, self._persisted)
         for identity, known in list(self.members.items()):
             self._store_member(identity, known)
-        for identity in self.groups:
+        for identity in self.rumors:
             self.heat.start((SERVICE, identity))
         self.census_election = self.census_leader = None
         self._shown_version, self._peers_changed = -1, True
@@ -205,15 +250,19 @@ class Supervisor(Gossip):
             self._load_peers()
         if self.leads and self.listening:
             self.renew_election(self.group)
+        for group in self.binds.values():
+            if group != self.group and group in self.elections and group in self.rumors.get(self.identity, ()):
+                self.renew_election(group)
         if self._shown_version != self.heat.news:
             self._shown_version = self.heat.news
-            self.shown, self._shown_groups = (dict(self.members), dict(self.elections)), dict(self.groups)
+            self.shown, self._shown_rumors = (dict(self.members), dict(self.elections)), dict(self.rumors)
             self._update_census()
         self._shown_status, self.health = self.service.status, self.service.health_output()
         if not self.running:
             return
         if self.clock.now - self._persisted_at >= PERSIST_SECONDS:
-            self._persisted_at, self._persisted = self.clock.now, (self.shown[0], self._shown_groups, self.shown[1])
+            self._persisted_at, self._persisted = self.clock.now, (self.shown[0], self._shown_rumors, self.shown[1])
+        self._load_config()
         if self._service_must_wait():
             self.service.wait()
         else:
@@ -221,6 +270,8 @@ class Supervisor(Gossip):
         self._after(LOOP_SECONDS, self._main_loop)
 
     def _update_census(self) -> None:
+        bound = (self.elections.get(group) for group in self.binds.values())
+        self._bind_leaders |= {election.group: election.leader for election in bound if election and election.finished}
         election = self.elections.get(self.group) if self.leads else None
         if election is not None and election.finished:
             if self.misses_next_result and (election.leader != self.census_leader or not self.has_leader):
@@ -259,7 +310,17 @@ class Supervisor(Gossip):
         """The strict binds that keep the service from starting. Once it has started, a lost bind does not stop it."""
         if not self._waits_for_binds or self.service.started_at is not None or self.service.status.last_exit:
             return {}
-        return {name: group for name, group in self.binds.items() if not self._members_of(group)}
+        return {name: group for name, group in self.binds.items() if self.bind(name) is None}
+
+    def bind(self, name: str) -> BindData | None:
+        """Return what templates read of a bind, or None while it has no live member with the required exports."""
+        group, (known, _) = self.binds[name], self.shown
+        entries = {i: rumors[group] for i, rumors in sorted(self._shown_rumors.items()) if group in rumors}
+        members = [e for i, e in entries.items() if (known[i].health <= SUSPECT if i in known else i == self.identity)]
+        leader = entries.get(self._bind_leaders.get(group, ""))
+        if not members or not (leader or members[0]).exports.keys() >= set(self._required.get(name, ())):
+            return None
+        return BindData(leader or next(iter(entries.values())), leader, members)
 
     def bound_services(self, group: str) -> list[Service]:
         """Return the services of a group that are in the census, and that this pod can reach."""
@@ -267,7 +328,7 @@ class Supervisor(Gossip):
 
     def _members_of(self, group: str) -> list[str]:
         live = (identity for identity, known in self.members.items() if known.health <= SUSPECT)
-        return [identity for identity in live if self.groups.get(identity) == group]
+        return [identity for identity in live if group in self.rumors.get(identity, ())]
 
     def _peers_in_group(self) -> dict[str, int]:
         """Return the health of the other members in svc.members, by address."""
@@ -308,6 +369,12 @@ class Supervisor(Gossip):
         rumor = read(frame, self.key)
         if isinstance(rumor, tuple):
             self.receive_member(*rumor)
+        elif isinstance(rumor, ServiceEntry):
+            self.receive_service(rumor)
+        elif isinstance(rumor, Departure):
+            self.heat.forget(rumor.member)
+            if rumor.member == self.identity:
+                self._exit(FATAL_EXIT_CODE)
         elif rumor is not None:
             before = self.elections.get(rumor.group)
             self.receive_election(rumor)
@@ -315,11 +382,20 @@ class Supervisor(Gossip):
                 self.on_term_raised()
 
     def butterfly(self) -> dict[str, Any]:
-        return gateway.butterfly(*self.shown, self._shown_groups)
+        return gateway.butterfly(*self.shown, self._shown_rumors)
 
     def services(self) -> list[dict[str, Any]]:
         sys = {"member_id": self.identity, "hostname": self.hostname, "ip": self.address}
-        return gateway.services(self.group, sys, self.service.package.hooks, self._shown_status, self.clock.epoch)
+        return gateway.services(
+            self.group,
+            sys,
+            self.service.package.hooks,
+            self._shown_status,
+            self.clock.epoch,
+            cfg=self._config,
+            binds=[f"{name}:{group}" for name, group in self.binds.items()],
+            all_pkg_binds=[{"service": name, "exports": list(exports)} for name, exports in self._required.items()],
+        )
 
     def census(self) -> dict[str, Any]:
         return gateway.census(self.identity, self.group, self.census_election, self.census_leader)

@@ -63,15 +63,15 @@ def test_lower_version_counts_after_a_cluster_was_restored_from_a_backup(index: 
 def test_mounting_returns_the_rings_whose_pods_mount_the_object_now(index: PodIndex) -> None:
     index.put(pod(1, config_map="tuning"))
     index.put(pod(1, uid="two", ring="other", config_secret="tuning"))
-    assert index.mounting("ConfigMap", "shop", "tuning") == {RING}
-    assert index.mounting("Secret", "shop", "tuning") == {Ring("shop", "other")}
-    assert index.mounting("ConfigMap", "elsewhere", "tuning") == set()
+    assert index.using("ConfigMap", "shop", "tuning") == {RING}
+    assert index.using("Secret", "shop", "tuning") == {Ring("shop", "other")}
+    assert index.using("ConfigMap", "elsewhere", "tuning") == set()
     index.put(pod(2, ring="other", config_map="tuning"))
-    assert index.mounting("ConfigMap", "shop", "tuning") == {Ring("shop", "other")}
+    assert index.using("ConfigMap", "shop", "tuning") == {Ring("shop", "other")}
     index.put(pod(3, ring="other"))
-    assert index.mounting("ConfigMap", "shop", "tuning") == set()
+    assert index.using("ConfigMap", "shop", "tuning") == set()
     index.remove(pod(1, uid="two"))
-    assert index.mounting("Secret", "shop", "tuning") == set()
+    assert index.using("Secret", "shop", "tuning") == set()
 
 
 def test_pod_that_moves_to_another_ring_queues_both_rings(index: PodIndex) -> None:

@@ -96,7 +96,7 @@ def test_members_that_hundreds_of_pods_invent_are_not_kept() -> None:
     probed: list[str] = []
 
     class InventingClient(ScriptedClient):
-        def fetch_state(self, target: RingPod) -> ReportedState | ProbeError:
+        def fetch_state(self, target: RingPod, focus=None) -> ReportedState | ProbeError:
             probed.append(target.uid)
             state = reported(1, 2, 3, leader=1)
             names = (f"{target.uid}-{n}" for n in range(0 if target.uid.endswith("1") else 5000))
@@ -279,7 +279,7 @@ def test_stale_repair_is_not_sent(ring: Ring) -> None:
     ring.lab.start(D)
     ring.lab.wait(2)
     ring.pods[D] = pod(4, address=D)
-    ring.client.fetch_state.side_effect = lambda _: setattr(ring.processes[D], "identity", "another") or DEFAULT
+    ring.client.fetch_state.side_effect = lambda *_: setattr(ring.processes[D], "identity", "another") or DEFAULT
     assert not ring.sent(1)
     assert "another" in [repair.rumor.member for repair in ring.sent(1, RepairKind.JOIN)]
 
@@ -297,7 +297,7 @@ def test_dead_member_that_another_one_knows_at_an_unknown_address_is_reported(ri
     """Address translation causes such reports, and any program in a pod can forge them."""
     identity = ring.processes[C].identity
 
-    def translated(target: RingPod) -> ReportedState | ProbeError:
+    def translated(target: RingPod, _focus) -> ReportedState | ProbeError:
         state = ring.real.fetch_state(target)
         if target.address == A:
             state.members[identity] = replace(state.members[identity], address="node")
@@ -405,7 +405,7 @@ def test_member_that_has_lost_the_rumor_about_its_leaders_service_gets_it_again(
     leading = ring.processes[ring.leader_address()]
     restarted = next(process for process in ring.processes.values() if process is not leading)
     ring.lab.wait(30)
-    del restarted.groups[leading.identity]
+    del restarted.rumors[leading.identity]
     restarted.start_election(restarted.group, term=0)
     ring.sent(10)
-    assert (leading.identity in restarted.groups, leader(*ring.processes.values())) == (True, leading.identity)
+    assert (leading.identity in restarted.rumors, leader(*ring.processes.values())) == (True, leading.identity)

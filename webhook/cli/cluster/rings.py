@@ -33,7 +33,7 @@ from webhook.diagnosis.rings.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.rings.report import RingReport, Scope
 from webhook.diagnosis.rings.reported import flagged_pods
 from webhook.diagnosis.rings.safeguards import read_safeguards
-from webhook.diagnosis.rings.services import Budgets, Evidence
+from webhook.diagnosis.rings.services import BindTarget, Budgets, Evidence
 from webhook.diagnosis.rings.serving import visible_outages
 from webhook.diagnosis.rings.startup import BLOCKED_GRACE_SECONDS, unready_container
 from webhook.kube.client import Client
@@ -43,6 +43,7 @@ from webhook.kube.paths import path_to
 from webhook.objects.raw import mapping, sequence, string
 from webhook.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.rings import service
+from webhook.rings.bound_services import bound_service
 from webhook.rings.pods import SELECTOR, RingPod, ring_pod
 
 SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
@@ -55,6 +56,7 @@ _SYNC_TIMEOUT_SECONDS = 60
 _DEBOUNCE_SECONDS = 0.2
 _MAX_NODES = 50
 _MAX_MOUNT_CHECKS = 20
+_MAX_BOUND_SERVICES = 100
 _MAX_SINGLE_SECRET_READS = 3
 """Up to this many Secrets are read individually, which needs fewer permissions than a list."""
 
@@ -133,11 +135,33 @@ class RingReader:
         reasons |= self._missing_mounts(objects.pods, now)
         safeguards = {pod.member.uid: pod.safeguards for pod in objects.pods if pod.safeguards}
         evidence = Evidence(reasons, logs, safeguards, now=now, probe_failures=self._probe_failures(quoted))
+        evidence = replace(evidence, bound_services=self._bound_services(pods))
         if has_majority_on_one_node(pods):
             evidence = replace(evidence, nodes=self._cached("nodes", self._list_nodes, None))
         if not any(map(evidence.may_keep_data, pods)):
             return evidence
         return replace(evidence, budgets=self._cached("budgets", self._list_budgets, None))
+
+    def _bound_services(self, pods: Iterable[RingPod]) -> dict[tuple[str, str], BindTarget | None]:
+        targets = sorted({(bind.namespace, bind.service) for pod in pods for bind in pod.service_binds})
+        on_status: dict[int, BindTarget | None] = {404: BindTarget(None), 403: None}
+        return {
+            target: self._cached(("service", target), partial(self._read_bound_service, *target), None, on_status)
+            for target in targets[:_MAX_BOUND_SERVICES]
+        }
+
+    def _read_bound_service(self, namespace: str, name: str) -> BindTarget | None:
+        found = bound_service(self.client.get(path_to("/api/v1/namespaces", namespace, "services", name)))
+        if not found.cluster_ip:
+            return BindTarget(found)
+        path = collection_path("/apis/discovery.k8s.io/v1", "endpointslices", namespace)
+        slices = none_on_status(
+            lambda: list(list_objects(self.client, path, f"kubernetes.io/service-name={name}")), 403
+        )
+        endpoints = (endpoint for raw in slices or () for endpoint in sequence(raw, "endpoints"))
+        # An endpoint without the condition counts as ready (Kubernetes API reference, EndpointConditions).
+        is_ready = any(mapping(endpoint, "conditions").get("ready") is not False for endpoint in endpoints)
+        return BindTarget(found, is_empty=slices is not None and not is_ready)
 
     def _missing_mounts(self, pods: Iterable[ObservedPod], now: float) -> dict[str, UnreadyReason]:
         """Return which Secret or ConfigMap keeps each pod from starting. Pods with the same mounts share the result."""

@@ -53,6 +53,7 @@ def _gossip_json(health: RingHealth) -> dict[str, Any]:
     """Return what the Supervisors know. Long lists have only their first few names."""
     return {
         "members": health.members or None,
+        "formerMembers": health.former_members,
         "leaders": [{"group": group, "pod": leader or None} for group, leader in health.leaders.items()],
         "lost": _names_json(health.lost),
         "unmet": _names_json(health.never_joined),
@@ -102,6 +103,7 @@ def _pod_json(status: PodStatus, *, partial: bool) -> dict[str, Any]:
         "peers": [_peer_json(peer, partial=partial) for peer in status.peers],
         "generation": pod.config.generation,
         "group": pod.service_group if pod.injected else None,
+        "serviceBinds": [{"name": b.name, "service": f"{b.namespace}/{b.service}"} for b in pod.service_binds],
         "role": status.role,
         "owner": {"apiVersion": pod.owner.api_version, "kind": pod.owner.kind, "name": pod.owner.name}
         if has_owner

@@ -9,6 +9,7 @@ import click
 
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.formatting import align_columns, count_summary, finding_lines, has_errors, wrap_text
+from webhook.diagnosis.rings.binds import describe_service_binds
 from webhook.diagnosis.rings.failover import describe_failovers
 from webhook.diagnosis.rings.leaders import describe_copies
 from webhook.diagnosis.rings.report import (
@@ -143,6 +144,8 @@ def _ring_lines(status: RingStatus, style: Style) -> Iterator[str]:
     parts += [[_service_line(status)], *([line] for line in _key_lines(status))]
     if status.health:
         parts.append(wrap_text(f"gossip: {escape_controls(_gossip_summary(status, status.health))}", style.text_width))
+    for group, binds in describe_service_binds(status):
+        parts.append(wrap_text(f"binds of {group}: {binds}", style.text_width))
     for group, copies in describe_copies(status):
         parts.append(wrap_text(f"data of {group}: {copies}", style.text_width))
     for group, failover in describe_failovers(status):
@@ -204,7 +207,9 @@ def _gossip_summary(status: RingStatus, health: RingHealth) -> str:
     parts += [
         f"{leader} leads {group}{_followed_by(status, group)}" for group, leader in health.leaders.items() if leader
     ]
-    return "; ".join([*parts, *([f"from outside: {format_names(health.external)}"] if health.external else [])])
+    parts += [f"from outside: {format_names(health.external)}"] if health.external else []
+    parts += [pluralize(health.former_members, "former member")] if health.former_members else []
+    return "; ".join(parts)
 
 
 def _followed_by(status: RingStatus, group: str) -> str:

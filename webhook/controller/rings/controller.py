@@ -35,6 +35,7 @@ from webhook.kube.events import Recorder
 from webhook.kube.informer import Informer
 from webhook.kube.queue import WorkQueue
 from webhook.rings import service
+from webhook.rings.bound_services import BoundService, bound_service
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.peers import has_live_peer
@@ -84,6 +85,8 @@ class RingController:
         self._informers: list[Informer[Any]] = []
         self._watch("pods", _project_pod, self._on_pod, labels=SELECTOR)
         services = self._watch("services", service.projection, self._on_service, labels="=".join(service.MANAGED_BY))
+        others = "!=".join(service.MANAGED_BY)
+        bound = self._watch("services", bound_service, self._on_bound_service, name="bound services", labels=others)
         versions = {
             kind: self._watch(
                 f"{kind.lower()}s", _project_version, partial(self._on_config_source, kind), metadata_only=True
@@ -109,6 +112,7 @@ class RingController:
             ),
             read_records=self._reconciler.records.stored,
             can_probe=self._reconciler.tokens.are_loaded,
+            find_service=lambda namespace, name: bound.get(f"{namespace}/{name}"),
             lease_is_vacant=context.lease_is_vacant,
             on_healed=self._on_healed,
             log=log,
@@ -182,10 +186,10 @@ class RingController:
             ring, self._index.pods(ring), self._reconciler.services.cached(ring)
         )
 
-    def _watch(self, name: str, project: Any, changed: Any, **options: Any) -> Mapping[str, Any]:
-        options |= {"name": name, "resync": self._context.settings.resync, "log": self._log}
+    def _watch(self, resource: str, project: Any, changed: Any, **options: Any) -> Mapping[str, Any]:
+        options = {"name": resource, "resync": self._context.settings.resync, "log": self._log} | options
         self._informers.append(
-            self._runtime.informer(self._context.client, f"/api/v1/{name}", project, changed, **options)
+            self._runtime.informer(self._context.client, f"/api/v1/{resource}", project, changed, **options)
         )
         return self._informers[-1].store
 
@@ -194,7 +198,7 @@ class RingController:
         if new is None and old is not None:
             self._reconciler.configs.forget(kind, old.namespace, old.name)
         if current is not None and old != new:
-            self._enqueue(self._index.mounting(kind, current.namespace, current.name))
+            self._enqueue(self._index.using(kind, current.namespace, current.name))
 
     def _on_pod(self, old: RingPod | None, new: RingPod | None) -> None:
         if new is None:
@@ -221,6 +225,10 @@ class RingController:
         ring = service.ring_of(current) if current else None
         if ring is not None:
             self._enqueue({ring})
+
+    def _on_bound_service(self, old: BoundService | None, new: BoundService | None) -> None:
+        if old != new and (current := new or old):
+            self._enqueue_healing(*self._index.using("Service", current.namespace, current.name))
 
     def _enqueue(self, rings: set[Ring], *, min_delay: float = 0.0) -> None:
         for ring in rings:

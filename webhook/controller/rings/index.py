@@ -130,14 +130,15 @@ class PodIndex:
         with self._lock:
             return list(self._rings)
 
-    def mounting(self, kind: str, namespace: str, name: str) -> set[Ring]:
-        """Return the rings with a pod that mounts this "ConfigMap" or "Secret" as its configuration."""
+    def using(self, kind: str, namespace: str, name: str) -> set[Ring]:
+        """Return the rings with a pod that mounts this "ConfigMap" or "Secret", or binds to this "Service"."""
         with self._lock:
             return {self.ring_of(self._pods[uid]) for uid in self._uids_by_key.get((kind, namespace, name), ())}
 
 
 def _lookup_keys(pod: RingPod) -> list[_Key]:
-    """Return what a pod is looked up by: the sources of its configuration, and its workload if it may have data."""
+    """Return what a pod is looked up by: the objects that it uses, and its workload if it may have data."""
     sources = (("ConfigMap", pod.config.map), ("Secret", pod.config.secret))
     keys: list[_Key] = [(kind, pod.namespace, name) for kind, name in sources if name]
+    keys += {("Service", bind.namespace, bind.service) for bind in pod.service_binds}
     return [*keys, ("workload", *pod.workload)] if pod.has_leader_topology or pod.keeps_data else keys

@@ -35,12 +35,16 @@ MESSAGES: dict[RepairKind, str] = {
     RepairKind.DEPARTURE: "A member's container has ended.",
     RepairKind.RESULT: "The result of an election, for a member that missed it.",
     RepairKind.HOLD: "An election stays open until the controller appoints a leader.",
+    RepairKind.COPY: "The service of a member, for another member that needs it before gossip brings it.",
+    RepairKind.FIRST: "A Ready pod becomes `first` in a bind to a service group.",
+    RepairKind.SERVICE_BIND: "The address and the exports of a Service, for a pod that binds to it.",
 }
 
 PROBE_ERRORS: dict[ProbeError, str] = {
     ProbeError.UNREACHABLE: "The connection timed out.",
     ProbeError.CLOSED: "The connection was refused.",
     ProbeError.INVALID_RESPONSE: "The response did not come from a Supervisor.",
+    ProbeError.TOO_LARGE: "The response was larger than the controller reads.",
     ProbeError.TOKEN: "The HTTP gateway requires a token.",
     ProbeError.KEY: "The controller does not know the ring key.",
 }
@@ -60,6 +64,9 @@ class ControllerMetrics:
         self.rings = registry.gauge("rings", "Rings with a live member.")
         self.members = registry.gauge("ring_members", "Live members of all rings.")
         self.largest = registry.gauge("ring_size_max", "Live members of the largest ring.")
+        self.former_members = registry.gauge(
+            "ring_former_members_max", "Former members of the ring that has the most. `status` names the ring."
+        )
         self.unseeded = registry.gauge(
             "unseeded_pods", "Live members without a live peer, although their ring has others."
         )

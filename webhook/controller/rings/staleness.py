@@ -24,11 +24,13 @@ def lifecycle_state(pod: RingPod) -> tuple[str, float | None, bool]:
 def healing_fields(pod: RingPod) -> tuple[object, ...]:
     """Return the fields whose changes concern the other members of the ring.
 
-    A pod may lead when it is Ready, and its service may have crashed when it is no longer Ready.
+    A pod may lead when it is Ready, and its service may have crashed when it is no longer Ready. A new
+    configuration may change its exports.
     """
     return (
         lifecycle_state(pod),
         pod.ready,
+        pod.config.generation,
         pod.has_leader_topology and (pod.leader_label, pod.switchover, pod.node_lost),
     )
 

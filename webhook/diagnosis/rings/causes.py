@@ -46,8 +46,11 @@ class Cause(FindingKind, Enum):
     WAITS_FOR_BIND = (
         "WaitsForBind",
         Severity.ERROR,
-        "The service starts only when the service that it binds to runs in the same ring.",
-        "Start that service in the same ring, or set habitat.sh/binding-mode: relaxed.",
+        "The service starts only when all that it binds to is available.",
+        (
+            "Start that service in the same ring, or set habitat.sh/binding-mode: relaxed. If it runs, or the bind "
+            "names a Service, check that the controller runs and can reach the pod."
+        ),
     )
     NO_QUORUM = (
         "NoQuorum",

@@ -100,6 +100,11 @@ LOG_PATTERNS: tuple[LogPattern, ...] = (
     ),
     _pattern(r"Unable to start ", Cause.NOT_LOADED, "the service cannot be loaded"),
     _pattern(
+        r"The specified service group '[\w-]+\.[0-9a-f]{8}-[0-9a-f-]{27}' for binding 'NAME'",
+        Cause.WAITS_FOR_BIND,
+        "the bind {0} waits for its Service",
+    ),
+    _pattern(
         r"The specified service group 'NAME' for binding 'NAME'",
         Cause.WAITS_FOR_BIND,
         "the bind {1} waits for a member of {0}",

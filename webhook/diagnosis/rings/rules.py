@@ -22,6 +22,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from webhook.controller.rings.keyless import runs_without_key
+from webhook.diagnosis.rings.binds import check_binds
 from webhook.diagnosis.rings.causes import Cause
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
 from webhook.diagnosis.rings.gateways import exposed_secrets
@@ -145,7 +146,11 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
     others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
     examiner = ServiceExaminer(others, read_service_state(facts.service), facts.cluster.evidence, facts.name)
     held = pods_held_by_controller(facts)  # The finding about their group has the cause, and the right advice.
-    yield from (f for f in examiner.findings() if f.kind is not Cause.NO_QUORUM or not held.issuperset(f.pods))
+    explained = {pod for finding in check_binds(facts) for pod in finding.pods}
+    for finding in examiner.findings():
+        is_held = finding.kind is Cause.NO_QUORUM and held.issuperset(finding.pods)
+        if not is_held and not (finding.kind is Cause.WAITS_FOR_BIND and explained.issuperset(finding.pods)):
+            yield finding
 
 
 def _check_ports(facts: RingFacts) -> Iterator[Finding]:
@@ -281,6 +286,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_key_secrets,
     _check_keyless_pods,
     _check_labels,
+    check_binds,
     _check_supervised_services,
     _check_ports,
     _check_addresses,

@@ -12,6 +12,7 @@ from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog
 from webhook.objects.selectors import Selector
 from webhook.objects.volumes import data_folder
+from webhook.rings.bound_services import BoundService
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.healing.health import NameSample
@@ -27,6 +28,15 @@ _EFFECTS_OF_CRASHES = (Cause.SERVICE_FAILS, Cause.STARTUP_PROBE, Cause.NOT_READY
 """A pod in a crash loop gets no second finding with one of these causes."""
 
 _MAX_NAMED_PODS = 3
+
+
+@dataclass(frozen=True, slots=True)
+class BindTarget:
+    """A Service that a bind names. `service` is None if it does not exist."""
+
+    service: BoundService | None
+    is_empty: bool = False
+    """Whether it is known to have no ready endpoint."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +61,9 @@ class Evidence:
 
     probe_failures: Mapping[str, str] = field(default_factory=dict)
     """The kubelet's last message about a failed probe, for the pods that the findings about outages quote."""
+
+    bound_services: Mapping[tuple[str, str], BindTarget | None] = field(default_factory=dict)
+    """The Services that binds name, by namespace and name. One that could not be read is None."""
 
     def may_keep_data(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""

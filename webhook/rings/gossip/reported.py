@@ -7,17 +7,18 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Container, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.objects.raw import mapping
 from webhook.rings.gossip.message import GOSSIP_PORT, NO_CANDIDATE, Health
+from webhook.rings.gossip.reported_services import LoadedService, ReportedGroup, parse_groups, parse_loaded_service
 
 _MAX_ID_LENGTH = 64
 _MAX_NAME_LENGTH = 255
 _MAX_ENTRIES = 5000
-"""This limits members and elections. A real response reaches the limit of the client on JSON values first."""
+"""This limits members and elections, apart from the former members that `large_response` leaves out."""
 
 _MAX_TERM = 2**63
 """No group reaches this term, and the controller can still add to it."""
@@ -82,6 +83,7 @@ class SupervisorIdentity:
     """This is None while it reports no service, and for a Supervisor that does not report the end of a process."""
     has_warning: bool = False
     """Whether the last health check has passed with a warning."""
+    service: LoadedService | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +125,22 @@ class Election:
 
 
 @dataclass(frozen=True, slots=True)
+class Focus:
+    """What the controller needs from the report of one Supervisor, whose length grows with the age of its ring."""
+
+    member_id: str = ""
+    groups: Collection[str] = ()
+    """The groups whose Service rumors matter to it: its own, and those that it binds to."""
+    addresses: Container[str] = ()
+    """The addresses that pods of its ring have, or have recently had."""
+    ring_groups: Container[str] = ()
+    """The service groups of the pods of its ring, as in `RingPod.service_group`."""
+
+
+NO_FOCUS = Focus()
+
+
+@dataclass(frozen=True, slots=True)
 class ReportedState:
     """The members and elections that one Supervisor knows."""
 
@@ -134,6 +152,10 @@ class ReportedState:
     """The ids of the members that run each service group with an election. The keys are those of `elections`."""
     truncated: bool = False
     """Whether the report was too long, so that only the election of the Supervisor's own group was kept."""
+    services: Mapping[str, ReportedGroup] = field(default_factory=dict)
+    """The Service rumors of the groups in the `Focus`."""
+    former_members: int = 0
+    """The number of listed members that are not alive. A large response has more of them than `members`."""
 
     def is_alive(self, member_id: str) -> bool:
         known = self.members.get(member_id)
@@ -145,7 +167,7 @@ class ReportedState:
         return {member_id: entry.health for member_id, entry in entries if entry.health is not Health.DEPARTED}
 
 
-def parse_reported_state(response: Any) -> ReportedState:
+def parse_reported_state(response: Any, focus: Focus = NO_FOCUS) -> ReportedState:
     """Parse the response to GET /butterfly. Raise ValueError if it has more entries than a Supervisor can report."""
     if not isinstance(response, dict):
         return ReportedState({}, {})
@@ -170,7 +192,9 @@ def parse_reported_state(response: Any) -> ReportedState:
             term = min(_number(election.get("term")), _MAX_TERM)
             elections[name] = Election(group, term, candidate, finished, _number(election.get("suitability")))
             groups[name] = frozenset(member_id for member_id in mapping(services, group) if member_id in members)
-    return ReportedState(members, elections, groups)
+    rumors = parse_groups(services, focus.groups, focus.member_id, members)
+    former_members = sum(not entry.is_alive for entry in members.values())
+    return ReportedState(members, elections, groups, services=rumors, former_members=former_members)
 
 
 def parse_census_leader(census: Any, group: str) -> str:
@@ -194,6 +218,7 @@ def parse_identity(services: Any) -> SupervisorIdentity | None:
                 _crashes(service),
                 _process(service),
                 has_warning=service.get("health_check") == "Warning",
+                service=parse_loaded_service(service),
             )
     return None
 

@@ -8,6 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from webhook.rings.bound_services import FindService
+from webhook.rings.delivery.deliverer import Deliverer
+from webhook.rings.delivery.problems import BindProblem
 from webhook.rings.healing.observer import Observer
 from webhook.rings.healing.planner import plan_repairs
 from webhook.rings.healing.schedule import ProbeSchedule
@@ -39,9 +42,13 @@ class HealResult:
     requeue_after: float | None = None
     """The seconds until the next round, or None if the ring is quiet and can wait for the next sweep."""
     watched: Sequence[RingPod] = ()
-    """The pods of leader groups whose failure must be noticed at once, the leaders first."""
+    """The pods of leader groups whose failure must be noticed at once, the leaders first, and then the pods that
+    are `first` in a bind."""
     closed_ports: Mapping[str, bool] = field(default_factory=dict)
     """The uids of the Ready pods that refuse every connection, and whether earlier pods of their workload listened."""
+    bind_problems: Mapping[str, Sequence[BindProblem]] = field(default_factory=dict)
+    """The problems by pod uid."""
+    former_members: int = 0
 
 
 class Healer:
@@ -54,11 +61,12 @@ class Healer:
         allowed: Callable[[], bool] = lambda: True,
         cluster: Cluster | None = None,
         handover_delay: float = HANDOVER_DELAY,
+        find_service: FindService = lambda _namespace, _name: None,
     ) -> None:
         self.last_round_at = 0.0
         # These parts remember Kubernetes' reports, the Supervisors' identities, and our messages between rounds.
         containers = ContainerHistory()
-        self._registry = SupervisorRegistry(client, map_pods)
+        self._registry = SupervisorRegistry(client, map_pods, containers.recent_pods)
         self._ports = PortChecker(client, map_pods)
         self._history = RepairHistory()
         self._leaders = LeaderTracker(self._registry, cluster or Cluster(), handover_delay)
@@ -66,6 +74,8 @@ class Healer:
         self._schedule = ProbeSchedule(self._leaders.votes)
         self._observer = Observer(self._registry, containers, self._schedule)
         self._sender = RepairSender(self._registry, containers, self._history, allowed)
+        self._deliverer = Deliverer(self._registry, find_service)
+        self._delivery_sender = RepairSender(self._registry, containers, RepairHistory(), allowed)
 
     def heal(
         self,
@@ -90,33 +100,55 @@ class Healer:
         planned += [] if standby else self._plan_repairs(observed, leadership, now)
         sent, errors = self._sender.send(planned, now)
         self._leaders.record_sent(sent, now)
-        self._schedule.update(observed, planned, sent, leadership)
+        deliveries = [] if standby else self._plan_deliveries(observed, leadership, now)
+        delivered, delivery_errors = self._delivery_sender.send(deliveries, now)
+        self._deliverer.record_sent(delivered, now)
+        self._schedule.update(observed, planned + deliveries, sent, leadership)
         due = self._schedule.next_due(), self._registry.next_due(now, hurried=self._schedule.is_hurried)
-        delays = [delay for delay in due if delay is not None]
-        unreachable = self._registry.unreachable | errors
+        delays = [delay for delay in (*due, self._deliverer.next_due(now)) if delay is not None]
+        unreachable = self._registry.unreachable | delivery_errors | errors
         is_idle = standby and all(group.settled for group in leadership.values())
         requeue_after = None if is_idle else min(delays, default=None)
         # A connection can take a second, which is too long while clients may be waiting for a new leader.
         answering = [] if standby or self._schedule.is_hurried else [s.pod for s in observed.supervisors]
         closed_ports = self._ports.check(observed.pods, answering, now)
         return HealResult(
-            observed.supervisors, sent, unreachable, leadership, requeue_after, _watched(observed), closed_ports
+            observed.supervisors,
+            sent + delivered,
+            unreachable,
+            leadership,
+            requeue_after,
+            list(dict.fromkeys([*_watched(observed), *self._deliverer.first_pods])),
+            closed_ports,
+            self._deliverer.problems,
+            self._deliverer.former_members,
         )
 
     def forget_leaders(self) -> None:
-        """Forget all decisions about leaders, because the Lease has moved. What was observed stays."""
+        """Forget all decisions and deliveries, because the Lease has moved. What was observed stays."""
         self._leaders.forget()
+        self._deliverer.forget()
 
     def _plan_repairs(self, observed: Observation, leadership: Mapping[str, Leadership], now: float) -> list[Repair]:
         ended = set(observed.ended).difference(*(group.not_departing for group in leadership.values()))
         departed = self._history.recently_departed(now)
         repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
-        if doubted := {member_id for group in leadership.values() for member_id in group.doubted}:
-            repairs = [r for r in repairs if not (r.subject and {r.recipient.member_id, r.subject.member_id} & doubted)]
+        repairs = _without_doubted(repairs, leadership)
         if any(group.is_changing for group in leadership.values()):
             # Checking that a pod is gone can take a second, and clients are waiting for the leader.
             return [repair for repair in repairs if repair.kind is not RepairKind.DEPARTURE]
         return repairs
+
+    def _plan_deliveries(self, observed: Observation, leadership: Mapping[str, Leadership], now: float) -> list[Repair]:
+        """Plan them after the other messages were sent, because a failover must not wait for further probes."""
+        is_hurried = any(group.is_changing for group in leadership.values())
+        return _without_doubted(self._deliverer.plan(observed, now, hurried=is_hurried), leadership)
+
+
+def _without_doubted(repairs: Iterable[Repair], leadership: Mapping[str, Leadership]) -> list[Repair]:
+    """Leave out the messages that would hide from a leader group that one of its members is cut off."""
+    doubted = {member_id for group in leadership.values() for member_id in group.doubted}
+    return [r for r in repairs if not (r.subject and {r.recipient.member_id, r.subject.member_id} & doubted)]
 
 
 def _watched(observed: Observation) -> list[RingPod]:

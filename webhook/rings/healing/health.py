@@ -48,7 +48,7 @@ _JSON_KEYS = {
 _MAX_NAMES = 3
 _OBJECT_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{0,252}")
 _USER_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9.:@_-]{0,399}")
-_SAFE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/ -]{0,399}")
+_SAFE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@ -]{0,399}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +110,8 @@ class RingHealth:
     """The first few of the users' Secrets that are the reason for ProbeError.KEY."""
     refused_token: NameSample = NameSample()
     """The pods whose gateway refuses the managed token. `unreachable` has only those with a token of the user's."""
+    former_members: int = 0
+    """The number of members that the ring remembers, and that are no longer alive."""
 
     @property
     def whole(self) -> bool:
@@ -149,6 +151,7 @@ def assess_health(
         lost_nodes=_sample(nodes.lost),
         hanging_nodes=_sample(nodes.hanging),
         stopped=pod_names((pod for pod in pods if pod.uid in nodes.stopped), ring),
+        former_members=result.former_members,
     )
     reports = [(s, s.reported) for s in result.supervisors if s.reported]
     if not reports:
@@ -284,6 +287,7 @@ def _to_json(health: RingHealth, max_names: int) -> str:
     open_first = sorted(health.leaders.items(), key=lambda pair: (bool(pair[1]), pair))
     fields = {
         "members": health.members,
+        "former": health.former_members,
         "leaders": dict(open_first[: 2 * max_names]),
         **{
             key: names_to_json(names, max_names) for name, key in _JSON_KEYS.items() if (names := getattr(health, name))
@@ -323,8 +327,10 @@ def from_text(text: str) -> RingHealth | None:
     unreachable = {error: read_names(stored_errors, error) for error in ProbeError if error in stored_errors}
     names = {name: read_names(fields, key) for name, key in _JSON_KEYS.items()}
     keys = tuple(filter(None, map(_read_key, sequence(fields, "keys")[:_MAX_NAMES])))
-    members = read_count(fields.get("members"))
-    return RingHealth(members=members, leaders=leaders, unreachable=unreachable, keys=keys, **names)
+    members, former = read_count(fields.get("members")), read_count(fields.get("former"))
+    return RingHealth(
+        members=members, former_members=former, leaders=leaders, unreachable=unreachable, keys=keys, **names
+    )
 
 
 def read_names(parent: Mapping[str, Any], name: str) -> NameSample:

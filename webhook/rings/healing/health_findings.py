@@ -6,18 +6,39 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from webhook.annotations.rings import Ring
+from webhook.rings.delivery.problems import BindCause, BindProblem
 from webhook.rings.finding_codes import WITHOUT_KEY, RingCode
 from webhook.rings.healing.health import KeyProblem, NameSample, RingHealth, UnknownKey
 from webhook.rings.healing.service_state import ServiceState
 from webhook.rings.observation.client import ProbeError
 from webhook.runtime.findings import Finding, join_names
 
+MANY_FORMER_MEMBERS = 1000
+"""The note about a ring's age begins here, far below the limits in docs/rings.md#old-rings."""
+
 _PROBE_ERRORS = {
     ProbeError.UNREACHABLE: (RingCode.CONTROLLER_BLOCKED, "connections from the controller time out"),
     ProbeError.CLOSED: (RingCode.GATEWAY_CLOSED, "the HTTP gateway refuses connections"),
     ProbeError.INVALID_RESPONSE: (RingCode.GATEWAY_CLOSED, "the HTTP gateway sends an invalid response"),
+    ProbeError.TOO_LARGE: (RingCode.RESPONSE_TOO_LARGE, "the HTTP gateway sends more than the controller reads"),
     ProbeError.TOKEN: (RingCode.GATEWAY_GUARDED, "the HTTP gateway requires a token"),
     ProbeError.KEY: (RingCode.KEY_UNKNOWN, "the controller does not know the ring key"),
+}
+
+_BIND_PROBLEMS = {
+    BindCause.SERVICE_MISSING: (
+        RingCode.BOUND_SERVICE_MISSING,
+        "the Service {target} of the bind {bind} does not exist",
+    ),
+    BindCause.SERVICE_HEADLESS: (
+        RingCode.BOUND_SERVICE_HEADLESS,
+        "the Service {target} of the bind {bind} is headless",
+    ),
+    BindCause.EXPORT_MISSING: (
+        RingCode.EXPORT_MISSING,
+        "the bind {bind} needs {exports}, which neither the Service {target} nor [bind_exports.{bind}] provides",
+    ),
+    BindCause.FIRST_DEAD: (RingCode.FIRST_DEAD, "bind.{bind}.first is a former member of {target}"),
 }
 
 
@@ -41,6 +62,10 @@ def health_findings(ring: Ring, health: RingHealth) -> Iterator[Finding]:
     for key in health.keys:
         message, advice = _explain_unknown_key(key)
         yield replace(_finding_about(ring, key.pods, RingCode.KEY_UNKNOWN, message), advice=advice)
+    if health.former_members >= MANY_FORMER_MEMBERS:
+        yield Finding(
+            RingCode.MANY_FORMER_MEMBERS, f"the Supervisors remember {health.former_members:,} former members"
+        )
 
 
 def _explain_unknown_key(key: UnknownKey) -> tuple[str, str]:
@@ -88,6 +113,20 @@ def closed_ports(ring: Ring, state: ServiceState) -> Iterator[Finding]:
         for pods, code in (group.closed, RingCode.PORTS_CLOSED), (group.never_open, RingCode.PORTS_NOT_OPENED):
             if pods:
                 yield _finding_about(ring, pods, code, f"Ready, but {name} refuses connections on every declared port")
+
+
+def bind_findings(ring: Ring, state: ServiceState) -> Iterator[Finding]:
+    """Yield a finding for each bind that the controller cannot make work."""
+    for group in state.values():
+        for problem, pods in group.binds.items():
+            yield describe_bind_problem(ring, problem, pods)
+
+
+def describe_bind_problem(ring: Ring, problem: BindProblem, pods: NameSample) -> Finding:
+    """Return the finding about one bind of some pods."""
+    code, template = _BIND_PROBLEMS[problem.cause]
+    exports = ", ".join(problem.exports)
+    return _finding_about(ring, pods, code, template.format(bind=problem.bind, target=problem.target, exports=exports))
 
 
 def describe_crash_loop(group: str, hook: str, crashes: int) -> str:

@@ -1,7 +1,7 @@
 """Decide which messages repair a ring, from its live pods and from what their Supervisors report.
 
 Kubernetes knows which pods are alive. Supervisors that have lost each other do not find out by themselves
-(testbed/supervisor.md#gossip). There are two kinds of messages, apart from those about elections (`leadership`):
+(testbed/supervisor.md#gossip). There are two kinds of messages, apart from those of `leadership` and `delivery`:
 
 1. **Joins** say that a member is alive. They add new pods to the ring, and repair a split.
 2. **Departures** say that a member's container has ended, because its pod is gone or has another Supervisor now.
@@ -10,13 +10,11 @@ Kubernetes knows which pods are alive. Supervisors that have lost each other do 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
-from itertools import islice
 
 from webhook.rings.gossip.message import Health, MemberRumor
 from webhook.rings.gossip.reported import MembershipEntry, ReportedState
-from webhook.rings.observation.supervisors import LiveSupervisor, by_group, oldest_first
-from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairKind
+from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
+from webhook.rings.repairs import Repair, RepairKind
 
 _MAX_DEPARTURES_PER_RECIPIENT = 16
 """Any program can invent members, and each message is checked and sent on its own."""
@@ -41,7 +39,7 @@ def plan_repairs(
     superseded = {member_id for member_id in departing if listed[member_id].address in addresses}
     exempt = departing if single_pod else superseded
     departures = _plan_departures(supervisors, listed, departing, exempt, set(recently_departed) - superseded)
-    return [*_plan_joins(supervisors), *_plan_repeats(supervisors), *departures]
+    return [*_plan_joins(supervisors), *departures]
 
 
 def _plan_joins(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
@@ -76,27 +74,6 @@ def _plan_joins(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
         ]
         for member_id in wrongly_dead[:_MAX_CORRECTIONS_PER_RECIPIENT]:
             yield _join(supervisor, by_id[member_id], members[member_id])
-
-
-def _plan_repeats(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
-    """Make a member of a leader group repeat its rumors to one that has missed which service it runs.
-
-    A rumor is sent to each member only twice. So it is lost for a Supervisor that the launcher has restarted, which
-    then cannot follow that member. A Supervisor sends everything again to a member that has departed and is back. These
-    two rumors arrive together (testbed/supervisor.md#gossip).
-    """
-    for name, members in by_group(supervisors).items():
-        reports = [(member, member.reported) for member in members if member.reported and member.election]
-        for member, state in reports:
-            unknown = (
-                (other, entry)
-                for other, its_state in reports
-                if other is not member and other.member_id not in state.groups.get(name, ())
-                if state.is_alive(other.member_id) and (entry := its_state.members.get(member.member_id))
-            )
-            for other, entry in islice(unknown, _MAX_CORRECTIONS_PER_RECIPIENT):
-                departed = MemberRumor(member.member_id, entry.address, entry.incarnation, Health.DEPARTED)
-                yield replace(_join(other, member, entry), preceded_by=(departed,), grace_period=2 * SETTLE_SECONDS)
 
 
 def _find_hub(supervisors: Sequence[LiveSupervisor]) -> tuple[LiveSupervisor, ReportedState] | None:

@@ -70,7 +70,7 @@ class RepairSender:
         delivered: list[Repair] = []
         for repair in repairs:
             if repair.kind is RepairKind.HOLD or self.allowed():
-                if error := self.registry.client.send(repair.recipient.pod, *repair.preceded_by, repair.rumor):
+                if error := self.registry.client.send(repair.recipient.pod, *repair.rumors):
                     return delivered, error
                 delivered.append(repair)
         return delivered, None

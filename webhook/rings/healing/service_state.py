@@ -1,4 +1,4 @@
-"""Summarize the services of a ring: which hooks they have, and which of them keep restarting, warn, or do not listen.
+"""Summarize the services of a ring: their hooks, and those that keep restarting, warn, do not listen, or lack a bind.
 
 The controller writes the summary into the annotation habitat.sh/service-state of the ring's Service, where `status` and
 `doctor` read it. This module does no I/O.
@@ -8,18 +8,23 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
 import orjson
 
 from webhook.annotations.rings import Ring
 from webhook.objects.raw import mapping, sequence
+from webhook.rings.delivery.problems import BindCause, BindProblem
 from webhook.rings.gossip.reported import FAILED_HOOKS, OPTIONAL_HOOKS
 from webhook.rings.healing.health import NameSample, names_to_json, pod_names, read_count, read_name, read_names
 from webhook.rings.observation.crash_loops import MIN_CRASHES
 from webhook.rings.observation.supervisors import LiveSupervisor
+from webhook.rings.pods import RingPod
 from webhook.rings.service import SERVICE_STATE_LENGTH
+
+_MAX_BIND_PROBLEMS = 3
+_MAX_MISSING_EXPORTS = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +52,12 @@ class GroupState:
     """The other Ready pods that refuse connections on every port."""
     warning: NameSample = field(default_factory=NameSample)
     """The pods whose health check warns. Its output may be secret, so only their logs have it."""
+    binds: Mapping[BindProblem, NameSample] = field(default_factory=dict)
+    """The first few problems with binds, and the pods that have each."""
+
+    @property
+    def has_failure(self) -> bool:
+        return bool(self.crashing or self.closed or self.binds)
 
 
 ServiceState = Mapping[str, GroupState]
@@ -54,9 +65,12 @@ ServiceState = Mapping[str, GroupState]
 
 
 def summarize_services(
-    ring: Ring, supervisors: Iterable[LiveSupervisor], closed_ports: Mapping[str, bool]
+    ring: Ring,
+    supervisors: Iterable[LiveSupervisor],
+    closed_ports: Mapping[str, bool],
+    bind_problems: Mapping[str, Sequence[BindProblem]],
 ) -> ServiceState:
-    """Summarize what the Supervisors of a ring report about their services, and `HealResult.closed_ports`."""
+    """Summarize what the Supervisors of a ring report about their services, and the findings of a `HealResult`."""
     groups: dict[str, list[LiveSupervisor]] = defaultdict(list)
     for supervisor in supervisors:
         if supervisor.hooks is not None:
@@ -68,6 +82,7 @@ def summarize_services(
             closed=pod_names((s.pod for s in members if closed_ports.get(s.pod.uid)), ring),
             never_open=pod_names((s.pod for s in members if closed_ports.get(s.pod.uid) is False), ring),
             warning=pod_names((s.pod for s in members if s.has_warning), ring),
+            binds=_bind_problems(ring, members, bind_problems),
         )
         for name, members in groups.items()
     }
@@ -82,10 +97,20 @@ def _crashing(ring: Ring, members: Sequence[LiveSupervisor]) -> CrashingPods | N
     return CrashingPods(pod_names((s.pod for s in members if s.crash_loop), ring), hook, MIN_CRASHES << doublings)
 
 
+def _bind_problems(
+    ring: Ring, members: Iterable[LiveSupervisor], problems: Mapping[str, Sequence[BindProblem]]
+) -> dict[BindProblem, NameSample]:
+    pods: dict[BindProblem, list[RingPod]] = defaultdict(list)
+    for member in members:
+        for problem in problems.get(member.pod.uid, ()):
+            pods[replace(problem, exports=problem.exports[:_MAX_MISSING_EXPORTS])].append(member.pod)
+    return {problem: pod_names(pods[problem], ring) for problem in sorted(pods)[:_MAX_BIND_PROBLEMS]}
+
+
 def to_text(state: ServiceState) -> str:
     """Return JSON of at most SERVICE_STATE_LENGTH characters, or "". If not all groups fit, failures come first."""
     groups, length = {}, len("{}")
-    for name, group in sorted(state.items(), key=lambda item: (not (item[1].crashing or item[1].closed), item[0])):
+    for name, group in sorted(state.items(), key=lambda item: (not item[1].has_failure, item[0])):
         fields: dict[str, Any] = {"hooks": sorted(group.hooks)}
         if crashing := group.crashing:
             fields["crashing"] = {
@@ -96,6 +121,10 @@ def to_text(state: ServiceState) -> str:
         for key, pods in ("closed", group.closed), ("neverOpen", group.never_open), ("warning", group.warning):
             if pods:
                 fields[key] = names_to_json(pods)
+        if group.binds:
+            fields["binds"] = [
+                {**asdict(problem), "pods": names_to_json(pods)} for problem, pods in group.binds.items()
+            ]
         length += len(orjson.dumps({name: fields}))
         if length > SERVICE_STATE_LENGTH:
             break
@@ -125,4 +154,13 @@ def _read_group(fields: Mapping[str, Any]) -> GroupState:
         closed=read_names(fields, "closed"),
         never_open=read_names(fields, "neverOpen"),
         warning=read_names(fields, "warning"),
+        binds=dict(filter(None, map(_read_bind_problem, sequence(fields, "binds")[:_MAX_BIND_PROBLEMS]))),
     )
+
+
+def _read_bind_problem(fields: object) -> tuple[BindProblem, NameSample] | None:
+    if not isinstance(fields, dict) or fields.get("cause") not in list(BindCause):
+        return None
+    exports = tuple(filter(None, map(read_name, sequence(fields, "exports")[:_MAX_MISSING_EXPORTS])))
+    bind, target = read_name(fields.get("bind")), read_name(fields.get("target"))
+    return BindProblem(bind, BindCause(fields["cause"]), target, exports), read_names(fields, "pods")

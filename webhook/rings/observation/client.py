@@ -7,7 +7,7 @@ from enum import StrEnum
 from typing import Any, Protocol
 
 from webhook.rings.gossip.message import Rumor
-from webhook.rings.gossip.reported import Position, ReportedState, SupervisorIdentity
+from webhook.rings.gossip.reported import Focus, Position, ReportedState, SupervisorIdentity
 from webhook.rings.pods import RingPod
 
 MapPods = Callable[..., Iterable[Any]]
@@ -21,6 +21,7 @@ class ProbeError(StrEnum):
     UNREACHABLE = "unreachable"
     TOKEN = "token"  # noqa: S105 -- the word, not a token
     INVALID_RESPONSE = "hidden"
+    TOO_LARGE = "too-large"
     KEY = "key"
 
 
@@ -30,8 +31,8 @@ class SupervisorClient(Protocol):
     def identify(self, pod: RingPod) -> SupervisorIdentity | ProbeError:
         """Return which Supervisor answers at the pod's address now."""
 
-    def fetch_state(self, pod: RingPod) -> ReportedState | ProbeError:
-        """Return the members and elections that the pod's Supervisor knows."""
+    def fetch_state(self, pod: RingPod, focus: Focus) -> ReportedState | ProbeError:
+        """Return the members, services, and elections that the pod's Supervisor knows."""
 
     def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
         """Return the leader that the pod's service follows, or "" if it has none."""
@@ -41,6 +42,9 @@ class SupervisorClient(Protocol):
 
     def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
         """Return whether the pod refuses connections on all of these ports. A timeout is no refusal."""
+
+    def key_of(self, pod: RingPod) -> bytes | None:
+        """Return the pod's ring key, or None if it has none or the controller does not know it."""
 
     def can_send(self, pod: RingPod) -> bool:
         """Return whether the pod's ring has no key, or one that the controller knows."""

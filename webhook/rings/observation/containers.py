@@ -47,6 +47,10 @@ class ContainerHistory:
         """Return where a container has ended, except for the `unidentified` addresses, where any member may run."""
         return self._ended.keys() - unidentified
 
+    def recent_pods(self) -> list[RingPod]:
+        """Return the current pods, and those whose container has recently ended."""
+        return [*self._pods.values(), *(pod for pod, _ in self._ended.values())]
+
     def pod_at(self, address: str) -> RingPod | None:
         """Return the live pod with this address, or else the pod whose container has ended there."""
         live = (pod for pod in self._pods.values() if pod.live and pod.address == address)

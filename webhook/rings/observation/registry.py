@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 
-from webhook.rings.gossip.reported import HEALTH_HOOK, Position, ReportedState, SupervisorIdentity
+from webhook.rings.gossip.reported import HEALTH_HOOK, Focus, Position, ReportedState, SupervisorIdentity
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.client import MapPods, ProbeError, SupervisorClient
 from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS, STARTUP_SECONDS, ContainerState
@@ -46,6 +46,8 @@ class SupervisorRegistry:
 
     client: SupervisorClient
     map_pods: MapPods
+    recent_pods: Callable[[], Sequence[RingPod]] = tuple
+    """This returns the pods whose members matter in a report, even if they have departed."""
     _containers: dict[str, ContainerState] = field(default_factory=dict)
     _routine_check_at: float | None = None
     _checked_at: float = 0.0
@@ -170,9 +172,14 @@ class SupervisorRegistry:
         responses: dict[str, ReportedState | ProbeError] = {}
         complete: dict[str, ReportedState] = {}
         groups, lock = {pod.uid: pod.service_group for pod in pods}, threading.Lock()
+        recent = self.recent_pods() if pods else ()
+        addresses, ring_groups = {pod.address for pod in recent}, {pod.service_group for pod in recent}
 
         def fetch(pod: RingPod) -> None:
-            response = self.client.fetch_state(pod)
+            container = self._containers[pod.uid]
+            service = container.identity.service if container.identity else None
+            focus = Focus(container.member_id, service.groups if service else (), addresses, ring_groups)
+            response = self.client.fetch_state(pod, focus)
             with lock:
                 responses[pod.uid] = response
                 if isinstance(response, ReportedState):
@@ -237,7 +244,12 @@ class SupervisorRegistry:
         """The Supervisors that have identified themselves, the oldest first."""
         identified = (
             LiveSupervisor(
-                c.pod, c.member_id, c.identity.hooks, crash_loop=c.crashes.loop, has_warning=c.identity.has_warning
+                c.pod,
+                c.member_id,
+                c.identity.hooks,
+                crash_loop=c.crashes.loop,
+                has_warning=c.identity.has_warning,
+                service=c.identity.service,
             )
             for c in self._containers.values()
             if c.identity is not None

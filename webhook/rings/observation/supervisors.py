@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from webhook.rings.gossip.reported import SUITABILITY_HOOK, Election, Position, ReportedState
+from webhook.rings.gossip.reported_services import LoadedService
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.pods import RingPod
@@ -27,6 +28,7 @@ class LiveSupervisor:
     """What its `health-check` hook has printed, if this round has read that."""
     has_warning: bool = False
     """Whether that hook passed with a warning when its service was last checked."""
+    service: LoadedService | None = None
 
     @property
     def has_suitability_hook(self) -> bool:

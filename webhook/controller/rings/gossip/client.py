@@ -13,14 +13,24 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Collection, Sequence
-from typing import Any, TypeVar
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Generic, TypeVar
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
 import orjson
 
+from webhook.rings.gossip.large_response import (
+    TooLargeError,
+    parse_large_census_leader,
+    parse_large_identity,
+    parse_large_state,
+)
 from webhook.rings.gossip.message import Rumor, endpoint, frame
 from webhook.rings.gossip.reported import (
+    NO_FOCUS,
+    Focus,
     Position,
     ReportedState,
     SupervisorIdentity,
@@ -36,10 +46,19 @@ from webhook.rings.pods import RingPod
 CONNECT_SECONDS = 1.0
 RESPONSE_SECONDS = 3.0
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024
-"""A ring of 1,000 members takes 1.4 MB, and more where packages export large configurations."""
+"""This limits a response that is decoded whole."""
 
 MAX_RESPONSE_VALUES = 500_000
-"""A member has 120 JSON values. Each takes up to 80 bytes when it is decoded, however short it is."""
+"""Each JSON value of such a response takes up to 80 bytes when it is decoded, however short it is."""
+
+MAX_OLD_RING_BYTES = 32 * 1024 * 1024
+"""This limits the responses that list former members. Each takes up to 1.4 KB (testbed/supervisor.md#age)."""
+
+_OLD_RING_BYTES = 256 * 1024
+"""Only the needed parts of a longer list of members are decoded."""
+
+_MAX_HUGE_RESPONSES = 2
+"""This many responses above MAX_RESPONSE_BYTES are in memory at a time, and only one for each namespace."""
 
 _MAX_LARGE_RESPONSES = 8
 """This many responses of more than one chunk are in memory at a time, because each may take MAX_RESPONSE_BYTES."""
@@ -48,6 +67,9 @@ _MAX_LARGE_RESPONSES_PER_NAMESPACE = 2
 """Pods that never finish a large response must not block the Supervisors of other namespaces."""
 
 _CHUNK_BYTES = 64 * 1024
+
+_MAX_HEAD_BYTES = 16 * 1024
+_CONTENT_LENGTH = re.compile(rb"\r\ncontent-length: *([0-9]{1,20})\r\n", re.IGNORECASE)
 
 _HEALTH_STATUSES = (b"200", b"500", b"503")
 """The gateway sends the output of a health check with each of these."""
@@ -59,6 +81,16 @@ _COMMAND, _LONG = 4, 2
 _MAX_SHORT_FRAME_BYTES = 255
 
 T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class _Query(Generic[T]):
+    """A GET request, and how its response is parsed. Only one with `parse_large` may exceed MAX_RESPONSE_BYTES."""
+
+    path: str
+    parse: Callable[[Any], T]
+    parse_large: Callable[[memoryview], T] | None = None
+    statuses: Collection[bytes] = (b"200",)
 
 
 class NamespaceLimiter:
@@ -91,43 +123,54 @@ class HttpGossipClient:
         self._key_of = key_of
         self._on_probe = on_probe
         self._tokens_of = tokens_of
-        self._large_responses = threading.BoundedSemaphore(_MAX_LARGE_RESPONSES)
-        self._large_responses_by_namespace = NamespaceLimiter(_MAX_LARGE_RESPONSES_PER_NAMESPACE)
+        self._slots = (
+            (
+                _CHUNK_BYTES,
+                NamespaceLimiter(_MAX_LARGE_RESPONSES_PER_NAMESPACE),
+                threading.BoundedSemaphore(_MAX_LARGE_RESPONSES),
+            ),
+            (MAX_RESPONSE_BYTES, NamespaceLimiter(1), threading.BoundedSemaphore(_MAX_HUGE_RESPONSES)),
+        )
         self._decoding = threading.Lock()  # A decoded response takes ten times as much memory.
         # The gateway's certificate is for the clients of the service, and has names that the controller does not know.
         self._tls = ssl._create_unverified_context()  # noqa: S323, SLF001
 
     def identify(self, pod: RingPod) -> SupervisorIdentity | ProbeError:
-        response = self._query(pod, "/services", parse_identity) or self._query(
-            pod, "/census", parse_identity_from_census
+        response = self._query(pod, _Query("/services", parse_identity)) or self._query(
+            pod, _Query("/census", parse_identity_from_census, parse_large_identity)
         )
         self._on_probe(response or ProbeError.INVALID_RESPONSE)
         return response or ProbeError.INVALID_RESPONSE
 
-    def fetch_state(self, pod: RingPod) -> ReportedState | ProbeError:
-        response = self._query(pod, "/butterfly", parse_reported_state)
+    def fetch_state(self, pod: RingPod, focus: Focus = NO_FOCUS) -> ReportedState | ProbeError:
+        parse, parse_large = partial(parse_reported_state, focus=focus), partial(parse_large_state, focus=focus)
+        response = self._query(pod, _Query("/butterfly", parse, parse_large))
         self._on_probe(response)
         return response
 
     def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
-        response = self._query(pod, "/census", lambda census: parse_census_leader(census, group))
+        parse, parse_large = partial(parse_census_leader, group=group), partial(parse_large_census_leader, group=group)
+        response = self._query(pod, _Query("/census", parse, parse_large))
         self._on_probe(response)
         return response
 
     def fetch_position(self, pod: RingPod, group: str) -> Position | ProbeError | None:
         path = f"/services/{'/'.join(quote(part, safe='') for part in re.split('[.@]', group))}/health"
-        response = self._query(pod, path, parse_position, _HEALTH_STATUSES)
+        response = self._query(pod, _Query(path, parse_position, statuses=_HEALTH_STATUSES))
         self._on_probe(response)
         return response
 
     def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
         return all(_refuses(pod.address.partition(":")[0], port) for port in ports)
 
+    def key_of(self, pod: RingPod) -> bytes | None:
+        return self._key_of(pod)
+
     def can_send(self, pod: RingPod) -> bool:
-        return not pod.key.present or self._key_of(pod) is not None
+        return not pod.key.present or self.key_of(pod) is not None
 
     def send(self, pod: RingPod, *rumors: Rumor) -> ProbeError | None:
-        key = self._key_of(pod)
+        key = self.key_of(pod)
         if pod.key.present and key is None:
             return ProbeError.KEY
         try:
@@ -136,28 +179,27 @@ class HttpGossipClient:
             return ProbeError.UNREACHABLE
         return None
 
-    def _query(
-        self, pod: RingPod, path: str, parse: Callable[[Any], T], statuses: Collection[bytes] = (b"200",)
-    ) -> T | ProbeError:
+    def _query(self, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         """Return the parsed response to a GET request, or the reason why there is none."""
         for token in self._tokens_of(pod) or ("",):
-            if (response := self._query_with(token, pod, path, parse, statuses)) is not ProbeError.TOKEN:
+            if (response := self._query_with(token, pod, query)) is not ProbeError.TOKEN:
                 return response
         return ProbeError.TOKEN
 
-    def _query_with(
-        self, token: str, pod: RingPod, path: str, parse: Callable[[Any], T], statuses: Collection[bytes]
-    ) -> T | ProbeError:
+    def _query_with(self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         try:
             with contextlib.ExitStack() as held:
-                head, _, body = self._get(pod, path, token, held).partition(b"\r\n\r\n")
-                status = bytes(head).split(b" ", 2)[1:2]
-                if status and status[0] in statuses:
-                    if sum(map(body.count, (b",", b":", b"[", b"{"))) > MAX_RESPONSE_VALUES:
-                        return ProbeError.INVALID_RESPONSE
-                    if len(body) > _CHUNK_BYTES:
+                limit = MAX_OLD_RING_BYTES if query.parse_large else MAX_RESPONSE_BYTES
+                received = self._get(pod, query.path, token, limit, held)
+                head, separator, _ = bytes(received[:_MAX_HEAD_BYTES]).partition(b"\r\n\r\n")
+                status = head.split(b" ", 2)[1:2]
+                if status and status[0] in query.statuses:
+                    del received[: len(head) + len(separator)]
+                    if len(received) > _CHUNK_BYTES:
                         held.enter_context(self._decoding)
-                    return parse(orjson.loads(body))
+                    return _decode(received, query)
+        except TooLargeError:
+            return ProbeError.TOO_LARGE
         except ConnectionRefusedError:
             return ProbeError.CLOSED
         # After an SSLError, the gateway may require a client certificate. The other errors mean it is no Supervisor.
@@ -167,8 +209,8 @@ class HttpGossipClient:
             return ProbeError.UNREACHABLE
         return ProbeError.TOKEN if status == [b"401"] else ProbeError.INVALID_RESPONSE
 
-    def _get(self, pod: RingPod, path: str, token: str, held: contextlib.ExitStack) -> bytearray:
-        """Return the head and the body of a response. Raise OSError, or ValueError if the response is too large.
+    def _get(self, pod: RingPod, path: str, token: str, limit: int, held: contextlib.ExitStack) -> bytearray:
+        """Return the head and the body of a response. Raise OSError, or TooLargeError if it exceeds the limit.
 
         A large response adds its semaphores to `held`, so that they are held until it is decoded. The request uses
         HTTP/1.0, so the response ends with the connection.
@@ -182,21 +224,37 @@ class HttpGossipClient:
                 connection = stack.enter_context(self._tls.wrap_socket(connection))
             authorization = f"Authorization: Bearer {token}\r\n" if token else ""
             connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {address}\r\n{authorization}\r\n".encode())
-            is_large = False
+            slots = list(self._slots)
             while chunk := connection.recv(_CHUNK_BYTES):
+                announced = 0 if received else _content_length(chunk)
                 received += chunk
-                if len(received) > _CHUNK_BYTES and not is_large:
-                    is_large, waiting_since = True, time.monotonic()
-                    held.enter_context(self._large_responses_by_namespace.semaphore(pod.namespace))
-                    held.enter_context(self._large_responses)
+                if max(announced, len(received)) > limit:
+                    raise TooLargeError
+                if slots and len(received) > slots[0][0]:
+                    (_, by_namespace, shared), waiting_since = slots.pop(0), time.monotonic()
+                    held.enter_context(by_namespace.semaphore(pod.namespace))
+                    held.enter_context(shared)
                     deadline += time.monotonic() - waiting_since
                 remaining = deadline - time.monotonic()
                 if remaining <= 0:
                     raise TimeoutError
-                if len(received) > MAX_RESPONSE_BYTES:
-                    raise ValueError("the response is larger than that of any ring")
                 connection.settimeout(remaining)
         return received
+
+
+def _content_length(beginning: bytes) -> int:
+    """Return the length that a response announces, or 0 if it announces none."""
+    header = _CONTENT_LENGTH.search(beginning.partition(b"\r\n\r\n")[0] + b"\r\n")
+    return int(header[1]) if header else 0
+
+
+def _decode(body: bytearray, query: _Query[T]) -> T:
+    """Parse the body of a response. Raise TooLargeError, or ValueError if it is invalid."""
+    if query.parse_large and len(body) > _OLD_RING_BYTES:
+        return query.parse_large(memoryview(body))
+    if sum(map(body.count, (b",", b":", b"[", b"{"))) > MAX_RESPONSE_VALUES:
+        raise TooLargeError
+    return query.parse(orjson.loads(body))
 
 
 def _refuses(host: str, port: int) -> bool:

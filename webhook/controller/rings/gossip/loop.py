@@ -15,6 +15,7 @@ from functools import partial
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.gossip.turns import Turns
 from webhook.controller.rings.gossip.workers import HealingWorkers
+from webhook.rings.bound_services import FindService
 from webhook.rings.healing.healer import Healer, HealResult
 from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.tracker import Cluster
@@ -52,6 +53,7 @@ class HealingLoop:
     cluster: Cluster = field(default_factory=Cluster)
     read_records: Callable[[Ring], str] = lambda _: ""
     can_probe: Callable[[Ring, Sequence[RingPod]], bool] = lambda _ring, _pods: True
+    find_service: FindService = lambda _namespace, _name: None
     lease_is_vacant: Callable[[], bool] = lambda: False
     handover_delay: float = HANDOVER_DELAY
     new_workers: Callable[..., HealingWorkers] = HealingWorkers
@@ -127,7 +129,9 @@ class HealingLoop:
         # If the clock was set back, the times that a healer waits for are too far away.
         if healer is None or now < healer.last_round_at:
             cluster = replace(self.cluster, log=partial(self.log, ring=str(ring)))
-            healer = Healer(self.client, self.workers.map_in_parallel, self.allowed, cluster, self.handover_delay)
+            healer = Healer(
+                self.client, self.workers.map_in_parallel, self.allowed, cluster, self.handover_delay, self.find_service
+            )
             self._healers[ring] = healer
         if ring in self._outdated:
             self._outdated.discard(ring)

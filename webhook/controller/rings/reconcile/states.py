@@ -28,12 +28,12 @@ from webhook.rings.healing.health import (
     to_text,
     unknown_keys,
 )
-from webhook.rings.healing.health_findings import closed_ports, crash_loops, health_findings
+from webhook.rings.healing.health_findings import bind_findings, closed_ports, crash_loops, health_findings
 from webhook.rings.healing.health_nodes import NodeHealth, assess_nodes
 from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
-from webhook.rings.pods import RingPod
+from webhook.rings.pods import RingPod, full_name
 from webhook.runtime.findings import Finding, Severity
 
 DEBOUNCE_SECONDS = 5.0
@@ -95,6 +95,9 @@ class StateReconciler:
         self.clear()
         self.metrics.split.set_function(lambda: sum(bool(health.lost) for health in self._all_health()))
         self.metrics.merged.set_function(lambda: sum(bool(health.merged) for health in self._all_health()))
+        self.metrics.former_members.set_function(
+            lambda: max((health.former_members for health in self._all_health()), default=0)
+        )
         self.metrics.crash_looping.set_function(lambda: len(self.crash_looping()))
         self.metrics.token_refused.set_function(
             lambda: sum(health.refused_token.count for health in self._all_health())
@@ -164,7 +167,7 @@ class StateReconciler:
             health = replace(health, keys=unknown_keys(ring, problems, own.user))
         keyless = frozenset((s.member_id, s.pod.address) for s in result.supervisors if not s.pod.key.present)
         services = service_state.to_text(
-            service_state.summarize_services(ring, result.supervisors, result.closed_ports)
+            service_state.summarize_services(ring, result.supervisors, result.closed_ports, result.bind_problems)
         )
         crash_looping = [s.pod for s in result.supervisors if s.crash_loop]
         not_listening = [pod for pod in pods if result.closed_ports.get(pod.uid)]
@@ -240,6 +243,7 @@ class StateReconciler:
             self._report(ring, pods, before, after)
             self._report_crash_loops(ring, _new_crash_loops(ring_service, desired))
             self._report_closed_ports(ring, ring_service, changed)
+            self._report_binds(ring, pods, ring_service, changed)
         return None
 
     def _annotations(self, ring: Ring) -> dict[str, str]:
@@ -275,6 +279,14 @@ class StateReconciler:
             if record and not (name in before and before[name].closed):
                 for finding in closed_ports(ring, {name: service_state.GroupState(closed=group.closed)}):
                     self._event(ring, [pod for pod in record.not_listening if pod.service_group == name], finding)
+
+    def _report_binds(self, ring: Ring, pods: Sequence[RingPod], *versions: Mapping[str, Any]) -> None:
+        before, after = (service_state.from_text(service.annotation(v, service.SERVICE_STATE)) for v in versions)
+        for name, group in after.items():
+            known = before[name].binds if name in before else {}
+            new = {problem: names for problem, names in group.binds.items() if problem not in known}
+            for finding in bind_findings(ring, {name: service_state.GroupState(binds=new)}):
+                self._event(ring, [pod for pod in pods if full_name(pod) in finding.pods], finding)
 
     def _event(self, ring: Ring, pods: Sequence[RingPod], finding: Finding) -> None:
         kind: EventType = "Warning" if finding.kind.severity is Severity.ERROR else "Normal"

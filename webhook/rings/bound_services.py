@@ -1,0 +1,97 @@
+"""Reduce a Service to what a bind to it needs, and a pod to what a Service selects it by.
+
+The controller keeps all Services of the cluster, and tenants can write a megabyte into each. So the fields are limited.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from itertools import islice
+from typing import Any
+
+from webhook.objects.raw import mapping, sequence
+from webhook.rings.service import HEADLESS
+
+_MAX_LABELS_LENGTH = 8192
+_MAX_SELECTOR_TERMS = 16
+_MAX_PORTS = 64
+
+
+@dataclass(frozen=True, slots=True)
+class Selectable:
+    """The labels and the named ports of a pod, as lines "name=value". The pods of a template share these strings."""
+
+    labels: str = ""
+    ports: str = ""
+
+    def port(self, name: str) -> int | None:
+        """Return the number of a named port."""
+        number = self.ports.partition(f"\n{name}=")[2].partition("\n")[0]
+        return int(number) if number else None
+
+
+def selectable(labels: Mapping[str, Any], containers: Iterable[Mapping[str, Any]]) -> Selectable:
+    """Return the labels and ports of a pod. If its labels are too long to keep, it counts as selected by no Service."""
+    ports = ((port.get("name"), port.get("containerPort")) for c in containers for port in sequence(c, "ports"))
+    named = islice(((name, number) for name, number in ports if name and isinstance(number, int)), _MAX_PORTS)
+    text = _lines(labels.items())
+    return Selectable(sys.intern(text) if len(text) <= _MAX_LABELS_LENGTH else "", sys.intern(_lines(named)))
+
+
+def _lines(pairs: Iterable[tuple[Any, Any]]) -> str:
+    return "\n" + "".join(f"{name}={value}\n" for name, value in pairs)
+
+
+@dataclass(frozen=True, slots=True)
+class BoundService:
+    """A Service that pods can bind to."""
+
+    namespace: str
+    name: str
+    cluster_ip: str = ""
+    external_name: str = ""
+    selector: tuple[str, ...] = ()
+    """Each term has the form of a line in `Selectable.labels`."""
+    ports: tuple[tuple[int, int | str], ...] = ()
+    """Each pair is a port of the Service, and the number or the name of its target port."""
+
+    @property
+    def address(self) -> str:
+        """The address for clients, or "" if the Service is headless."""
+        return self.cluster_ip or self.external_name
+
+    @property
+    def only_port(self) -> int | None:
+        numbers = {port for port, _ in self.ports}
+        return numbers.pop() if len(numbers) == 1 else None
+
+    def selects(self, namespace: str, pod: Selectable) -> bool:
+        return namespace == self.namespace and bool(self.selector) and all(term in pod.labels for term in self.selector)
+
+    def ports_by_target(self, pod: Selectable) -> dict[int | None, int]:
+        """Return the first port of the Service that leads to each port of a pod."""
+        return {pod.port(target) if isinstance(target, str) else target: port for port, target in reversed(self.ports)}
+
+
+FindService = Callable[[str, str], BoundService | None]
+"""A function that takes a namespace and a name, and returns the Service if it exists."""
+
+
+def bound_service(raw: Mapping[str, Any]) -> BoundService:
+    """Return the fields to keep of a Service that the API server has sent."""
+    metadata, spec = raw["metadata"], mapping(raw, "spec")
+    addresses = [ip for ip in sequence(spec, "clusterIPs") or [spec.get("clusterIP")] if ip not in (None, "", HEADLESS)]
+    is_external = spec.get("type") == "ExternalName"  # Kubernetes ignores the selector of such a Service.
+    selector = {} if is_external else mapping(spec, "selector")
+    terms = (sys.intern(_lines([term])) for term in selector.items())
+    return BoundService(
+        sys.intern(metadata["namespace"]),
+        metadata["name"],
+        # Supervisors have IPv4 addresses, so templates put no brackets around one.
+        cluster_ip=min(addresses, key=lambda ip: ":" in ip, default=""),
+        external_name=spec.get("externalName") or "" if is_external else "",
+        selector=tuple(terms) if len(selector) <= _MAX_SELECTOR_TERMS else (),
+        ports=tuple((p["port"], p.get("targetPort") or p["port"]) for p in sequence(spec, "ports")[:_MAX_PORTS]),
+    )

@@ -1,0 +1,20 @@
+"""Send each Supervisor the Service rumors that it needs, and that gossip brings late or never.
+
+Templates read other members from these rumors. There are three kinds, and one mechanism for all of them: `views` knows
+which rumors each Supervisor has, a planner returns those that it lacks, and `deliverer` puts that together.
+
+- `copies` repeats the rumors of real members, because a round of gossip grows with the age of a ring.
+- `first` replaces the member that a bind has as `first`, because a Supervisor keeps a dead one there.
+- `service_binds` describes a Kubernetes Service as a group with one member.
+
+Design decisions:
+
+- A copy has the incarnation and every field of the original. So it renders the same files, and the original is ignored.
+- The stand-in for `first` goes only to the consumers that need it, and they do not pass it on. So it restarts no
+  consumer that works, and a new pod is right even if no controller runs any more.
+- The member of a bind to a Service is the consumer itself, because a Supervisor is always alive to itself. It is also
+  the group's leader, because no response of a Supervisor shows whether its templates read `leader`.
+- Users supply exports in the consumer's own configuration, which the controller reads from that consumer's gateway. So
+  it needs no permission for Secrets, and a pod only gets back what the kubelet has given it.
+- Rumors pass only between pods with the same ring key, as they do by gossip.
+"""

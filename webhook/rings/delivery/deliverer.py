@@ -1,0 +1,191 @@
+"""Plan the deliveries of one ring in each round of healing."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cache
+
+from webhook.rings.bound_services import FindService
+from webhook.rings.delivery.changes import ChangeWatch
+from webhook.rings.delivery.copies import is_old, plan_copies
+from webhook.rings.delivery.first import GRACE_SECONDS, BoundGroup
+from webhook.rings.delivery.problems import BindCause, BindProblem
+from webhook.rings.delivery.providers import providers_by_group
+from webhook.rings.delivery.service_binds import Backend, find_backend, plan_service_bind
+from webhook.rings.delivery.views import View, Views
+from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.registry import SupervisorRegistry
+from webhook.rings.observation.supervisors import LiveSupervisor, Observation
+from webhook.rings.pods import RingPod
+from webhook.rings.repairs import SETTLE_SECONDS, Repair, RepairKind
+
+_MAX_REPORTS_PER_ROUND = 8
+_MAX_WATCHED_PODS = 16
+_MIN_DELAY_SECONDS = 0.25
+
+
+class Deliverer:
+    """Knows what the Supervisors of one ring need. A young ring without binds keeps no state and costs no request."""
+
+    def __init__(self, registry: SupervisorRegistry, find_service: FindService) -> None:
+        self._registry, self._find_service = registry, find_service
+        self._former_members: dict[str, int] = {}
+        self.forget()
+
+    def forget(self) -> None:
+        """Forget what the Supervisors have, because another controller may have sent them more."""
+        self._views, self._changes = Views(), ChangeWatch()
+        self._due_times: list[float] = []
+        self._first_pods: dict[str, RingPod] = {}
+        self.problems: dict[str, list[BindProblem]] = {}
+        """The problems that the last round has found, by pod uid."""
+
+    @property
+    def former_members(self) -> int:
+        """The number of former members that the ring remembers. A new member has not heard of all of them yet."""
+        return max(self._former_members.values(), default=0)
+
+    @property
+    def first_pods(self) -> list[RingPod]:
+        """Some of the pods that are `first` in a bind. Kubernetes notices the failure of their node too late."""
+        return list(self._first_pods.values())[:_MAX_WATCHED_PODS]
+
+    def next_due(self, now: float) -> float | None:
+        """Return the seconds until a report or a check is due, or None if none is."""
+        return max(_MIN_DELAY_SECONDS, min(self._due_times) - now) if self._due_times else None
+
+    def plan(self, observed: Observation, now: float, *, hurried: bool) -> list[Repair]:
+        """Return the messages that the Supervisors need. A `hurried` round checks no service for changes."""
+        self._count_former_members(observed.supervisors)
+        ring_is_old = is_old(self.former_members, len(observed.supervisors))
+        supervisors = [s for s in observed.supervisors if s.service]
+        self._first_pods, self.problems = {}, {}
+        if ring_is_old or any(s.service and s.service.binds for s in supervisors):
+            supervisors = self._refresh(supervisors, now, ring_is_old=ring_is_old, hurried=hurried)
+            return self._plan_by_key(observed.pods, supervisors, now, ring_is_old=ring_is_old)
+        self._views.update(supervisors, now)
+        repairs = self._plan_by_key(observed.pods, supervisors, now, ring_is_old=False)
+        self.forget()
+        return repairs
+
+    def record_sent(self, repairs: Iterable[Repair], now: float) -> None:
+        for repair in repairs:
+            self._views.record_sent(repair.recipient, repair.rumors, now)
+
+    def _count_former_members(self, supervisors: Iterable[LiveSupervisor]) -> None:
+        known = self._former_members
+        counts = {s.member_id: s.reported.former_members if s.reported else known.get(s.member_id) for s in supervisors}
+        self._former_members = {member_id: count for member_id, count in counts.items() if count}
+
+    def _refresh(
+        self, supervisors: Sequence[LiveSupervisor], now: float, *, ring_is_old: bool, hurried: bool
+    ) -> list[LiveSupervisor]:
+        """Check the services and read the reports that are due, and return the Supervisors that still answer."""
+        groups = self._groups_in_binds(supervisors)
+        self._changes.update(groups, now)
+        if not hurried and (due := self._changes.take_due(now)):
+            self._registry.verify(due, now)
+            services = {s.member_id: s.service for s in self._registry.supervisors if s.service}
+            supervisors = [replace(s, service=services[s.member_id]) for s in supervisors if s.member_id in services]
+            groups = self._groups_in_binds(supervisors)
+            self._changes.update(groups, now)
+        self._views.update(supervisors, now)
+        needed = supervisors if ring_is_old else [s for group in groups for s in group]
+        due_times = self._views.due_times(needed, now)
+        unread = {s.pod.uid: s for s in reversed(needed) if due_times.get(s.member_id, now + 1) <= now}
+        pods = [supervisor.pod for supervisor in unread.values()][:_MAX_REPORTS_PER_ROUND]
+        for uid, response in self._registry.fetch_states(pods).items():
+            if isinstance(response, ProbeError):
+                self._registry.mark_unreachable(uid, response, now)
+            else:
+                self._views.read(unread[uid], response, now)
+                self._former_members[unread[uid].member_id] = response.former_members
+        self._due_times = [*self._views.due_times(needed, now).values(), *self._changes.due_times()]
+        return list(supervisors)
+
+    def _groups_in_binds(self, supervisors: Sequence[LiveSupervisor]) -> list[list[LiveSupervisor]]:
+        """Return the members of each service group that has a bind, or that one leads to."""
+        groups: dict[str, list[LiveSupervisor]] = defaultdict(list)
+        for supervisor in supervisors:
+            groups[supervisor.service.group if supervisor.service else ""].append(supervisor)
+        names = {name for s in supervisors if s.service and s.service.binds for name in s.service.groups}
+        targets = {(bind.namespace, bind.service) for s in supervisors for bind in s.pod.service_binds}
+        services = list(filter(None, (self._find_service(*target) for target in targets)))
+
+        def is_selected(pod: RingPod) -> bool:
+            return any(service.selects(pod.namespace, pod.selectable) for service in services)
+
+        return [
+            members for name, members in groups.items() if name in names or any(is_selected(m.pod) for m in members)
+        ]
+
+    def _plan_by_key(
+        self, pods: Sequence[RingPod], supervisors: Iterable[LiveSupervisor], now: float, *, ring_is_old: bool
+    ) -> list[Repair]:
+        client = self._registry.client
+        by_key: dict[tuple[bool, bytes | None], list[LiveSupervisor]] = defaultdict(list)
+        for supervisor in supervisors:
+            by_key[supervisor.pod.key.present, client.key_of(supervisor.pod)].append(supervisor)
+        planned = (self._plan(pods, members, now, ring_is_old=ring_is_old) for members in by_key.values())
+        repairs = [repair for some in planned for repair in some if client.can_send(repair.recipient.pod)]
+        return sorted(repairs, key=lambda repair: repair.kind is RepairKind.COPY)
+
+    def _plan(
+        self, pods: Sequence[RingPod], supervisors: Sequence[LiveSupervisor], now: float, *, ring_is_old: bool
+    ) -> Iterator[Repair]:
+        """Yield the messages for Supervisors that have the same key."""
+        providers = providers_by_group(supervisors, self._views)
+
+        @cache
+        def backend(namespace: str, name: str) -> Backend:
+            live = (pod for pod in pods if pod.live)
+            return find_backend(self._find_service(namespace, name), live, supervisors, self._views)
+
+        @cache
+        def bound_group(name: str) -> BoundGroup:
+            members = [pod for pod in pods if pod.service_group == name.partition("@")[0]]
+            return BoundGroup(members, providers.get(name, ()), self._silent_pods(members, now), now)
+
+        for consumer in supervisors:
+            if (view := self._views.of(consumer)) is None or consumer.service is None:
+                continue
+            yield from plan_copies(consumer, view, providers, ring_is_old=ring_is_old)
+            targets = {bind.group(consumer.pod.uid): bind for bind in consumer.pod.service_binds}
+            for bind in consumer.service.binds:
+                if target := targets.get(bind.group):
+                    found = backend(target.namespace, target.service)
+                    repair, problem = plan_service_bind(consumer, view, target, bind, found)
+                    repair = repair and _when_it_may_list_itself(repair, view, is_alone=len(supervisors) == 1)
+                else:
+                    plan = bound_group(bind.group).plan(consumer, view, bind.group)
+                    self._first_pods |= {plan.pod.uid: plan.pod} if plan.pod else {}
+                    repair = plan.repair
+                    problem = BindProblem(bind.name, BindCause.FIRST_DEAD, bind.group) if plan.is_dead else None
+                if problem:
+                    self.problems.setdefault(consumer.pod.uid, []).append(problem)
+                if repair:
+                    yield repair
+
+    def _silent_pods(self, pods: Iterable[RingPod], now: float) -> set[str]:
+        """Return the uids of the pods whose connections have timed out for a while."""
+        errors = self._registry.unreachable
+        timing_out = (pod.uid for pod in pods if errors.get(pod.uid) is ProbeError.UNREACHABLE)
+        return {
+            uid
+            for uid in timing_out
+            if now - (self._registry.last_known(uid).unreachable_since or now) >= GRACE_SECONDS
+        }
+
+
+def _when_it_may_list_itself(repair: Repair, view: View, *, is_alone: bool) -> Repair | None:
+    """Delay a first bind to a Service while it is unsafe to tell the Supervisor of itself.
+
+    A member of a leader group could elect itself. Any other stops reading its peers file, which matters only if the
+    controller has no member to introduce it to (testbed/supervisor.md#peers).
+    """
+    pod = repair.recipient.pod
+    if view.lists_itself or not (pod.has_leader_topology or (is_alone and pod.peers)):
+        return repair
+    return None if pod.has_leader_topology else replace(repair, grace_period=2 * SETTLE_SECONDS)

@@ -1,0 +1,102 @@
+"""Keep `bind.NAME.first` at a pod that serves, in binds to groups without a leader.
+
+A Supervisor takes the lowest member id that it has ever seen in the group, even if that member has departed
+(testbed/supervisor.md#binds). A stand-in with a still lower id replaces it, with the address and the exports of a Ready
+pod. Most packages restart when `first` changes, so it moves only if it must, and to the newest pod.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+
+import orjson
+
+from webhook.rings.delivery.providers import Provider
+from webhook.rings.delivery.views import View
+from webhook.rings.gossip.message import STAND_IN, ServiceRumor, StandInDeparture, endpoint
+from webhook.rings.observation.supervisors import LiveSupervisor
+from webhook.rings.pods import RingPod
+from webhook.rings.repairs import Repair, RepairKind
+
+GRACE_SECONDS = 5.0
+"""A pod stays `first` for this long while it is not Ready or does not answer, because it may be just starting."""
+
+
+@dataclass(frozen=True, slots=True)
+class FirstPlan:
+    """The decision about one bind of one consumer."""
+
+    repair: Repair | None = None
+    pod: RingPod | None = None
+    """The pod that is `first` after the repair, if there is one."""
+    is_dead: bool = False
+    """Whether `first` is no pod of the group now, although the group has a Ready pod."""
+
+
+class BoundGroup:
+    """A service group that others bind to. `silent` has the uids of the pods that have not answered for a while."""
+
+    def __init__(
+        self, pods: Iterable[RingPod], providers: Sequence[Provider], silent: Collection[str], now: float
+    ) -> None:
+        self._pods = {endpoint(pod.address)[0]: pod for pod in sorted(pods, key=lambda pod: pod.live) if pod.address}
+        self._by_uid = {provider.supervisor.pod.uid: provider for provider in providers}
+        self._by_member = {provider.rumor.member: provider for provider in providers}
+        self._silent, self._now = silent, now
+        self._has_leader = any(pod.has_leader_topology for pod in self._pods.values())
+        self._has_ready_pod = any(pod.ready and pod.live for pod in self._pods.values())
+        ready = [provider for provider in providers if provider.supervisor.pod.ready]
+        self._newest_ready = ready[0] if ready else None
+        self._lowest, self._lowest_ready = (
+            min(p, key=lambda p: p.rumor.member, default=None) for p in (providers, ready)
+        )
+
+    def plan(self, consumer: LiveSupervisor, view: View, group: str) -> FirstPlan:
+        """Decide whether a consumer needs another `first`."""
+        first = self._current_first(view.group(group).first)
+        if self._has_leader or first is None:
+            return FirstPlan()
+        view.assume_first(first)
+        member = self._by_member.get(first.member)
+        pod = member.supervisor.pod if member else self._pods.get(first.sys.ip)
+        if pod is None and first.member in view.alive:
+            return FirstPlan()  # It is a member outside the cluster, or the ring has yet to notice its end.
+        if pod and self._serves(pod):
+            provider = self._by_uid.get(pod.uid)
+            if provider and provider.supervisor.pod.ready and self._needs_stand_in(first, provider):
+                return FirstPlan(_stand_in(consumer, first, provider), pod)
+            return FirstPlan(pod=pod)
+        is_dead = self._has_ready_pod and (pod is None or not pod.live)
+        if (provider := self._newest_ready) is None:
+            return FirstPlan(is_dead=is_dead)
+        return FirstPlan(_stand_in(consumer, first, provider), provider.supervisor.pod, is_dead)
+
+    def _current_first(self, reported: ServiceRumor | None) -> ServiceRumor | None:
+        """Return `first` as it is now. Since its report, the consumer has heard of the pods that have become Ready."""
+        newer = self._lowest_ready or self._lowest
+        if newer and (reported is None or newer.rumor.member <= reported.member):
+            return newer.rumor
+        return reported
+
+    def _serves(self, pod: RingPod) -> bool:
+        if not pod.live or pod.uid in self._silent or pod.running_since is None:
+            return False
+        return pod.ready or self._now - max(pod.unready_since or 0.0, pod.running_since) < GRACE_SECONDS
+
+    def _needs_stand_in(self, first: ServiceRumor, provider: Provider) -> bool:
+        """Return whether `first` has the right address, but outdated exports, or is about to be a pod that starts."""
+        if self._lowest and self._lowest.rumor.member < first.member:
+            return True
+        if first.member == provider.rumor.member or not first.exports:
+            return False
+        is_same_pod = first.sys.hostname == provider.rumor.sys.hostname
+        return not is_same_pod or bool(orjson.loads(first.exports) != orjson.loads(provider.rumor.exports))
+
+
+def _stand_in(consumer: LiveSupervisor, first: ServiceRumor, provider: Provider) -> Repair:
+    """Return the rumor that makes a provider `first`. The census has a real member's address as its `gossip_ip`."""
+    system = provider.rumor.sys._replace(gossip_ip=endpoint(provider.supervisor.pod.address)[0])
+    incarnation = first.incarnation + 1 if first.member == STAND_IN else 1
+    rumor = replace(provider.rumor, member=STAND_IN, incarnation=incarnation, sys=system, package_incarnation=0)
+    return Repair(RepairKind.FIRST, consumer, StandInDeparture(), provider.supervisor, preceded_by=(rumor,))

@@ -1,0 +1,27 @@
+"""Describe why the controller cannot make a bind work."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+
+class BindCause(StrEnum):
+    """The cause of a problem. The values are stored on the ring's Service."""
+
+    SERVICE_MISSING = "missing"
+    SERVICE_HEADLESS = "headless"
+    EXPORT_MISSING = "exports"
+    FIRST_DEAD = "first"
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class BindProblem:
+    """A problem with one bind of a pod."""
+
+    bind: str
+    cause: BindCause
+    target: str
+    """The name of the Service or of the service group."""
+    exports: tuple[str, ...] = ()
+    """The names of the exports that are missing."""

@@ -1,0 +1,140 @@
+"""Decode the responses of old rings, which are mostly about former members.
+
+A Supervisor lists every member that its ring has ever had, and lists most things twice (testbed/supervisor.md#age).
+Decoded whole, a response takes ten times its size. msgspec skips the parts that no type here names, and leaves those of
+the type Raw undecoded. Only the entries that can still matter go on to `reported`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any
+
+import msgspec
+
+from webhook.rings.gossip.message import GOSSIP_PORT
+from webhook.rings.gossip.reported import (
+    Focus,
+    ReportedState,
+    SupervisorIdentity,
+    parse_census_leader,
+    parse_identity_from_census,
+    parse_reported_state,
+)
+from webhook.rings.gossip.reported_services import MAX_EXPORTS_BYTES
+
+_MAX_OBJECTS = 150_000
+"""This limits the memory, because each decoded entry is a JSON object. A former member has up to four of them."""
+
+_MAX_BYTES = 16 * 1024 * 1024
+_CHUNK_BYTES = 1024 * 1024
+_EMPTY = msgspec.Raw(b"{}")
+
+
+class TooLargeError(ValueError):
+    """A response is larger than the controller reads."""
+
+
+class _Parts(msgspec.Struct):
+    membership: msgspec.Raw = _EMPTY
+    service: msgspec.Raw = _EMPTY
+    election: msgspec.Raw = _EMPTY
+
+
+class _Member(msgspec.Struct, gc=False):
+    address: str
+    gossip_port: int
+    incarnation: int
+    health: str
+
+
+class _Rumor(msgspec.Struct, gc=False):
+    incarnation: int = 0
+    package: str = ""
+    package_incarnation: int = 0
+    cfg: msgspec.Raw = _EMPTY
+    sys: msgspec.Raw = _EMPTY
+
+
+class _Services(msgspec.Struct):
+    list: dict[str, dict[str, _Rumor]] = {}
+
+
+class _Election(msgspec.Struct, gc=False):
+    member_id: str
+    term: int
+    suitability: int
+    status: str
+
+
+class _Elections(msgspec.Struct):
+    list: dict[str, dict[str, _Election]] = {}
+
+
+class _CensusGroup(msgspec.Struct, gc=False):
+    election_status: str = ""
+    leader_id: str | None = None
+
+
+class _CensusOwner(msgspec.Struct):
+    local_member_id: str = ""
+
+
+def parse_large_state(body: memoryview, focus: Focus) -> ReportedState:
+    """Parse the response to GET /butterfly. Raise TooLargeError, or ValueError if no Supervisor has sent it."""
+    parts = msgspec.json.decode(body, type=_Parts)
+    _check_size(parts.membership, parts.service, parts.election)
+    elections = {
+        group: msgspec.to_builtins(entry)
+        for group, entry in msgspec.json.decode(parts.election, type=_Elections).list.items()
+        if group in focus.groups or group.partition("@")[0] in focus.ring_groups
+    }
+    services = msgspec.json.decode(parts.service, type=_Services).list
+    services = {group: services[group] for group in (*elections, *focus.groups) if services.get(group)}
+    voters = {member_id for group in elections for member_id in services.get(group, ())}
+    listed = msgspec.json.decode(parts.membership, type=dict[str, _Member])
+    members = {i: member for i, member in listed.items() if _can_matter(member, focus, may_vote=i in voters)}
+    response = {
+        "member": {"members": msgspec.to_builtins(members), "health": {i: m.health for i, m in members.items()}},
+        "service": {"list": {group: _select_rumors(rumors, members, focus) for group, rumors in services.items()}},
+        "election": {"list": elections},
+    }
+    state = parse_reported_state(response, focus)
+    return replace(state, former_members=state.former_members + len(listed) - len(members))
+
+
+def parse_large_census_leader(body: memoryview, group: str) -> str:
+    """Parse the response to GET /census, as `parse_census_leader` does."""
+    groups = msgspec.defstruct("Groups", [("group", _CensusGroup | None, None)], rename={"group": group})
+    census: Any = msgspec.json.decode(body, type=msgspec.defstruct("Census", [("census_groups", groups)]))
+    return parse_census_leader(msgspec.to_builtins(census), group)
+
+
+def parse_large_identity(body: memoryview) -> SupervisorIdentity | None:
+    """Parse the response to GET /census, as `parse_identity_from_census` does."""
+    return parse_identity_from_census(msgspec.to_builtins(msgspec.json.decode(body, type=_CensusOwner)))
+
+
+def _check_size(*parts: msgspec.Raw) -> None:
+    chunks = (memoryview(part)[i : i + _CHUNK_BYTES] for part in parts for i in range(0, len(part), _CHUNK_BYTES))
+    if sum(map(len, parts)) > _MAX_BYTES or sum(bytes(chunk).count(b"{") for chunk in chunks) > _MAX_OBJECTS:
+        raise TooLargeError
+
+
+def _can_matter(member: _Member, focus: Focus, *, may_vote: bool) -> bool:
+    """Return whether a member is alive, counts for a quorum, or has the address of a pod."""
+    if member.health in ("Alive", "Suspect") or (may_vote and member.health == "Confirmed"):
+        return True
+    port = "" if member.gossip_port == GOSSIP_PORT else f":{member.gossip_port}"
+    return member.address + port in focus.addresses
+
+
+def _select_rumors(rumors: Mapping[str, _Rumor], members: Mapping[str, _Member], focus: Focus) -> dict[str, Any]:
+    """Return the incarnations of the rumors about these members, and the two rumors that `parse_groups` reads."""
+    selected = {i: {"incarnation": rumor.incarnation} for i, rumor in rumors.items() if i in members}
+    for member_id in {min(rumors), focus.member_id} & rumors.keys():
+        rumor = rumors[member_id]
+        if len(rumor.cfg) + len(rumor.sys) <= 2 * MAX_EXPORTS_BYTES:
+            selected[member_id] = msgspec.json.decode(msgspec.json.encode(rumor))
+    return selected
