@@ -13,7 +13,7 @@ from testbed.processes.command_line import parse_yaml_stream, run
 from testbed.servers.apiserver import fake_api_server
 from webhook.plans.catalog import LeaderSetup
 
-REDIS, POSTGRESQL = LINES["redis"], LINES["postgresql13"][:-2]
+REDIS, POSTGRESQL, WEB = LINES["redis"], LINES["postgresql13"][:-2], LINES["web"]
 DURABLE = '--config=appendonly = "yes"'
 
 
@@ -61,6 +61,7 @@ def api(tmp_path):
 @pytest.fixture
 def new(api):
     with builder_for_lines() as builder:
+        builder.publish("acme/api/1.0.0/20261102120000", "pkg_binds=([db]=port)", "port = 80", (80,))
         yield lambda *line: Printed(
             run("new", *line, "--kubeconfig", api.kubeconfig, HAB_BLDR_URL=builder.url, NO_PROXY="*")
         )
@@ -77,7 +78,6 @@ def test_new_group_gets_every_default_and_the_same_bytes_again(line, defaults, n
 @pytest.mark.parametrize(
     "responses",
     [
-        {"statefulsets/redis": 403},
         {"deployments/redis": 403},
         {"persistentvolumeclaims": 403},
         {"persistentvolumeclaims": [{"metadata": {"name": "data-redis-2"}}]},
@@ -95,21 +95,20 @@ def test_group_that_may_exist_gets_notes_instead_of_new_defaults(responses, new,
 
 
 @pytest.mark.parametrize("line", [REDIS, POSTGRESQL])
-@pytest.mark.parametrize("case", ["forbidden", "all forbidden", "deleted", "owned"])
+@pytest.mark.parametrize("case", ["forbidden", "binary", "deleted", "owned"])
 def test_secret_that_cannot_be_kept_is_left_out(line, case, new, api):
     first = new(*line).apply(api)
     name = first.objects["Secret"]["metadata"]["name"]
     owned = api[f"secrets/{name}"] | {"metadata": {"ownerReferences": [{"kind": "ExternalSecret"}]}}
-    api[f"secrets/{name}"] = {"deleted": 404, "owned": owned}.get(case, 403)
-    if case == "all forbidden":
-        api[f"statefulsets/{first.container['name']}"] = 403
+    binary = {"data": api[f"secrets/{name}"]["data"] | {"password": b64encode(b"\xff").decode()}}
+    api[f"secrets/{name}"] = {"deleted": 404, "owned": owned, "binary": binary}.get(case, 403)
     again = new(*line)
     assert "Secret" not in again.objects
     assert (again.container.get("env"), again.spec.get("volumes")) == (
         first.container.get("env"),
         first.spec.get("volumes"),
     )
-    assert (f"only if {name} exists" in again.notes) == (case != "owned")
+    assert (f"only if {name} exists" in again.notes) == (case in ("forbidden", "deleted"))
 
 
 def test_secret_without_its_workload_is_kept(new, api):
@@ -123,6 +122,7 @@ def test_secret_without_its_workload_is_kept(new, api):
     [(REDIS, True), (POSTGRESQL, False), ((*POSTGRESQL, "--package-hooks"), True), (LINES["web"], True)],
 )
 def test_own_secret_makes_the_output_reproducible(line, is_in_config, new, api):
+    line = (*line, "--namespace=shop")
     first = new(*line, "--offline", "--secret=mine")
     assert new(*line, "--offline", "--secret=mine").text == first.text
     assert ("Secret" in first.objects, "-passwords" in first.text, "mine" in first.text) == (False, False, True)
@@ -200,11 +200,12 @@ def test_own_volumes_resources_and_annotations_stay(new, api):
     assert (printed.spec, printed.annotations) == (running.spec, running.annotations)
 
 
-def test_probe_from_a_patch_is_left_alone(new, api):
+def test_probe_from_a_patch_stays(new, api):
     running = new(*REDIS)
     del running.container["readinessProbe"]
     running.apply(api).container["readinessProbe"] = {"tcpSocket": {"port": 6379}}
-    assert "readinessProbe" not in new(*REDIS).container
+    assert new(*REDIS).apply(api).container["readinessProbe"] == {"tcpSocket": {"port": 6379}}
+    assert new(*REDIS).container["readinessProbe"] == {"tcpSocket": {"port": 6379}}
 
 
 @pytest.mark.parametrize(
@@ -232,9 +233,18 @@ def test_workload_in_another_namespace_does_not_matter_with_a_namespace(new, api
     assert all(new(*REDIS, "--namespace=shop").new_defaults)
 
 
-@pytest.mark.parametrize(("status", "exit_code"), [(403, 0), (500, 2)])
-def test_unreadable_workload_gets_no_new_password(status, exit_code, new, api):
-    api["statefulsets/postgresql13"] = status
+@pytest.mark.parametrize(
+    ("path", "status", "exit_code"),
+    [
+        ("statefulsets/postgresql13", 403, 2),
+        ("statefulsets/postgresql13", 500, 2),
+        ("deployments/postgresql13", 403, 0),
+        ("persistentvolumeclaims", 401, 2),
+        ("secrets/postgresql13-passwords", 401, 2),
+    ],
+)
+def test_unreadable_workload_gets_no_new_password(path, status, exit_code, new, api):
+    api[path] = status
     printed = new(*POSTGRESQL)
     assert (printed.exit_code, "Secret" in printed.objects) == (exit_code, False)
 
@@ -259,4 +269,106 @@ def test_single_pod_never_waits_for_a_follower(new, api):
     running = new(*POSTGRESQL, "--replicas=1").apply(api)
     running.objects["StatefulSet"]["spec"]["replicas"] = 3
     del running.annotations["habitat.sh/config"]
+    assert "make --replicas match" in new(*POSTGRESQL, "--replicas=1").notes
+    running.apply(api)
     assert new(*POSTGRESQL, "--replicas=1").config == {"synchronous": False}
+
+
+@pytest.mark.parametrize(
+    ("kubeconfig", "flags", "exit_code"),
+    [
+        (None, (), 0),
+        ("", (), 0),
+        (None, ("--context=shop",), 2),
+        ("contexts: [{name: shop, context: {}}]", (), 2),
+        ("current-context: deleted", (), 2),
+        ("{", (), 2),
+        ("{", ("--offline",), 0),
+    ],
+)
+def test_kubeconfig_that_cannot_be_used_is_not_taken_for_none(kubeconfig, flags, exit_code, tmp_path, monkeypatch):
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+    if kubeconfig is not None:
+        (tmp_path / "config").write_text(kubeconfig)
+    with builder_for_lines() as builder:
+        variables = {"HAB_BLDR_URL": builder.url, "NO_PROXY": "*", "KUBECONFIG": str(tmp_path / "config")}
+        result = run("new", *REDIS, *flags, **variables)
+        assert (result.exit_code, bool(result.stdout), "namespace:" in result.stdout) == (
+            exit_code,
+            not exit_code,
+            False,
+        )
+        assert run("new", *WEB, *flags, **variables).exit_code == 0
+
+
+@pytest.mark.parametrize("line", [REDIS, POSTGRESQL, WEB])
+def test_manifest_names_the_namespace_only_if_it_depends_on_it(line, new, api):
+    first = new(*line)
+    assert {item["metadata"].get("namespace") for item in first.objects.values()} == {None if line == WEB else "shop"}
+    first.apply(api).container["workingDir"] = "/own"
+    assert {item["metadata"].get("namespace") for item in new(*line).objects.values()} == {"shop"}
+
+
+@pytest.mark.parametrize(
+    ("flag", "name"),
+    [
+        ("--restricted", "securityContext.runAsNonRoot"),
+        ("--group=other", "habitat.sh/group"),
+        ("--topology=leader", "habitat.sh/topology"),
+        ("--ready-command=true", "readinessProbe"),
+        ("--config=port = 8081", "ports.8081"),
+    ],
+)
+def test_flag_that_is_added_or_removed_takes_effect(flag, name, new, api):
+    line = (*WEB, "--namespace=shop")
+    plain, flagged = new(*line), new(*line, flag)
+    plain.apply(api)
+    assert new(*line, flag).text == flagged.text
+    flagged.apply(api)
+    again = new(*line)
+    assert again.text == plain.text
+    assert name in again.notes
+
+
+@pytest.mark.parametrize(("option", "value", "edited"), [("group", "a", "b"), ("bind", "db:a.a", "db:b.b")])
+def test_flag_that_would_undo_a_patch_is_refused(option, value, edited, new, api):
+    new("acme/api", f"--{option}={value}").apply(api).annotations[f"habitat.sh/{option}"] = edited
+    refused = new("acme/api", f"--{option}={value}")
+    assert (refused.exit_code, refused.text, f"make --{option} match" in refused.notes) == (2, "", True)
+    assert new("acme/api", f"--{option}={edited}").exit_code == 0
+
+
+def test_what_the_comments_ask_for_stays(new, api):
+    filled_in = {
+        "habitat.sh/license": "accept-no-persist",
+        "habitat.sh/bind": "db:a.a",
+        "habitat.sh/ready-port": "none",
+    }
+    running = new("acme/api")
+    running.annotations.update(filled_in)
+    running.apply(api)
+    again = new("acme/api")
+    assert (again.annotations, "add --bind" in again.notes) == (running.annotations, False)
+    assert "# To change a default" in again.text
+
+
+def test_claims_keep_their_storage_class_and_secret_its_keys(new, api):
+    running = new(*REDIS)
+    running.objects["StatefulSet"]["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"] = "fast"
+    running.objects["Secret"]["stringData"]["url"] = "redis://own"
+    running.apply(api)
+    again = new(*REDIS)
+    assert again.objects["StatefulSet"]["spec"] == running.objects["StatefulSet"]["spec"]
+    assert again.objects["Secret"]["stringData"] == running.objects["Secret"]["stringData"]
+
+
+def test_workload_that_cannot_be_understood_is_not_replaced(new, api):
+    running = new(*REDIS).apply(api)
+    assert "Add --storage" in new(*REDIS[:-1]).notes
+    running.annotations["habitat.sh/config"] += "timeout = "
+    assert "neither TOML nor JSON" in new(*REDIS).notes
+    running.container["name"] = "main"
+    assert "Rename its container" in new(*REDIS).notes
+    del api["statefulsets/redis"]
+    api["secrets/redis-passwords"] = secret({"user.toml": 'requirepass = "a'})
+    assert "not valid TOML" in new(*REDIS).notes

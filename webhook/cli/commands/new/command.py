@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shlex
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
@@ -14,12 +14,12 @@ import rtoml
 
 from webhook.annotations.kinds import BIND, CONFIG, GROUP, OBJECT
 from webhook.cli.cluster.existing_workload import Existing, read_existing
-from webhook.cli.cluster.installation import connect
 from webhook.cli.cluster.preflight import preflight_warnings
 from webhook.cli.commands.new.completion import complete, with_hooks_of
 from webhook.cli.commands.new.manifest import render_manifest
 from webhook.cli.commands.new.model import WorkloadOptions, bind_names, bind_placeholders, leader_service_name, setup_of
 from webhook.cli.commands.new.notes import remaining_steps
+from webhook.cli.commands.new.own_edits import keep_own_edits
 from webhook.cli.commands.new.supervisor import restart_delay_obstacle
 from webhook.cli.errors import CommandError
 from webhook.cli.group import PROGRAM, Command
@@ -71,7 +71,8 @@ Examples:
 Exit status:
   0  success; notes on standard error list what is left to set
   2  invalid usage, a package that cannot run as a service, no response from Builder,
-     an error of the API server, or a change that would harm the running workload
+     an error of the API server, a change that would harm the running workload,
+     or a cluster that cannot be read for a workload that keeps data
 """
 
 
@@ -107,7 +108,11 @@ def _parse_config(lines: tuple[str, ...]) -> str:
 @click.option(
     "--name", default="", callback=checked_by(_check_name), help="Name of the workload.  [default: the package name]"
 )
-@click.option("--replicas", type=click.IntRange(min=0), help="Number of pods.  [default: 1, or 3 with a leader]")
+@click.option(
+    "--replicas",
+    type=click.IntRange(min=0),
+    help="Number of pods.  [default: 1, or 3 with a leader; a running workload that has more keeps them]",
+)
 @click.option(
     "--topology",
     type=click.Choice(["standalone", "leader"]),
@@ -173,7 +178,10 @@ def _parse_config(lines: tuple[str, ...]) -> str:
 @package_options
 @click.option("--force", is_flag=True, help="Accept a package that does not look like a service.")
 @click.option("--defaults", is_flag=True, help="Print only the default configuration, with its comments.")
-@namespace_option("Namespace to write into the manifest.  [default: none, so kubectl uses the context's]")
+@namespace_option(
+    "Namespace to read, and to write into the manifest.  [default: the context's, which is written only if the "
+    "manifest depends on it]"
+)
 @click.option(
     "--offline",
     is_flag=True,
@@ -186,7 +194,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
 
     Ports, binds, and the default configuration come from the package. Comments in the manifest say what is left to fill
     in. A leader group of a known public package gets its readiness command, its settings, and a Secret with passwords.
-    If the workload runs already, it keeps its passwords, its configuration, and its choice of hooks.
+    If the workload runs already, it keeps its passwords, its configuration, its choice of hooks, and your additions.
     The command creates nothing in the cluster, and builds no image: use `habitat-webhook image` for that.
     """
     package_flags = PackageOptions(**{field.name: values.pop(field.name) for field in fields(PackageOptions)})
@@ -208,32 +216,53 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
     source = escape_controls(shlex.quote(str(package_flags.package))) if isinstance(package_flags.package, Path) else ""
     workload = _workload_options(description, source=source, plan=plan, **values)
     existing = Existing() if offline else _read_existing(workload, kubeconfig, context)
-    description, workload = complete(description, workload, existing)
     if workload.leader:
         with package_errors():
             obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
         workload = replace(workload, restart_delay_obstacle=obstacle)
-    text = render_manifest(description, workload)
+    if existing.namespace and not workload.namespace and _depends_on(existing, description, workload):
+        # kubectl then refuses to apply the manifest to another namespace, where other things may run.
+        workload = replace(workload, namespace=existing.namespace)
+    description, workload = complete(description, workload, existing)
+    text, edit_notes = keep_own_edits(render_manifest(description, workload), description, workload, existing.workload)
     click.echo(text, nl=False)
     try:
         cluster_notes = () if offline else tuple(preflight_warnings(text, workload.namespace, kubeconfig, context))
     except CommandError as error:
         cluster_notes = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
         offline = True
-    note(*remaining_steps(description, workload, existing, is_offline=offline), *cluster_notes)
+    note(*remaining_steps(description, workload, existing, is_offline=offline), *edit_notes, *cluster_notes)
 
 
 def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: str) -> Existing:
-    """Return what the cluster has of a workload. Without a usable kubeconfig, nothing is known."""
+    """Return what the cluster has of a workload. Raises CommandError if that is unknown, and data depends on it."""
     secret_name = workload.secret_name if workload.setup.passwords else workload.own_secret
-    with ExitStack() as stack:
-        try:
-            client = stack.enter_context(connect(kubeconfig, context))
-        except CommandError:
-            return Existing()
-        return read_existing(
-            client, workload.namespace, workload.name, has_claims=bool(workload.storage), secret_name=secret_name
+    existing = read_existing(
+        kubeconfig,
+        context,
+        workload.namespace,
+        workload.name,
+        has_claims=bool(workload.storage),
+        secret_name=secret_name,
+    )
+    if existing.failure and workload.has_state:
+        raise CommandError(
+            f"{existing.failure}. If {workload.name} runs already, a manifest that does not keep its settings and "
+            "passwords can lose its data. Try again when the cluster can be read, or add --offline if it is new"
         )
+    return existing
+
+
+def _depends_on(existing: Existing, description: Description, flags: WorkloadOptions) -> bool:
+    """Return whether the manifest is right only for the namespace that was read."""
+    if flags.has_state and not existing.is_new:
+        return True
+    description_as_run, workload = complete(description, flags, existing)
+    text, _ = keep_own_edits(
+        render_manifest(description_as_run, workload), description_as_run, workload, existing.workload
+    )
+    # A generated password differs, too, and is right only where no Secret has one.
+    return text != render_manifest(*complete(description, flags, Existing()))
 
 
 def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Description:
@@ -299,7 +328,8 @@ def _workload_options(
         )
     _check_binds(description, other_flags["binds"])
     count = (_LEADER_GROUP_REPLICAS if leader else 1) if replicas is None else replicas
-    return WorkloadOptions(name, _resolve_image(description, image, repository), count, leader=leader, **other_flags)
+    image = _resolve_image(description, image, repository)
+    return WorkloadOptions(name, image, count, has_default_replicas=replicas is None, leader=leader, **other_flags)
 
 
 def _check_binds(description: Description, binds: tuple[str, ...]) -> None:

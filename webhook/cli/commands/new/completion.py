@@ -5,9 +5,12 @@ changes only what the user has changed in the command, and our own fixes.
 
 | the group | gets |
 |---|---|
-| runs | its own passwords, configuration, choice of hooks, format of data, and resources |
+| runs | its own passwords, configuration, hooks, format of data, size, and what `own_edits` keeps |
 | is known to be new | every default |
 | may exist | only the defaults that every release since 2baf9306 prints |
+
+A group that may exist gets a manifest only if there is no cluster to read, if the workload is known to be absent, or if
+it has no state. `command` refuses the other cases.
 """
 
 from __future__ import annotations
@@ -21,7 +24,8 @@ import rtoml
 
 from webhook.annotations.keys import PREFIX
 from webhook.cli.cluster.existing_workload import Existing, StoredWorkload
-from webhook.cli.commands.new.model import WorkloadOptions
+from webhook.cli.commands.new.manifest import is_printed_probe
+from webhook.cli.commands.new.model import WorkloadOptions, bind_names
 from webhook.cli.commands.new.mounts import HOOKS_FOLDER, SHARED_MEMORY_FOLDER, SHARED_MEMORY_VOLUME
 from webhook.cli.commands.new.passwords import with_passwords
 from webhook.cli.commands.new.settings import check_data_format, with_settings
@@ -52,14 +56,13 @@ def complete(
 ) -> tuple[Description, WorkloadOptions]:
     """Return the package as the pods will see it, and the workload to print. Raises CommandError if it is harmful."""
     running = existing.workload
-    workload = _with_hooks(flags, running)
+    _check_replaceable(flags, running)
+    workload = replace(flags, replicas=_replicas(flags, running), binds=_binds(description, flags, running))
+    workload = _with_hooks(workload, running)
     description = with_hooks_of(workload.setup, description)
     workload = with_passwords(description, with_settings(workload, existing), existing)
     check_data_format(workload, existing)
-    # `kubectl apply` leaves a probe alone that no manifest has set.
-    has_own_probe = bool(running.last_applied) and "readinessProbe" in (
-        running.container.keys() - running.last_applied.container.keys()
-    )
+    has_own_probe = _has_own_probe(running)
     return description, replace(
         workload,
         ready_command=workload.ready_command or ("" if has_own_probe else workload.setup.ready_command),
@@ -73,6 +76,46 @@ def complete(
     )
 
 
+def _check_replaceable(flags: WorkloadOptions, running: StoredWorkload) -> None:
+    """Raise CommandError if the manifest cannot take over the volumes and the passwords of the running workload."""
+    if running and not running.container:
+        raise CommandError(
+            f"{flags.name} exists, but has no container of that name, so the manifest cannot keep its settings and "
+            f"volumes. Rename its container to {flags.name}, or create another workload with --name"
+        )
+    if running.kind == "StatefulSet" and not flags.storage:
+        raise CommandError(
+            f"{flags.name} runs as a StatefulSet, and the manifest would add a Deployment without volumes to its "
+            "Service. Add --storage with the size of its volumes, or delete the StatefulSet first"
+        )
+
+
+def _replicas(flags: WorkloadOptions, running: StoredWorkload) -> int:
+    """Never scale down to a default. The size of a group with another topology says nothing about this one."""
+    keeps_size = running and flags.has_default_replicas and running.is_leader_group == flags.leader
+    return max(flags.replicas, running.replicas) if keeps_size else flags.replicas
+
+
+def _binds(description: Description, flags: WorkloadOptions, running: StoredWorkload) -> tuple[str, ...]:
+    """Keep the binds that the user has filled in, unless the package is known to start without any."""
+    if flags.binds or description.binds == {}:
+        return flags.binds
+    binds = tuple(re.findall(r"[\w.:/@-]+", running.option("bind")))
+    if description.binds is None or description.optional_binds is None:
+        return binds
+    # The Supervisor refuses a bind that this release of the package no longer has.
+    declared = {*description.binds, *description.optional_binds}
+    return tuple(bind for bind in binds if bind_names([bind]) <= declared)
+
+
+def _has_own_probe(running: StoredWorkload) -> bool:
+    """Return whether the readiness probe has a form that `new` never prints, or was added by a patch."""
+    probe, applied = mapping(running.container, "readinessProbe"), running.last_applied
+    return bool(probe) and (
+        not is_printed_probe(probe) or (bool(applied) and "readinessProbe" not in applied.container)
+    )
+
+
 def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadOptions:
     """Keep the choice of hooks, because other hooks store their data and their accounts differently."""
     hooks = running.volume_at(HOOKS_FOLDER)
@@ -81,6 +124,7 @@ def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadO
             f"{workload.name} runs the hooks in {HOOKS_FOLDER}, whose data the package's hooks may not start with. "
             "Use --topology leader without --package-hooks, or create another group with --name and --group"
         )
+    # Without a running workload, our hooks are the default. If claims may exist, a note names --package-hooks.
     if running and not hooks:
         return replace(workload, package_hooks=True)
     is_ours = re.fullmatch(rf"{workload.name}-hooks(-[0-9a-f]{{10}})?", string(mapping(hooks, "configMap"), "name"))

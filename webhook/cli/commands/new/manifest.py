@@ -7,7 +7,8 @@ fill in.
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 from webhook.annotations.variables import escape_references
 from webhook.cli.cluster.existing_workload import USER_TOML
@@ -28,10 +29,13 @@ from webhook.images.naming import default_repository
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.manifests.scalars import render_scalar
 from webhook.manifests.write import entry_lines, flow_entry, item_lines
+from webhook.objects.raw import mapping, sequence
 
 _ANNOTATIONS_INDENT = 8
 _COMMAND_INDENT = 16
 _MIN_UNPRIVILEGED_PORT = 1024
+_PROBE_SHELL = ["/bin/sh", "-c"]
+_PROBE_TIMING = {"periodSeconds": 1, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 2}
 
 _NODE_ARCHITECTURES = {"aarch64-linux": "arm64"}
 """The node architecture to select for each package target that most nodes cannot run."""
@@ -258,11 +262,15 @@ def _readiness_probe(command: str) -> Iterator[str]:
     yield "          readinessProbe:"
     yield "            exec:"
     yield "              command:"
-    for word in ("/bin/sh", "-c", command):
+    for word in (*_PROBE_SHELL, command):
         yield from item_lines(word, _COMMAND_INDENT)
-    yield "            periodSeconds: 1"
-    yield f"            timeoutSeconds: {PROBE_TIMEOUT_SECONDS}"
-    yield "            failureThreshold: 2"
+    yield from (f"            {name}: {value}" for name, value in _PROBE_TIMING.items())
+
+
+def is_printed_probe(probe: Mapping[str, Any]) -> bool:
+    """Return whether a readiness probe is the one that a manifest has for some shell command."""
+    has_timing = all(probe.get(name) == value for name, value in _PROBE_TIMING.items())
+    return has_timing and sequence(mapping(probe, "exec"), "command")[:-1] == _PROBE_SHELL
 
 
 def _disruption_budget(workload: WorkloadOptions) -> Iterator[str]:

@@ -31,6 +31,8 @@ class WorkloadOptions:
     name: str
     image: str
     replicas: int
+    has_default_replicas: bool = False
+    """Whether the command has no --replicas."""
     namespace: str = ""
     """The namespace to write into the manifest, or "" to let kubectl choose it."""
     leader: bool = False
@@ -75,11 +77,18 @@ class WorkloadOptions:
     plan_annotations: Mapping[str, str] = field(default_factory=dict)
     """The annotations of `setup`, with the values that the running workload has."""
     has_own_probe: bool = False
-    """Whether the user has added a readiness probe to the running workload."""
+    """Whether the running workload has a readiness probe that `new` has not printed."""
     resources: Mapping[str, Any] = field(default_factory=dict)
     own_hooks_volume: Mapping[str, Any] = field(default_factory=dict)
     """The volume with which the user has replaced our hooks in the running workload."""
     shared_memory_volume: Mapping[str, Any] = field(default_factory=dict)
+    password_volumes: Mapping[Password, Mapping[str, Any]] = field(default_factory=dict)
+    """The volumes of the running workload that mount the Secrets in `passwords`."""
+
+    @property
+    def has_state(self) -> bool:
+        """Whether a running workload of this name can have data or generated passwords."""
+        return bool(self.storage) or (self.leader and self.plan is not None)
 
     @property
     def secret_name(self) -> str:

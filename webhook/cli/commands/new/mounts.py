@@ -25,7 +25,8 @@ def plan_mounts(workload: WorkloadOptions) -> Iterator[str]:
     volumes: dict[str, Mapping[str, Any]] = {HOOKS_FOLDER: workload.own_hooks_volume or {"name": "hooks"}}
     for password, secret in workload.passwords.items():
         if password.folder:
-            volumes[password.folder] = {"name": "passwords", "secret": {"secretName": secret}}
+            default = {"name": "passwords", "secret": {"secretName": secret}}
+            volumes[password.folder] = workload.password_volumes.get(password, default)
     if workload.shared_memory_volume:
         volumes[SHARED_MEMORY_FOLDER] = workload.shared_memory_volume
     yield f"          args: [--config-from={HOOKS_FOLDER}]  # the Supervisor uses these hooks instead of the package's"

@@ -116,6 +116,10 @@ def _unknown_group_notes(workload: WorkloadOptions, existing: Existing) -> Itera
         steps.append(f"--secret NAME to keep its passwords{reason}")
     if workload.setup.hooks:
         steps.append("--package-hooks if it has the package's own hooks")
+    if existing.failure:
+        yield f"{workload.name} could not be read: if it runs already, the manifest keeps none of your edits"
+    elif existing.doubt and existing.namespace and not workload.namespace:
+        yield f"if {workload.name} runs outside of namespace {existing.namespace}, add --namespace to keep your edits"
     if steps and existing.doubt:
         yield f"if this group exists already, add {', and '.join(steps)}. It may exist, because {existing.doubt}"
 

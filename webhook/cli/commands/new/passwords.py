@@ -10,7 +10,7 @@ import rtoml
 
 from webhook.cli.cluster.existing_workload import USER_TOML, Existing, StoredWorkload
 from webhook.cli.commands.new.model import WorkloadOptions
-from webhook.cli.commands.new.setting_paths import Settings, flatten, nest, parse_settings, split_path
+from webhook.cli.commands.new.setting_paths import Settings, flatten, is_valid, nest, parse_settings, split_path
 from webhook.cli.commands.new.settings import last_flags
 from webhook.cli.errors import CommandError
 from webhook.images.habitat.description import Description
@@ -23,12 +23,20 @@ _PASSWORD_BYTES = 24
 def with_passwords(description: Description, workload: WorkloadOptions, existing: Existing) -> WorkloadOptions:
     """Return the workload with its references to Secrets and to a ConfigMap, and with the Secret to print."""
     running, defaults = existing.workload, flatten(description.config or {})
+    _check_password_volumes(workload, running)
     references = {
         password: reference
         for password in workload.setup.passwords
         if (reference := _reference(password, workload, existing, defaults))
     }
-    workload = replace(workload, passwords=references, config_map=running.option("config-map"))
+    volumes = {
+        password: running.volume_at(password.folder)
+        for password, reference in references.items()
+        if password.folder and reference == running_reference(password, running)
+    }
+    workload = replace(
+        workload, passwords=references, password_volumes=volumes, config_map=running.option("config-map")
+    )
     workload = replace(workload, config_secret=_config_secret(workload, existing))
     if workload.config_secret and workload.config_map:
         raise CommandError(
@@ -44,6 +52,17 @@ def with_passwords(description: Description, workload: WorkloadOptions, existing
     return replace(workload, secret_values=values, user_toml=source.get(USER_TOML, ""))
 
 
+def _check_password_volumes(workload: WorkloadOptions, running: StoredWorkload) -> None:
+    """Raise CommandError if --secret would replace a password whose source this command cannot read."""
+    for password in workload.setup.passwords if workload.own_secret else ():
+        volume = running.volume_at(password.folder)
+        if volume and "secret" not in volume:
+            raise CommandError(
+                f"{workload.name} reads its password from the volume {volume['name']}, which --secret would replace "
+                f"with the Secret {workload.own_secret}. Remove --secret, or first edit that volume in the cluster"
+            )
+
+
 def _reference(password: Password, workload: WorkloadOptions, existing: Existing, defaults: Settings) -> str:
     """Return the Secret from which the pods read a password, or "" if the manifest names none."""
 
@@ -55,12 +74,13 @@ def _reference(password: Password, workload: WorkloadOptions, existing: Existing
     running = existing.workload
     if workload.own_secret:
         return workload.own_secret
-    if current := _running_reference(password, running):
+    if current := running_reference(password, running):
         is_replaced = is_needed(last_flags(running)) and not is_needed(parse_settings(workload.config_flags))
         stored = parse_settings(existing.config.values.get(USER_TOML, ""))
-        has_own_settings = existing.config.error or stored.keys() - map(split_path, password.settings)
+        is_unknown = existing.config.error or not is_valid(existing.config.values.get(USER_TOML, ""))
+        has_own_settings = is_unknown or stored.keys() - map(split_path, password.settings)
         return "" if is_replaced and not has_own_settings else current
-    # A group that has needed a password before gets it from a place that this command does not know.
+    # A group that has needed a password before gets it from another place, which `own_edits` keeps.
     was_needed = running.is_leader_group and is_needed(parse_settings(running.option("config")))
     has_own_file = not password.folder and (running.option("config-secret") or running.option("config-map"))
     return (
@@ -68,7 +88,8 @@ def _reference(password: Password, workload: WorkloadOptions, existing: Existing
     )
 
 
-def _running_reference(password: Password, running: StoredWorkload) -> str:
+def running_reference(password: Password, running: StoredWorkload) -> str:
+    """Return the Secret from which the running pods read a password, or "" if they have none or another source."""
     if password.folder:
         return string(mapping(running.volume_at(password.folder), "secret"), "secretName")
     reference = mapping(mapping(running.variable(password.variable), "valueFrom"), "secretKeyRef")
@@ -79,7 +100,7 @@ def _config_secret(workload: WorkloadOptions, existing: Existing) -> str:
     running = existing.workload
     current = running.option("config-secret")
     if any(password.folder for password in workload.setup.passwords):
-        if current and any(current == _running_reference(password, running) for password in workload.passwords):
+        if current and any(current == running_reference(password, running) for password in workload.passwords):
             return workload.own_secret or current
         # The hooks read the password from a file, so user.toml is optional.
         has_file = USER_TOML in existing.secret.values and workload.secret_name in workload.passwords.values()
@@ -87,7 +108,7 @@ def _config_secret(workload: WorkloadOptions, existing: Existing) -> str:
     if workload.own_secret:
         return workload.own_secret
     for password in workload.setup.passwords:
-        before, after = _running_reference(password, running), workload.passwords.get(password, "")
+        before, after = running_reference(password, running), workload.passwords.get(password, "")
         if before != after and before == current:
             return after
     return current
@@ -100,13 +121,20 @@ def _secret_values(workload: WorkloadOptions, existing: Existing) -> Mapping[str
     """
     stored = existing.secret
     passwords = [password for password, name in workload.passwords.items() if name == workload.secret_name]
-    if workload.own_secret or stored.has_owner or not passwords:
+    if workload.own_secret or stored.has_owner or stored.is_binary or not passwords:
         return {}
-    if any(_running_reference(password, existing.workload) for password in passwords):
+    if any(running_reference(password, existing.workload) for password in passwords):
         keys = [*(password.key for password in passwords), USER_TOML]
-        return {key: stored.values[key] for key in keys if key in stored.values}
+        return {key: stored.values[key] for key in keys if key in stored.values} | dict(stored.values)
+    # A password is generated only if the Secret was read, no workload or claim can need the old one, or no cluster is
+    # configured. In the last case, a note names --secret.
     if (stored.error and not existing.is_new) or (existing.is_unreadable and not stored.values):
         return {}
+    if not is_valid(stored.values.get(USER_TOML, "")):
+        raise CommandError(
+            f"the key {USER_TOML} of the Secret {workload.secret_name} is not valid TOML, so a new password would "
+            "replace all of it. Correct it, or delete the Secret if it is not in use"
+        )
     return _generate_missing(passwords, stored.values)
 
 
@@ -122,4 +150,4 @@ def _generate_missing(passwords: Sequence[Password], stored: Mapping[str, str]) 
             settings.setdefault(path, configured or values[password.key])
     if settings:
         values[USER_TOML] = stored[USER_TOML] if settings == stored_settings else rtoml.dumps(nest(settings))
-    return values
+    return values | {key: text for key, text in stored.items() if key not in values}

@@ -30,10 +30,13 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
             "annotation habitat.sh/config, or give --config a new value"
         )
     own, flags = workload.own_settings, parse_settings(workload.config_flags)
-    before = existing.workload.option("config"), existing.config.values.get(USER_TOML, "")
-    removed = [toml_key(path) for text in before for path in parse_settings(text) if path not in own]
-    if removed and not workload.has_unknown_settings:
+    before = parse_settings(existing.workload.option("config"))
+    if not workload.has_unknown_settings:
+        before |= parse_settings(existing.config.values.get(USER_TOML, ""))
+    if removed := [toml_key(path) for path in before if path not in own]:
         yield f"the manifest removes {list_names(removed)} from the configuration of the running workload"
+    if changed := [toml_key(path) for path, value in before.items() if own.get(path, value) != value]:
+        yield f"the manifest changes {list_names(changed)} in the configuration of the running workload"
     in_file = parse_settings(workload.user_toml)
     if overridden := [toml_key(path) for path, value in flags.items() if in_file.get(path, value) != value]:
         source = workload.config_secret or workload.config_map

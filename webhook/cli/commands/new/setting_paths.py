@@ -38,9 +38,18 @@ def config_flag(path: str, value: object) -> str:
 
 def parse_settings(text: str) -> Settings:
     """Parse TOML or JSON, as habitat.sh/config allows. A Supervisor takes no setting from an invalid text."""
+    return flatten(_parse(text) or {})
+
+
+def is_valid(text: str) -> bool:
+    """Return whether `parse_settings` can read a text."""
+    return _parse(text) is not None
+
+
+def _parse(text: str) -> Mapping[str, Any] | None:
     with suppress(ValueError):
-        return flatten(json.loads(text) if text.lstrip().startswith("{") else rtoml.loads(text))
-    return {}
+        return dict(json.loads(text)) if text.lstrip().startswith("{") else rtoml.loads(text)
+    return None
 
 
 def flatten(config: Mapping[str, Any], table: SettingPath = ()) -> Settings:

@@ -10,7 +10,7 @@ import rtoml
 from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_workload import USER_TOML, Existing, StoredWorkload
 from webhook.cli.commands.new.model import WorkloadOptions
-from webhook.cli.commands.new.setting_paths import Settings, nest, parse_settings, split_path, toml_line
+from webhook.cli.commands.new.setting_paths import Settings, is_valid, nest, parse_settings, split_path, toml_line
 from webhook.cli.errors import CommandError
 from webhook.objects.raw import annotations_of
 from webhook.plans.catalog import LeaderSetup, Setting
@@ -34,6 +34,11 @@ def with_settings(workload: WorkloadOptions, existing: Existing) -> WorkloadOpti
     other flags, and then the plan.
     """
     running, setup = existing.workload, workload.setup
+    if not is_valid(running.option("config")):
+        raise CommandError(
+            f"the annotation habitat.sh/config of {workload.name} is neither TOML nor JSON, so the settings of its "
+            "running pods are not known. Correct it with `kubectl edit`, or with `kubectl rollout undo`"
+        )
     flags, live = parse_settings(workload.config_flags), parse_settings(running.option("config"))
     added = [
         *setup.settings_for(workload.replicas),

@@ -1,0 +1,181 @@
+"""After random edits of a running workload, the same line of `habitat-webhook new` loses nothing in silence.
+
+Each seed draws a line, a way to create the workload, and edits that arrive in the ways that owners use. Set
+NEW_EDIT_SEEDS to try more seeds.
+"""
+
+from __future__ import annotations
+
+import copy
+import json
+import os
+import random
+import re
+import sys
+import tomllib
+
+import pytest
+
+from testbed.compatibility.workloads import LINES
+from testbed.processes.command_line import parse_yaml_stream
+from tests.apiserver.test_new_running import (  # noqa: F401 - two of them are fixtures
+    CLIENT_SIDE,
+    PASSWORD_SOURCES,
+    POSTGRESQL,
+    SERVER_SIDE,
+    builder_url,
+    owner,
+    pod_spec,
+)
+
+SEEDS = range(int(os.environ.get("NEW_EDIT_SEEDS", "8")))
+COMMANDS = (LINES["web"], LINES["redis"], POSTGRESQL, (*LINES["redis"][:-1], "--replicas=3", "--restricted"))
+WAYS = ("apply", "server-side", "edit", "patch")
+
+
+def annotations(workload):
+    return workload["spec"]["template"]["metadata"]["annotations"]
+
+
+def container(workload):
+    return next(entry for entry in pod_spec(workload)["containers"] if entry["name"] == workload["metadata"]["name"])
+
+
+def add_setting(workload):
+    annotations(workload)["habitat.sh/config"] = "own = 1\n" + annotations(workload).get("habitat.sh/config", "")
+
+
+def change_settings(workload):
+    text = annotations(workload).get("habitat.sh/config", "")
+    annotations(workload)["habitat.sh/config"] = text.replace("= 4", "= 8").replace("write = 1", "write = 2")
+
+
+def add_volume(workload):
+    pod_spec(workload).setdefault("volumes", []).append({"name": "own", "persistentVolumeClaim": {"claimName": "own"}})
+    container(workload).setdefault("volumeMounts", []).append({"name": "own", "mountPath": "/own"})
+
+
+def move_password(workload):
+    for volume in pod_spec(workload).get("volumes", ()):
+        if volume["name"] == "passwords":
+            del volume["secret"]
+            volume["csi"] = PASSWORD_SOURCES["csi"]
+    for variable in container(workload).get("env", ()):
+        if variable["name"] == "REDISCLI_AUTH":
+            variable["valueFrom"] = {"secretKeyRef": {"name": "vault", "key": "admin"}}
+
+
+def add_password(workload):
+    variable = {"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "vault", "key": "token"}}}
+    container(workload).setdefault("env", []).append(variable)
+
+
+def add_sidecar(workload):
+    annotations(workload)["habitat.sh/container"] = workload["metadata"]["name"]
+    pod_spec(workload)["containers"].append({"name": "metrics", "image": "metrics:1"})
+
+
+def set_resources(workload):
+    container(workload)["resources"] = {"limits": {"memory": "2Gi"}, "requests": {"memory": "1Gi"}}
+
+
+def set_options(workload):
+    annotations(workload).update({"habitat.sh/shutdown-timeout": "90", "habitat.sh/ring": "own"})
+    container(workload).setdefault("args", []).append("--no-color")
+
+
+def set_user(workload):
+    pod_spec(workload).setdefault("securityContext", {}).update(runAsUser=1000, fsGroup=1000)
+
+
+def set_probe(workload):
+    container(workload)["readinessProbe"] = {"tcpSocket": {"port": 1}, "periodSeconds": 3}
+
+
+def scale(workload):
+    workload["spec"]["replicas"] = 5
+
+
+EDITS = (
+    *(add_setting, change_settings, add_volume, move_password, add_password, add_sidecar),
+    *(set_resources, set_options, set_user, set_probe, scale),
+)
+
+
+def deliver(owner, saved, edit, way, editor):  # noqa: F811
+    """Make an edit in the saved manifest and apply that, or make it in the cluster."""
+    workload = saved[0]
+    reference = f"{workload['kind']}/{workload['metadata']['name']}"
+    if way in ("apply", "server-side"):
+        edit(workload)
+        owner.send(saved[:1], CLIENT_SIDE if way == "apply" else SERVER_SIDE)
+        return
+    edit(edited := owner.read(workload))
+    if edit is scale:
+        owner.kubectl("scale", reference, f"--replicas={edited['spec']['replicas']}")
+    elif way == "patch":
+        owner.kubectl(
+            "patch",
+            reference,
+            "--type=json",
+            "-p",
+            json.dumps([{"op": "add", "path": "/spec", "value": edited["spec"]}]),
+        )
+    else:
+        editor.with_suffix(".json").write_text(json.dumps(edited["spec"]))
+        owner.kubectl("edit", reference, "-o", "json", "--validate=false")
+
+
+def facts(owner, saved):  # noqa: F811
+    """Return what is in force, each value by the word with which a note would name it."""
+    workload = copy.deepcopy(owner.read(saved[0]))
+    options, main, spec = annotations(workload), container(workload), pod_spec(workload)
+    found = tomllib.loads(options.pop("habitat.sh/config", "")) | options | {"replicas": workload["spec"]["replicas"]}
+    for parent in (main, spec):
+        for name, value in parent.items():
+            if name in ("env", "volumes", "volumeMounts", "containers"):
+                found |= {f"{name}.{entry['name']}": entry for entry in value if entry is not main}
+            elif value:
+                found[name if parent is main else f"spec.{name}"] = value
+    secrets = owner.cluster.get("secrets", "-n", owner.namespace)["items"]
+    return found | {secret["metadata"]["name"]: secret["data"] for secret in secrets}
+
+
+@pytest.fixture
+def editor(tmp_path, monkeypatch):
+    """The editor of `kubectl edit`. It replaces the spec with that in the JSON file beside it."""
+    script = tmp_path / "editor.py"
+    script.write_text(
+        "import json, pathlib, sys\n"
+        "file, spec = pathlib.Path(sys.argv[1]), pathlib.Path(__file__).with_suffix('.json')\n"
+        "file.write_text(json.dumps(json.loads(file.read_text()) | {'spec': json.loads(spec.read_text())}))\n"
+    )
+    monkeypatch.setenv("KUBE_EDITOR", f"{sys.executable} -S {script}")
+    return script
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_same_line_loses_nothing_in_silence(owner, editor, seed):  # noqa: F811
+    choice = random.Random(seed)
+    line, pipe = COMMANDS[seed % len(COMMANDS)], choice.choice((CLIENT_SIDE, SERVER_SIDE))
+    saved, edits = owner.new(*line), choice.sample(EDITS, 7)
+    for edit in edits[:3]:
+        edit(saved[0])
+    owner.send(saved, choice.choice((("create",), pipe)))
+    # An owner who applies the saved manifest after a patch undoes the patch without our help.
+    ways = sorted((choice.choice(WAYS) for _ in edits[3:]), key=lambda way: way in ("edit", "patch"))
+    for edit, way in zip(edits[3:], ways, strict=True):
+        deliver(owner, saved, edit, way, editor)
+
+    for _ in range(2):  # The second run must not take what the first has kept for a flag that was removed.
+        before, result = facts(owner, saved), owner.attempt(*line, "-n", owner.namespace)
+        if result.exit_code:
+            assert (result.stdout, "--replicas" in result.stderr, scale in edits) == ("", True, True), result.stderr
+            return
+        owner.send(parse_yaml_stream(result.stdout), pipe)
+        after = facts(owner, saved)
+        lost = {name for name, value in before.items() if after.get(name) != value}
+        # Only a value that a flag can set may be taken for a change of the command.
+        assert lost <= {"own", "workers", "min-slaves-to-write", *(["replicas"] if "--replicas=3" in line else [])}
+        notes = [note for note in result.stderr.splitlines() if re.search("manifest (removes|changes)", note)]
+        assert [name for name in lost if name not in "".join(notes)] == [], result.stderr

@@ -1,0 +1,132 @@
+"""`habitat-webhook new` keeps what a running workload has on a real API server, or it prints no manifest."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+
+import pytest
+import yaml
+
+from testbed.compatibility.workloads import LINES, builder_for_lines
+from testbed.controlplane.client import Cluster
+from testbed.controlplane.config import write_kubeconfig
+from testbed.processes.command_line import error_message, inject, parse_yaml_stream, run
+from testbed.servers.scripted import Request, scripted
+
+CLIENT_SIDE, SERVER_SIDE = ("apply", "--openapi-patch=false"), ("apply", "--server-side", "--force-conflicts")
+POSTGRESQL = LINES["postgresql13"][:-2]
+PASSWORD_SOURCES = {
+    "csi": {"driver": "secrets-store.csi.k8s.io", "readOnly": True},
+    "projected": {"sources": [{"secret": {"name": "vault"}}]},
+    "secret": {"secretName": "vault", "items": [{"key": "admin", "path": "password"}]},
+}
+
+
+@dataclass
+class Owner:
+    cluster: Cluster
+    namespace: str
+    builder_url: str
+
+    def kubectl(self, *arguments, **options):
+        return self.cluster.kubectl("-n", self.namespace, *arguments, **options)
+
+    def attempt(self, *line, kubeconfig=None):
+        connection = ("--kubeconfig", kubeconfig or self.cluster.kubeconfig)
+        return run("new", *line, *connection, HAB_BLDR_URL=self.builder_url, NO_PROXY="*")
+
+    def new(self, *line):
+        result = self.attempt(*line, "-n", self.namespace)
+        assert result.exit_code == 0, result.stderr
+        return parse_yaml_stream(result.stdout)
+
+    def send(self, documents, way=CLIENT_SIDE):
+        self.kubectl(*way, "--validate=false", "-f", "-", input="\n".join(map(json.dumps, documents)))
+
+    def read(self, document):
+        return self.cluster.get(f"{document['kind'].lower()}s", document["metadata"]["name"], "-n", self.namespace)
+
+
+@pytest.fixture(scope="module")
+def builder_url():
+    with builder_for_lines() as builder:
+        yield builder.url
+
+
+@pytest.fixture
+def owner(cluster, namespace, builder_url):
+    return Owner(cluster, namespace, builder_url)
+
+
+def pod_spec(workload):
+    return workload["spec"]["template"]["spec"]
+
+
+def test_group_with_data_gets_no_manifest_if_the_cluster_is_not_read(owner, tmp_path):
+    cluster = owner.cluster
+    owner.send(owner.new(*LINES["redis"]))
+    with scripted(Request.hang_up) as dropping:
+        kubeconfigs = {
+            "cannot reach": dropping.kubeconfig(tmp_path / "dropping"),
+            "log in again": write_kubeconfig(tmp_path / "expired", url=cluster.url, ca=cluster.ca, token="expired"),
+            "may not get StatefulSet": cluster.kubeconfig_for(owner.namespace, "default"),
+        }
+        for reason, kubeconfig in kubeconfigs.items():
+            message = error_message(owner.attempt(*LINES["redis"], "-n", owner.namespace, kubeconfig=kubeconfig))
+            assert (reason in message, "--offline" in message) == (True, True), message
+            assert owner.attempt(*LINES["web"], kubeconfig=kubeconfig).exit_code == 0
+
+
+def test_manifest_from_another_namespace_cannot_replace_the_password(owner, tmp_path):
+    first = owner.new(*LINES["redis"])
+    owner.send(first)
+    before = owner.read(first[1])
+    with owner.cluster.namespace() as other:
+        config = yaml.safe_load(owner.kubectl("config", "view", "--raw", "--minify", "--flatten"))
+        config["contexts"][0]["context"]["namespace"] = other
+        (tmp_path / "config").write_text(json.dumps(config))
+        manifest = owner.attempt(*LINES["redis"], kubeconfig=tmp_path / "config").stdout
+        assert "does not match the namespace" in owner.kubectl("apply", "-f", "-", input=manifest, check=False)
+    assert owner.read(first[1]) == before
+
+
+@pytest.mark.parametrize("way", [CLIENT_SIDE, SERVER_SIDE], ids=["client-side", "server-side"])
+def test_resources_in_an_applied_manifest_stay(owner, way):
+    documents = owner.new(*LINES["web"])
+    pod_spec(documents[0])["containers"][0]["resources"] = {"limits": {"memory": "2Gi"}}
+    documents[0]["metadata"]["labels"] = {"team": "shop"}
+    owner.send(documents, way)
+    before = owner.read(documents[0])
+    owner.send(owner.new(*LINES["web"]), way)
+    after = owner.read(documents[0])
+    assert (after["spec"], after["metadata"].get("labels")) == (before["spec"], {"team": "shop"})
+
+
+@pytest.mark.parametrize("source", PASSWORD_SOURCES)
+def test_password_in_another_kind_of_volume_stays(owner, source):
+    workload, _, *others = owner.new(*POSTGRESQL)
+    pod_spec(workload)["volumes"][1] = {"name": "passwords", source: PASSWORD_SOURCES[source]}
+    owner.send([workload, *others])
+    before = owner.read(workload)["spec"]
+    again = owner.new(*POSTGRESQL)
+    owner.send(again)
+    assert owner.read(workload)["spec"] == before
+    assert "Secret" not in [document["kind"] for document in again]
+    if source != "secret":
+        assert "Remove --secret" in error_message(owner.attempt(*POSTGRESQL, "--secret=other", "-n", owner.namespace))
+
+
+def test_manifest_that_was_injected_by_the_command_line_gets_no_stale_injection(owner):
+    first = owner.new(*LINES["web"])
+    owner.send(parse_yaml_stream(inject(yaml.safe_dump_all(first)).stdout))
+    assert owner.new(*LINES["web"]) == first
+
+
+def test_stateful_set_that_was_deleted_without_its_pods_keeps_its_size(owner):
+    documents = owner.new(*LINES["redis"], "--replicas=4")
+    owner.send(documents)
+    owner.cluster.wait("4 pods", lambda: len(owner.cluster.get("pods", "-n", owner.namespace)["items"]) == 4)
+    owner.kubectl("delete", "statefulset", "redis", "--cascade=orphan")
+    owner.kubectl("delete", "pod", "redis-3", "--force")  # Its claim stays, as after scaling down.
+    assert owner.new(*LINES["redis"])[0]["spec"]["replicas"] == 3
