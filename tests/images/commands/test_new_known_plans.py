@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import tomllib
 from collections.abc import Iterator
@@ -11,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from testbed.controlplane.client import wait_for
 from testbed.processes.command_line import inject_with_engine, parse_yaml_stream, run, template
 from testbed.samples.ring_pods import stored
 from testbed.servers.apiserver import FakeApiServer, fake_api_server
@@ -141,13 +143,33 @@ def test_redis_is_ready_only_in_the_role_of_its_configuration(
     (tmp_path / "redis/config/redis.config").write_text(config)
     client = tmp_path / "redis-cli"
     client.write_text(
-        f"#!/bin/sh\n[ \"$* $(xargs)\" = '-p 7000 -a a*b c ping info' ] && echo '{pong}' && echo '{info}'"
+        f"#!/bin/sh\n[ \"$* $(xargs)\" = '-p 7000 auth a*b c ping info' ] && echo '{pong}' && echo '{info}'"
     )
     client.chmod(0o755)
     *shell, script = pod(generate(builder, *LEADER_GROUP)[0])[1]["containers"][0]["readinessProbe"]["exec"]["command"]
     command = [*shell, expand(script, {}).replace("/hab/svc", str(tmp_path))]
     result = subprocess.run(command, env={"PATH": f"{tmp_path}:{os.environ['PATH']}"}, check=False)
     assert (result.returncode == 0) == (is_ready and pong == "PONG")
+
+
+@pytest.mark.skipif(not shutil.which("redis-server"), reason="Redis not found: apt-get install redis-server")
+@pytest.mark.parametrize("password", ["", '""', "a*b", '"a b"', "'a \"b\" %s'", r'"a\x20\\b"'])
+def test_redis_is_ready_with_every_spelling_of_a_password(password: str, builder: FakeBuilder, tmp_path: Path) -> None:
+    (tmp_path / "redis/config").mkdir(parents=True)
+    config, client = tmp_path / "redis/config/redis.config", tmp_path / "redis-cli"
+    config.write_text("port 0\nunixsocket socket\n" + (password and f"requirepass {password}\n"))
+    client.write_text(f'#!/bin/sh\nexec {shutil.which("redis-cli")} -s socket "$@"')
+    client.chmod(0o755)
+    *shell, script = pod(generate(builder, *LEADER_GROUP)[0])[1]["containers"][0]["readinessProbe"]["exec"]["command"]
+    command = [*shell, expand(script, {}).replace("/hab/svc", str(tmp_path))]
+    variables = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "REDISCLI_AUTH": "outdated"}
+    with subprocess.Popen(["redis-server", config], cwd=tmp_path, stdout=subprocess.DEVNULL) as server:
+        try:
+            ping = [client, "ping"]
+            wait_for("Redis", lambda: subprocess.run(ping, cwd=tmp_path, capture_output=True, check=False).stdout)
+            assert subprocess.run(command, cwd=tmp_path, env=variables, check=False).returncode == 0
+        finally:
+            server.kill()
 
 
 @pytest.mark.parametrize(("package", "effect"), [("core/mysql", "lose all data"), ("core/postgresql", "standbys")])
@@ -215,11 +237,20 @@ def test_every_public_plan_of_postgresql_has_the_defect(name: str) -> None:
         (("core/redis", "--config=maxmemory = 1"), "maxmemory may have no effect"),
         (("core/postgresql17", "--topology=leader", "--config=max_connections = 1"), "mean settings.max_connections?"),
         (("core/postgresql17", "--topology=leader", "--config=log_level = 'x'"), "mean settings.log_min_messages?"),
+        (("core/postgresql17", "--topology=leader", "--config=settings.a_b.max = 1"), 'write settings."a_b.max"'),
+        (("core/postgresql17", "--topology=leader", "--config=a_b.max = 1"), 'mean settings."a_b.max"?'),
         (("core/postgresql17",), "default for superuser.password is public"),
     ],
 )
 def test_misleading_setting_gets_a_note(arguments: tuple[str, ...], note: str, builder: FakeBuilder) -> None:
     assert note in run_new(builder, *arguments).stderr
+
+
+def test_setting_with_a_dot_in_quotes_gets_no_note(builder: FakeBuilder) -> None:
+    assert (
+        "a_b"
+        not in run_new(builder, "core/postgresql17", "--topology=leader", '--config=settings."a_b.max" = 1').stderr
+    )
 
 
 def test_lost_and_found_is_removed_only_for_a_plan_that_needs_an_empty_volume(builder: FakeBuilder) -> None:

@@ -42,6 +42,7 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
         source = workload.config_secret or workload.config_map
         yield f"--config has no effect on {list_names(overridden)}, because {USER_TOML} in {source} wins: edit that"
     yield from _unused_setting_notes(description, workload)
+    yield from _dotted_name_notes(workload)
     durable = workload.durable_format
     if durable is None or not workload.storage:
         return
@@ -76,8 +77,22 @@ def _unused_setting_notes(description: Description, workload: WorkloadOptions) -
         yield f"the setting {toml_key(path)} {verdict}: {advice}"
 
 
+def _dotted_name_notes(workload: WorkloadOptions) -> Iterator[str]:
+    """Yield a note for each setting of the service whose name has a dot, which TOML takes for a table."""
+    table = workload.setup.free_settings
+    nested = [path for path in workload.own_settings if table and path[0] == table and path[2:]]
+    for path in nested[:_MAX_UNUSED_NOTES]:
+        spelling = toml_key((table, ".".join(path[1:])))
+        yield f"the setting {toml_key(path)} has no effect, because a dot makes a table in TOML: write {spelling}"
+
+
 def _working_spelling(path: SettingPath, used: frozenset[SettingPath], workload: WorkloadOptions) -> str:
     setup, key = workload.setup, toml_key(path)
-    if setup.free_settings and len(path) == 1:
-        return setup.renamed_settings.get(key, f"{setup.free_settings}.{key}")
-    return setup.renamed_settings.get(key) or closest_match(key, sorted(map(toml_key, used)))
+    if key in setup.renamed_settings:
+        return setup.renamed_settings[key]
+    similar = closest_match(key, sorted(map(toml_key, used)))
+    # The tables of the public plan have settings that the service itself does not know.
+    known_tables = {known[0] for known in (*used, *map(split_path, setup.renamed_settings)) if known}
+    if setup.free_settings and (len(path) == 1 or not (similar or path[0] in known_tables)):
+        return toml_key((setup.free_settings, ".".join(path)))
+    return similar
