@@ -89,7 +89,7 @@ def set_user(workload):
 
 
 def set_probe(workload):
-    container(workload)["readinessProbe"] = {"tcpSocket": {"port": 1}, "periodSeconds": 3}
+    container(workload)["readinessProbe"] = {"exec": {"command": ["/own/ready"]}, "periodSeconds": 3}
 
 
 def scale(workload):

@@ -42,6 +42,7 @@ class Owner:
         result = run("new", *(line or LINES[self.name]), *connection, HAB_BLDR_URL=self.builder_url, NO_PROXY="*")
         assert result.exit_code == 0, result.stderr
         self.apply(result.stdout)
+        return result.stderr
 
     @property
     def kind(self):
@@ -128,7 +129,8 @@ def test_same_line_keeps_what_is_in_force(owner, release, name, change):
         owner.apply(PRINTED[release, name])
     change(owner)
     before = owner.in_force()
-    owner.new()
+    # Neither an earlier release's output nor a default of the API server is taken for the user's edit.
+    assert "the manifest keeps" not in owner.new()
     template = owner.template
     assert owner.in_force() == before
     owner.new()

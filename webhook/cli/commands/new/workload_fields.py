@@ -120,8 +120,9 @@ def _split(value: Any, shape: _Shape | None, path: FieldPath) -> Iterator[tuple[
     if shape is None or not isinstance(value, list if shape.identify else dict):
         yield path, value
         return
-    parts = {shape.identify(item): item for item in value if isinstance(item, dict)} if shape.identify else value
-    for key, part in parts.items():
+    if shape.identify:
+        value = {shape.identify(item): item for item in value if isinstance(item, dict)}
+    for key, part in dict(value).items():
         yield from _split(part, shape.of(key), (*path, key))
 
 
