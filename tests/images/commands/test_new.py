@@ -325,7 +325,7 @@ def test_private_package_needs_a_token(builder: FakeBuilder) -> None:
         (("core/redis", "--image", "a/b:1", "--repository", "c"), "leave out --repository"),
         (("core/redis", "--storage", "10GB"), "a number with a unit, such as 10Gi"),
         (("core/redis", "--storage", "1Gi", "--name", "a" * 53), "too long for a StatefulSet"),
-        (("core/redis", "--bind", "database"), "allowed: name:service.group"),
+        (("core/redis", "--bind", "database"), "allowed: name:service/NAME"),
         (("acme/web", "--bind", "db:postgresql.default"), "acme/web has no bind db; it has database, queue, cache."),
         (("acme/web", "--bind", "database:postgresql.default"), "acme/web also needs --bind queue:SERVICE.GROUP."),
     ],

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import rtoml
@@ -12,6 +12,7 @@ import rtoml
 from webhook.images.habitat.plan import Plan
 from webhook.images.habitat.ports import Port, find_ports, port_number
 from webhook.images.habitat.release import Package, Release
+from webhook.images.habitat.reloading import BindUse
 from webhook.objects.raw import sequence, string
 
 _TAG = re.compile(r"\{\{[^{}]*\}\}")
@@ -56,6 +57,12 @@ class Description:
 
     used_settings: frozenset[tuple[str, ...]] | None = None
     """The paths of the settings and tables that a template or an export reads, or None if they are not known."""
+
+    fragile_binds: Mapping[str, BindUse] = field(default_factory=dict)
+    """The binds whose addresses are known not to change without a restart of the service."""
+
+    hook_with_own_members: str = ""
+    """The path of a hook that restarts the service whenever its own group changes."""
 
     @classmethod
     def read(cls, metadata: Mapping[str, Any], package: Package) -> Description:

@@ -17,7 +17,14 @@ from webhook.cli.cluster.existing_workload import Existing, read_existing
 from webhook.cli.cluster.preflight import preflight_warnings
 from webhook.cli.commands.new.completion import complete, with_hooks_of
 from webhook.cli.commands.new.manifest import render_manifest
-from webhook.cli.commands.new.model import WorkloadOptions, bind_names, bind_placeholders, leader_service_name, setup_of
+from webhook.cli.commands.new.model import (
+    WorkloadOptions,
+    bind_names,
+    bind_placeholders,
+    default_name,
+    leader_service_name,
+    setup_of,
+)
 from webhook.cli.commands.new.notes import remaining_steps
 from webhook.cli.commands.new.own_edits import keep_own_edits
 from webhook.cli.commands.new.supervisor import restart_delay_obstacle
@@ -61,7 +68,7 @@ _EPILOG = f"""{PACKAGE_HELP}
 Examples:
   {PROGRAM} new core/redis --accept-license | kubectl apply -f -
   {PROGRAM} new core/redis --topology leader --image registry.example.com > redis.yaml
-  {PROGRAM} new acme/web --bind database:postgresql.default --config 'workers = 4'
+  {PROGRAM} new acme/web --bind database:service/postgresql15-leader --config 'workers = 4'
   {PROGRAM} new results/ --image registry.example.com --storage 10Gi
   {PROGRAM} new core/redis --defaults
 
@@ -154,8 +161,9 @@ def _parse_config(lines: tuple[str, ...]) -> str:
     "binds",
     multiple=True,
     callback=checked_as(BIND),
-    metavar="NAME:SERVICE.GROUP",
-    help="Bind to a service that this service uses. Can be repeated.",
+    metavar="NAME:TARGET",
+    help="Bind to a service that this service uses. TARGET is service/SERVICE for a Kubernetes Service, or "
+    "SERVICE.GROUP for each member of a service group. Can be repeated.",
 )
 @click.option(
     "--config",
@@ -316,7 +324,7 @@ def _workload_options(
 ) -> WorkloadOptions:
     """Validate the flags against the package, and fill in their defaults. Raises click.UsageError."""
     leader = topology == "leader"
-    name = name or re.sub("[_.+]", "-", description.package.name.lower()).strip("-")
+    name = name or default_name(description.package.name)
     try:
         _check_name(leader_service_name(name) if leader else name)
     except ValueError as error:

@@ -47,6 +47,8 @@ def with_hooks_of(setup: LeaderSetup, description: Description) -> Description:
         hooks=frozenset(path.removeprefix("hooks/") for path in files if path.startswith("hooks/")),
         keeps_data=True,
         loopback_lines=(),
+        fragile_binds={},
+        hook_with_own_members="",
         used_settings=referenced_settings(files.values()),
     )
 

@@ -163,6 +163,11 @@ def setup_of(plan: Plan | None, *, leader: bool, package_hooks: bool) -> LeaderS
     return plan.leader if plan and leader and not (package_hooks and plan.leader.hooks) else LeaderSetup()
 
 
+def default_name(package: str) -> str:
+    """Return the name that the workload of a package and its Service have without --name."""
+    return re.sub("[_.+]", "-", package.lower()).strip("-")
+
+
 def leader_service_name(name: str) -> str:
     """Return the name of the Service for the leader."""
     return f"{name}-leader"
@@ -177,7 +182,7 @@ def followers_service_name(name: str) -> str:
 
 
 def bind_names(binds: Sequence[str]) -> frozenset[str]:
-    """Return the NAME of each NAME:SERVICE.GROUP."""
+    """Return the NAME of each NAME:SERVICE.GROUP or NAME:service/SERVICE."""
     return frozenset(bind.partition(":")[0] for bind in binds)
 
 

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 
 from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_workload import USER_TOML, Existing
-from webhook.cli.commands.new.model import WorkloadOptions, bind_placeholders, has_unknown_port_setting
+from webhook.cli.commands.new.bind_notes import bind_notes
+from webhook.cli.commands.new.model import WorkloadOptions, has_unknown_port_setting
 from webhook.cli.commands.new.setting_notes import setting_notes
 from webhook.cli.commands.new.setting_paths import config_flag, flatten, split_path
 from webhook.cli.commands.new.supervisor import RESTART_DELAY_VERSION
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import loopback_settings
-from webhook.plans.catalog import PLANS
 from webhook.text import list_names
 
 _DATA_LOSS_WARNING = (
@@ -40,8 +40,7 @@ def remaining_steps(
     """
     if is_offline and not workload.license:
         yield "the pods start only if you accept Chef's license: add --accept-license"
-    if description.binds and not workload.binds:
-        yield f"the pods start only with the services that they use: add --bind {bind_placeholders(description.binds)}"
+    yield from bind_notes(description, workload)
     yield from _reachability_notes(description, workload)
     if not description.ports:
         yield f"{description.package} declares no port, so the manifest has no Service: if it has clients, add one"
@@ -59,7 +58,6 @@ def remaining_steps(
             f"{RESTART_DELAY_VERSION} or newer, uncomment habitat.sh/restart-delay. It is not set, because "
             f"{workload.restart_delay_obstacle}"
         )
-    yield from _export_notes(description, workload)
     yield from setting_notes(description, workload, existing)
     yield from _password_notes(description, workload, existing)
     yield from _unknown_group_notes(workload, existing)
@@ -132,20 +130,6 @@ def _required_keys(workload: WorkloadOptions) -> dict[str, str]:
         settings = " and ".join(path for password in passwords if not password.folder for path in password.settings)
         keys[USER_TOML] = f"the key {USER_TOML}" + (f", which sets {settings}" if settings else "")
     return keys
-
-
-def _export_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:
-    """Yield a note for each bind that needs an export which our hooks for the other service leave empty."""
-    declared = {**(description.binds or {}), **(description.optional_binds or {})}
-    for bind in workload.binds:
-        name, _, group = bind.partition(":")
-        plans = [plan for plan in PLANS if group.partition(".")[0] in plan.names]
-        for export, section in (entry for plan in plans for entry in plan.leader.missing_exports.items()):
-            if export in declared.get(name, "").split():
-                yield (
-                    f"the service starts only if {group} exports {export}, which a leader group from `new` does not "
-                    f"by default: {DOCS_URL}/{section}"
-                )
 
 
 def _reachability_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:

@@ -25,6 +25,9 @@ from webhook.text import escape_controls
 
 MAX_COMMENT_WIDTH = 110
 _MAX_DEFAULT_CONFIG_LINES = 20
+_SERVICE_BIND_COMMENT = (
+    "# NAME:service/SERVICE binds to a Kubernetes Service instead, whose address survives a rollout."
+)
 
 
 def annotation_lines(description: Description, workload: WorkloadOptions) -> Iterator[str]:
@@ -80,10 +83,12 @@ def _binds(description: Description, workload: WorkloadOptions) -> Iterator[str]
     elif description.binds is None:
         yield "# Builder does not show which binds this package has. If its plan has pkg_binds, fill them in:"
         yield "# habitat.sh/bind: NAME:SERVICE.GROUP"
+        yield _SERVICE_BIND_COMMENT
     elif description.binds:
         yield "# This package needs other services of its ring. Fill in their names and groups, such as redis.default:"
         yield from _bind_comments(description.binds)
         yield _fit_comment(f"# habitat.sh/bind: {bind_placeholders(description.binds)}")
+        yield _SERVICE_BIND_COMMENT
     optional = {
         name: exports
         for name, exports in (description.optional_binds or {}).items()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from webhook.annotations.binds import EXPORTS_TABLE, service_binds
 from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_workload import USER_TOML, Existing
 from webhook.cli.commands.new.model import WorkloadOptions
@@ -64,6 +65,7 @@ def _unused_setting_notes(description: Description, workload: WorkloadOptions) -
         verdict = "may have no effect, because it is not among the package's defaults"
     else:
         return
+    used |= {(EXPORTS_TABLE, bind.name) for bind in service_binds(workload.binds)}  # The controller reads them.
     parents = {path[:length] for path in used for length in range(len(path))}
     added = {split_path(setting.path) for setting in workload.added_settings}
     unused = [
