@@ -288,6 +288,7 @@ def _read_data(client: Client, namespace: str, kind: str, name: str) -> StoredDa
 
 
 def _read_limited_resources(client: Client, namespace: str) -> frozenset[str] | None:
+    """Return None without permission, so that the manifest requests nothing that a LimitRange could refuse."""
     with suppress(_UnreadableError), _reading(client, "list LimitRanges"):
         return frozenset(
             resource

@@ -291,6 +291,7 @@ def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Descriptio
         package, release = from_builder.package, from_builder.release
         ident = Ident(package.origin, package.name, release.version, release.number)
         # Builder describes some packages to everyone, but sends them only to users with a license key.
+        # Passwords, hooks and the format of data come from `plans` and the cluster, so the metadata is enough for them.
         with suppress(PackageError, BuilderError, OSError, CommandError):
             from_files = read(ident, package_flags.sources(PinnedKeys(), download_limit))
             return replace(from_files, package=package, is_service=from_files.is_service or from_builder.is_service)

@@ -141,7 +141,7 @@ def _with_hooks(workload: WorkloadOptions, running: StoredWorkload) -> WorkloadO
 def _resources(workload: WorkloadOptions, existing: Existing) -> Mapping[str, Any]:
     """Request resources only for a new group: a pod that is bound to the node of its volume might no longer fit."""
     if workload.plan is None:
-        return {}
+        return {}  # `own_edits` keeps those of a running workload.
     if (limited := existing.limited_resources) is None:
         return mapping(existing.workload.container, "resources")
     requests = {name: amount for name, amount in workload.plan.requests.items() if name not in limited}

@@ -99,6 +99,7 @@ def has_setting(settings: Settings, setting: Setting) -> bool:
 def _data_format(workload: WorkloadOptions, existing: Existing) -> list[Setting]:
     """Return the plan's durable format for new volumes, and for a workload that has it already."""
     durable, live = workload.durable_format, parse_settings(existing.workload.option("config"))
+    # In doubt, the setting is left out: with it, the service would ignore all data that was written without it.
     return [durable] if durable and workload.storage and (existing.is_new or has_setting(live, durable)) else []
 
 

@@ -33,7 +33,8 @@ def restart_delay_obstacle(description: Description, image: str, sources: Source
     if description.release.number < _FIRST_SAFE_RELEASE:
         return "the package is old enough to have been exported with an older one"
     oldest = SUPERVISORS["1.6"]
-    # Without this package, `image` uses Supervisor 2 or fails.
+    # Without this package, `image` uses Supervisor 2 or fails. If the lookup has failed and the Supervisor is too old,
+    # the first new pod exits before it starts the service, which stops the rollout and touches no data.
     with suppress(PackageError, BuilderError):
         supervisor = sources.latest(Package(oldest.origin, "hab-sup"), oldest.channel)
         if _version_numbers(supervisor.version) < _version_numbers(RESTART_DELAY_VERSION):
