@@ -1,6 +1,7 @@
 # Paths and functions that the hooks `run` and `health-check` share.
 #
-# The Supervisor renders CONFIG. VOLUME is described in data.sh. VAR can be lost between two runs, and has:
+# The Supervisor renders CONFIG. VOLUME is described in data.sh. VAR can be lost between two runs, so the hooks
+# may delete or replace any file there. It has:
 #   status, warning.*                 what the run hook tells the health check
 #   hung-since                        what the health check tells the run hook
 #   postgresql.conf, pg_hba.conf      the configuration in force; it includes upstream.conf and wal.conf

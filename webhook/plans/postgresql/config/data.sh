@@ -1,15 +1,26 @@
 # Create, extend, and replace this member's data. Beside pgdata, the volume can have:
 #   rewinding            a marker that pgdata is inconsistent, with the system and the history that supersede it
 #   group-size           see `record_group_size`
-#   last-good/           the settings with which the server has last run
-#   pgdata.new, .old     a copy that is being made, and the data that it replaces
+#   last-good/           the settings with which the server has last started
+#   hooks-scratch/       `new`, a copy that is being made; `old`, the data that it replaces; and `download`
 #   pgdata.SYSTEM.TIME   data that may have the only copy of a commit; only the user deletes it
+#   pgdata.new, .old     folders of the user or of earlier hooks, which cannot be told apart; only the user deletes them
 
-# Finish or undo a replacement that was interrupted.
+# This is the only folder that the hooks delete. Data gets there only with the proof that `copy_peer` requires.
+SCRATCH="$VOLUME/hooks-scratch"
+
+empty_scratch() {
+  rm -rf "$SCRATCH" && mkdir "$SCRATCH" || fail "$SCRATCH cannot be emptied. Check its owner, and the volume's room."
+}
+
+# Finish or undo a replacement that was interrupted. No rename replaces anything: rmdir removes only an empty folder.
 recover_data() {
   local version
-  if [ -d "$PGDATA.old" ] && [ ! -d "$PGDATA" ]; then mv "$PGDATA.old" "$PGDATA" || exit; fi
-  rm -rf "$PGDATA.old" "$PGDATA.new"
+  rmdir "$PGDATA" 2> /dev/null
+  # Both copies exist only between the two renames of `install_new_data`, when the old one is still whole.
+  if has_no_data && [ -d "$SCRATCH/old" ] && [ -d "$SCRATCH/new" ]; then mv "$SCRATCH/old" "$PGDATA" || exit; fi
+  if has_no_data && [ -d "$PGDATA.old" ]; then mv "$PGDATA.old" "$PGDATA" || exit; fi
+  rm -rf "$SCRATCH"
   if read -r version 2> /dev/null < "$PGDATA/PG_VERSION" && [ "$version" != "$VERSION" ]; then
     fail "The data is from PostgreSQL $version, but the image has $VERSION. Undo the rollout, and use a dump."
   fi
@@ -48,42 +59,51 @@ run_long() {
 
 # Replace the data with the complete copy beside it. The argument is `keep` or `discard`, for the old data.
 install_new_data() {
-  local old="$PGDATA.old"
+  local system kept
   stop_server
-  if [ "$1" = keep ]; then
-    old="$PGDATA.$(control_value 'Database system identifier').$(date +%Y%m%d%H%M%S)"
-    echo "This member may have commits that the leader lacks, so it keeps its data in $old."
+  rmdir "$PGDATA" 2> /dev/null
+  if [ ! -e "$PGDATA" ]; then
+    rm -f "$VOLUME/group-size" # It describes data that is gone.
+  elif [ "$1" = discard ]; then
+    mv "$PGDATA" "$SCRATCH/old" || exit
+  else
+    system=$(control_value 'Database system identifier')
+    kept="$PGDATA.${system:-0}.$(date +%Y%m%d%H%M%S)"
+    echo "This member may have commits that the leader lacks, so it keeps its data in $kept."
+    mv "$PGDATA" "$kept" || exit
   fi
-  if [ -d "$PGDATA" ]; then mv "$PGDATA" "$old" || exit; else rm -f "$VOLUME/group-size"; fi
-  mv "$PGDATA.new" "$PGDATA" && sync "$VOLUME" && rm -rf "$VOLUME/rewinding" "$PGDATA.old" && sync "$VOLUME" || exit
+  # The marker and the old data go only after the new data is on the disk under its final name.
+  mv "$SCRATCH/new" "$PGDATA" && sync "$VOLUME" && rm -rf "$VOLUME/rewinding" "$SCRATCH" && sync "$VOLUME" || exit
   start_server
 }
 
 create_database() {
   announce 'No other member has data. Creating a database.'
-  rm -rf "$PGDATA.new"
-  initdb --pgdata="$PGDATA.new" --username="$SUPERUSER" --encoding=UTF8 --locale=C --data-checksums --auth=reject \
+  empty_scratch
+  initdb --pgdata="$SCRATCH/new" --username="$SUPERUSER" --encoding=UTF8 --locale=C --data-checksums --auth=reject \
     > /dev/null || fail "initdb has failed. The pod's log has the cause."
-  install_new_data discard
+  install_new_data keep
 }
 
 # Take a base backup from a host with a login. The last argument is that of `install_new_data`.
 copy_from() {
   announce "Taking a base backup from $1."
-  rm -rf "$PGDATA.new"
-  if run_long pg_basebackup -d "$(connection "$1" "$2")" --no-password --pgdata="$PGDATA.new" --checkpoint=fast; then
+  empty_scratch
+  if run_long pg_basebackup -d "$(connection "$1" "$2")" --no-password --pgdata="$SCRATCH/new" --checkpoint=fast; then
     install_new_data "$3"
   else
-    rm -rf "$PGDATA.new"
+    rm -rf "$SCRATCH"
     # Each try costs the source a checkpoint, and a read of all its data.
     if grep -q 'No space' "$VAR/output"; then pause 120; else pause 5; fi
   fi
 }
 
 # Download log from a host's stand-in. The other arguments are this member's timeline and position, and the host's.
+# A complete download can replace a file, because `can_continue` has shown that the host has all of this member's log.
 fetch_from() {
   local url size name start
   stop_server
+  empty_scratch
   announce "Fetching the last log of $1."
   url="http://$(stand_in_login)@$1:$PGPORT" size=$(control_value 'Bytes per WAL segment')
   for name in $(timeout 3 wget -Y off -qO - "$url/files" | grep -Ex '[0-9A-F]+([.]history)?' | LC_ALL=C sort); do
@@ -92,14 +112,14 @@ fetch_from() {
       start=$(segment_start "$name" "$size")
       [ $((start + size)) -gt "$3" ] && [ "$start" -lt "$4" ] || continue
     fi
-    run_long timeout 60 wget -Y off -qO "$VOLUME/download" "$url/wal/$name" || { pause 5; break; }
-    sync "$VOLUME/download" && mv "$VOLUME/download" "$PGDATA/pg_wal/$name" && sync "$PGDATA/pg_wal" || exit
+    run_long timeout 60 wget -Y off -qO "$SCRATCH/download" "$url/wal/$name" || { pause 5; break; }
+    sync "$SCRATCH/download" && mv "$SCRATCH/download" "$PGDATA/pg_wal/$name" && sync "$PGDATA/pg_wal" || exit
   done
   start_server
 }
 
 # Undo the changes that a primary does not have. If that fails, the marker stays, and a base backup follows.
-# The arguments are its host, a login, and the content of the marker.
+# The relation `superseded` is the proof for both. The arguments are its host, a login, and the content of the marker.
 rewind_from() {
   local primary segment
   announce "Rewinding to the history of $1."
@@ -117,13 +137,14 @@ rewind_from() {
   segment=$(sed -n 's/^START WAL LOCATION.*file ........\(.*\))$/\1/p' "$PGDATA/backup_label" 2> /dev/null)
   segment_names | grep -q "$segment\$" || return
   replay_after_rewind "$1" "$2" || { stop_server && return; }
+  # The data is consistent again, because the server has the log up to its minimum recovery point.
   rm "$VOLUME/rewinding" && sync "$VOLUME" && set_upstream "$1" "$2"
 }
 
 # pg_rewind needs a clean shutdown. Like Patroni, get one in single-user mode, without recycling any log.
 finish_crash_recovery() {
   starts_with "$(control_value 'Database cluster state')" 'shut down' && return
-  rm -f "$PGDATA/standby.signal"
+  rm -f "$PGDATA/standby.signal" # No client can connect in this mode, and `start_server` creates the file again.
   run_long postgres --single --config-file="$VAR/postgresql.conf" "--$(wal_keep_setting 1000000)" template1
 }
 

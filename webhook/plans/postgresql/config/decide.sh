@@ -24,7 +24,14 @@ decide() {
   read -r _ own_state _ own_sender _ own_system own_timeline own_lsn _ own_history _ << END
 $1
 END
-  if [ "$leader" = "$ME" ]; then echo "$2" | decide_as_leader; else echo "$2" | decide_as_follower; fi
+  if [ "$own_state" = unreadable ] && ! can_open_data; then
+    echo "wait $PGDATA is not a data folder that user $(id -u) owns and can read. Correct its owner and mode, or" \
+      'move the database there. To give up its data, delete this pod and its claim.'
+  elif [ "$leader" = "$ME" ]; then
+    echo "$2" | decide_as_leader
+  else
+    echo "$2" | decide_as_follower
+  fi
 }
 
 read_peer() {
@@ -125,11 +132,16 @@ decide_as_follower() {
 }
 
 # Print the action that replaces this member's data with the peer's. The argument is their relation.
+# The old data is discarded only if the peer has all of its acknowledged commits, or descends from the history that did.
 copy_peer() {
-  local old_data=keep
+  local old_data=keep marker
   case $1 in
     equal | behind | superseded) old_data=discard ;;
-    missing) starts_with "$peer_system$peer_history" "$(cat "$VOLUME/rewinding" 2> /dev/null)" && old_data=discard ;;
+    missing)
+      # The marker of earlier hooks is empty.
+      marker=$(cat "$VOLUME/rewinding" 2> /dev/null) && marker=${marker:-$(control_value 'Database system identifier')} &&
+        starts_with "$peer_system$peer_history" "${marker:-unknown}" && old_data=discard
+      ;;
   esac
   echo "copy $peer $peer_login $old_data"
 }

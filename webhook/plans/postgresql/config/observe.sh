@@ -17,6 +17,21 @@ observation_without_position() {
   echo "$1 $2 ${3:--} ${4:--} - - 0 0 0 / $5"
 }
 
+# Succeed if pgdata is a data folder that PostgreSQL accepts from this user (`checkDataDir` in utils/init/miscinit.c).
+can_open_data() {
+  # shellcheck disable=SC3067 # BusyBox has this test.
+  [ -O "$PGDATA" ] && [ -d "$PGDATA/base" ] && [ -r "$PGDATA/PG_VERSION" ]
+}
+
+# Succeed if a listing shows that pgdata is absent or empty, and that no database was restored beside it instead.
+# A test such as `[ -d ]` cannot show that, because it also fails without permission.
+has_no_data() {
+  local names
+  names=$(ls -A "$VOLUME" 2> /dev/null) || return
+  echo "$names" | grep -qxE 'pgdata|PG_VERSION' || return 0
+  names=$(ls -A "$PGDATA/" 2> /dev/null) && [ -z "$names" ] && [ ! -e "$VOLUME/PG_VERSION" ]
+}
+
 # Print one value of pg_controldata.
 control_value() {
   LC_ALL=C pg_controldata 2> /dev/null | sed -n "s/^$1: *//p"
@@ -77,6 +92,8 @@ position_in_files() {
   size=$(control_value 'Bytes per WAL segment') && [ "${size:-0}" -gt 0 ] && names=$(segment_names) || return
   checkpoint=$(control_value 'Latest checkpoint location')
   for name in $(echo "$names" | sort -r); do
+    # pg_waldump does not tell a file that it cannot open from one without records.
+    [ -r "$PGDATA/pg_wal/$name" ] || return
     [ "${last:0:8}" = "${name:0:8}" ] || last=$name
     start=''
     [ $(($(lsn_number "$checkpoint") / size * size)) != "$(segment_start "$name" "$size")" ] || start=$checkpoint
@@ -88,6 +105,7 @@ position_in_files() {
       sed -nE 's|^rmgr:[^,]*/ *([0-9]+), tx:[^,]*, lsn: ([^,]+),[^,]*, desc: ([A-Z]*).*|\1 \2 \3|p')
     [ -n "$record" ] || continue
     timeline=$((0x${name:0:8}))
+    [ "$timeline" = 1 ] || [ -r "$(history_file "$timeline")" ] || return
     # shellcheck disable=SC2086 # The record has three words.
     echo "$(control_value 'Database system identifier') $timeline $(record_end "$size" $record)" \
       "$(segment_start "$(echo "$names" | sort -k 1.9 | head -n 1)" "$size")" \
@@ -128,9 +146,11 @@ observe_server() {
 
 observe_self() {
   local output
-  if [ -e "$VOLUME/rewinding" ]; then
+  if ! can_open_data && ! has_no_data; then
+    observation_without_position "$ME" unreadable "$leader"
+  elif [ -e "$VOLUME/rewinding" ]; then
     observation_without_position "$ME" rewinding "$leader"
-  elif [ ! -d "$PGDATA/base" ]; then
+  elif ! can_open_data; then
     observation_without_position "$ME" empty "$leader"
   elif [ -z "$server" ]; then
     output=$(final_position_in_files) && echo "$ME stopped $leader - - $output" && return

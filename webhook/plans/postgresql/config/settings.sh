@@ -9,7 +9,7 @@ hot_standby|port|data_directory|update_process_title|wal_retrieve_retry_interval
 # ALTER SYSTEM would also override what `write_configuration` adds to these settings.
 RESERVED_IN_ALTER_SYSTEM="$RESERVED|^ *(listen_addresses|unix_socket_directories|hba_file)[ =]"
 
-# Write the input to a file, so that no reader sees a part of it.
+# Write the input to a file, so that no reader sees a part of it. The old file stays if the volume is full.
 replace_file() {
   cat > "$1.new" && mv "$1.new" "$1"
 }
@@ -54,7 +54,7 @@ apply_settings() {
   applied=$inputs maintained_at=0
   read_options
   apply_password
-  [ -f "$PGDATA/PG_VERSION" ] || return 0
+  can_open_data || return 0
   clean_alter_system
   warn reserved "$(grep -Ei "$RESERVED" "$CONFIG/settings.conf" | setting_names |
     sed 's/.*/The hooks cannot work with these settings, and ignore them: &. Remove them./')"
@@ -155,7 +155,8 @@ keep_last_good_settings() {
   # The good lines are listed twice, so that only new lines are unique.
   names=$(cat "$good"/*.conf "$good"/*.conf "$VAR/wanted.conf" "$PGDATA/postgresql.auto.conf" 2> /dev/null |
     sort | uniq -u | setting_names)
-  if [ -z "$server" ] && [ -f "$good/postgresql.auto.conf" ]; then
+  # The other lines of ALTER SYSTEM remain as comments.
+  if [ -z "$server" ] && [ -r "$good/postgresql.auto.conf" ] && [ -r "$PGDATA/postgresql.auto.conf" ]; then
     grep -vxFf "$good/postgresql.auto.conf" "$PGDATA/postgresql.auto.conf" | sed 's/^/# refused: /' |
       cat "$good/postgresql.auto.conf" - | replace_file "$PGDATA/postgresql.auto.conf"
     cp "$PGDATA/postgresql.auto.conf" "$good"
