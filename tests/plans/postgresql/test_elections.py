@@ -275,6 +275,43 @@ def test_former_leader_that_wins_again_adopts_the_newer_history(postgresql: list
     assert_rows(postgresql, "first second")
 
 
+def test_winner_with_a_forked_history_waits_until_another_member_leads(postgresql: list[Member]) -> None:
+    a, b, c = postgresql
+    for member in postgresql:
+        member.stop()
+    a.tell(a, [a])
+    a.start()
+    elect(a)
+    a.crash()  # No other member has learned of this promotion.
+    for member in (b, c):
+        member.tell(b, [b, c])
+        member.start()
+    elect(b, c)
+    insert(b, "second")
+
+    for member in postgresql:
+        member.tell(a, postgresql)
+    a.start()
+    for member in (b, c):
+        a.wait_for_health(2, f"{member.address} has a different history")
+    assert a.sql("SELECT pg_is_in_recovery()") == "t"
+    elect(b, a, c)
+    assert_rows(postgresql, "first second")
+
+
+def test_winner_with_another_database_waits(empty_members: list[Member]) -> None:
+    a, b = members = empty_members[:2]
+    for member in members:
+        member.settings["synchronous"] = False
+        populate([member])
+    a.stop()
+    for member in members:
+        member.tell(a, members)
+    a.start()
+    a.wait_for_health(2, f"{b.address} has a different history")
+    assert not b.kept_copies
+
+
 def test_hung_leader_fails_its_health_check_and_is_replaced(postgresql: list[Member]) -> None:
     a, b, c = postgresql
     a.send(signal.SIGSTOP, a.data)

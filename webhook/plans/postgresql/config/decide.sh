@@ -162,7 +162,9 @@ decide_as_leader() {
     relation=''
     [ "$peer_lsn" = 0 ] || relation=$(relation)
     catch_up "$relation" && return
-    if [ "$peer_state" != unreadable ] && has_left_former_leader; then
+    if [ "$relation" = forked ] || [ "$relation" = foreign ]; then
+      doubts=$((doubts + 1)) doubt="$doubt $peer has a different history; if that is the right one, force it to lead."
+    elif [ "$peer_state" != unreadable ] && has_left_former_leader; then
       safe_senders="$safe_senders$peer "
       case $relation in equal | ahead) witnesses=$((witnesses + 1)) ;; esac
       [ "$peer_state" != rewinding ] || damaged=$peer
