@@ -35,6 +35,19 @@ def test_changed_password_takes_effect_and_is_never_shown(empty_members: list[Me
         assert "swordfish" not in statements + member.log
 
 
+def test_group_with_a_slow_restore_command_fails_over(postgresql: list[Member]) -> None:
+    a, b, c = postgresql
+    for member in postgresql:
+        member.configure(restore_command="sleep 0.6; false")
+    for member in postgresql:
+        member.wait_for_result("SHOW restore_command", "sleep 0.6; false")
+    insert(a, "second")
+    a.crash()
+    elect(b, c)
+    insert(b, "third")
+    assert_rows([b, c], "first second third")
+
+
 def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: list[Member]) -> None:
     source, a, b = empty_members
     source.password_file = source.password_file.with_name("old-password")

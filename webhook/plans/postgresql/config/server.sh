@@ -75,6 +75,7 @@ set_upstream() {
     echo "$line" | replace_file "$VAR/upstream.conf"
     reload_server
   elif [ -n "$1" ]; then
+    [ "$state" != idle ] || reload_server # It connects again at once.
     return
   fi
   # The receiver would go on confirming commits for as long as replay is blocked.

@@ -120,7 +120,7 @@ clean_alter_system() {
 
 # Write the server's configuration with the user's settings from a file, unless PostgreSQL refuses them.
 write_configuration() {
-  local file="$VAR/candidate.conf" sockets addresses hba
+  local file="$VAR/candidate.conf" sockets addresses hba retry=500ms
   wal_keep_setting "$(wal_keep_megabytes)" | replace_file "$VAR/wal.conf"
   { rendered postgresql.conf && echo "include 'wal.conf'" && cat "$1"; } > "$file" || return
   sockets=$(configured unix_socket_directories "$file" 2> "$VAR/refusal") &&
@@ -128,6 +128,9 @@ write_configuration() {
   [ -r "$hba" ] || { echo "FATAL: hba_file $hba cannot be read" > "$VAR/refusal" && return 1; }
   case ",${sockets// /}," in *",$VAR,"*) ;; *) sockets="${sockets:+$sockets,}$VAR" ;; esac
   case ",${addresses// /}," in *",$ME,"* | *',*,'* | *,0.0.0.0,*) ;; *) addresses="${addresses:+$addresses,}$ME" ;; esac
+  # Only its pause shows that a standby is idle, and it pauses only for what restore_command leaves of this interval
+  # (`WaitForWALToBecomeAvailable` in access/transam/xlogrecovery.c). A reload or a promotion ends the pause.
+  [ -z "$(configured restore_command "$file")" ] || retry=30s
   cat - "$hba" << END | replace_file "$VAR/pg_hba.conf"
 local all,replication $ACCOUNT,"$SUPERUSER" trust
 host all,replication $ACCOUNT all scram-sha-256
@@ -136,7 +139,7 @@ END
 unix_socket_directories = '$sockets'
 listen_addresses = '$addresses'
 hba_file = '$VAR/pg_hba.conf'
-wal_retrieve_retry_interval = 500ms
+wal_retrieve_retry_interval = $retry
 include 'upstream.conf'
 END
   replace_file "$VAR/settings.conf" < "$1"
