@@ -48,6 +48,30 @@ def test_group_with_a_slow_restore_command_fails_over(postgresql: list[Member]) 
     assert_rows([b, c], "first second third")
 
 
+def test_password_with_line_breaks_works_and_one_that_cannot_is_refused(empty_members: list[Member]) -> None:
+    a, b = members = empty_members[:2]
+    populate(members)
+    password = "två\r\nlines\r"
+
+    def is_accepted() -> bool:
+        return "in force" in a.shell("psql -Xwd postgres -c \"SELECT 'in force'\" || true", PGPASSWORD=password)
+
+    a.password_file.write_bytes(f"{password}\n".encode())
+    a.wait("the new password", is_accepted)
+    session = a.session(password=password)
+    b.restart()
+    b.wait_for_health(0)
+    for refused, problem in ((b"caf\xe9", "is not UTF-8 text"), (b"md5" + b"0" * 32, "is a hash")):
+        a.password_file.write_bytes(refused)
+        for member in members:
+            member.wait_for_health(1, problem)
+    session.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    session.execute("SET statement_timeout = '150s'")
+    session.execute("INSERT INTO rows VALUES ('second')")
+    assert session.execute("SELECT count(*) FROM pg_stat_replication").fetchone() != (0,)
+    a.run(password=password)
+
+
 def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: list[Member]) -> None:
     source, a, b = empty_members
     source.password_file = source.password_file.with_name("old-password")

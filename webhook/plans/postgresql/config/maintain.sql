@@ -23,13 +23,14 @@ SELECT pg_is_in_recovery() AS is_standby,
     -- Only the catalog accepts the account's reserved name, so it has another one within this transaction.
     editable text := 'editing_' || account;
     role_name text;
+    secret text := pg_read_file(current_setting('habitat.password_file'));
   BEGIN
     UPDATE pg_authid SET rolname = editable WHERE rolname = account;
     FOREACH role_name IN ARRAY ARRAY[editable, current_setting('habitat.superuser')] LOOP
       EXECUTE format(
         '%s ROLE %I SUPERUSER LOGIN REPLICATION VALID UNTIL %L PASSWORD %L',
         CASE WHEN EXISTS (SELECT FROM pg_authid WHERE rolname = role_name) THEN 'ALTER' ELSE 'CREATE' END,
-        role_name, 'infinity', pg_read_file(current_setting('habitat.password_file'))
+        role_name, 'infinity', CASE role_name WHEN editable THEN translate(secret, chr(13) || chr(10), '') ELSE secret END
       );
     END LOOP;
     UPDATE pg_authid SET rolname = account WHERE rolname = editable;

@@ -94,16 +94,25 @@ END
   warn options "$problem"
 }
 
+# The server reads only UTF-8, and stores a hash as it is. With either fault, the members could not log in.
 apply_password() {
-  local password problem="The password of $SUPERUSER is missing. Put it into $PASSWORD_FILE, or set superuser.password."
-  if ! password=$(cat "$PASSWORD_FILE") || [ -z "$password" ]; then
+  local password line problem='' utf8
+  utf8=$(printf '([\1-\177]|[\302-\337][\200-\277]|[\340-\357][\200-\277]{2}|[\360-\364][\200-\277]{3})*')
+  password=$(cat "$PASSWORD_FILE")
+  # A passfile cannot hold line breaks (`passwordFromFile` in libpq), so ACCOUNT has the password without them.
+  line=$(printf '%s' "$password" | tr -d '\r\n')
+  printf '%s\n' "$line" | LC_ALL=C grep -Eqx "$utf8" || problem='is not UTF-8 text'
+  printf '%s\n' "$line" | grep -Eqx 'md5[0-9a-f]{32}|SCRAM-SHA-256[$].*' && problem='is a hash'
+  [ -n "$line" ] || problem='is missing'
+  if [ -n "$problem" ]; then
+    problem="The password of $SUPERUSER $problem. Put it into $PASSWORD_FILE as plain text, or set superuser.password."
     [ -s "$VAR/password" ] || fail "$problem"
     warn password "$problem"
     return
   fi
   warn password ''
   printf '%s' "$password" | replace_file "$VAR/password"
-  printf '%s\n' "$password" | sed 's/[\\:]/\\&/g; s/^/*:*:*:*:/' | replace_file "$VAR/pgpass"
+  printf '%s\n' "$line" | sed 's/[\\:]/\\&/g; s/^/*:*:*:*:/' | replace_file "$VAR/pgpass"
   roles=''
   stop_stand_in
 }
