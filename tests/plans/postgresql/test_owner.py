@@ -72,6 +72,27 @@ def test_password_with_line_breaks_works_and_one_that_cannot_is_refused(empty_me
     a.run(password=password)
 
 
+def test_change_of_the_own_hba_file_takes_effect_or_is_named(single: Member) -> None:
+    def write(method: str) -> None:
+        (new := rules.with_suffix(".new")).write_text(f"host all shop all {method}\nhost all all all md5\n")
+        new.replace(rules)
+
+    def login() -> str:
+        return single.shell("psql -XAtwd postgres -U shop -c 'SELECT user' || true")
+
+    rules = single.folder / "rules.conf"
+    single.run("CREATE ROLE shop LOGIN")
+    single.configure(hba_file=rules)
+    single.wait_for_health(1, "cannot be read")
+    write("trust")
+    single.wait("the first rule", lambda: login() == "shop\n")
+    write("rejcet")
+    single.wait_for_health(1, f"line 1 of {rules}")
+    write("reject")
+    single.wait("the second rule", lambda: "rejects connection" in login())
+    single.wait_for_health(0)
+
+
 def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: list[Member]) -> None:
     source, a, b = empty_members
     source.password_file = source.password_file.with_name("old-password")

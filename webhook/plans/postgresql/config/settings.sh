@@ -2,6 +2,8 @@
 
 # The last valid values of options.conf.
 MAX_LAG_BYTES=16777216 WAL_KEEP_MEGABYTES=auto SUPERUSER=admin PASSWORD_FILE=''
+# The server reads a copy of the user's hba_file, so the hooks watch that file, and one that they could not read.
+HBA_FILE="$CONFIG/pg_hba.conf" MISSING_HBA_FILE=''
 
 # The hooks cannot work with these lines, whether they come from `settings`, ALTER SYSTEM, or a restored volume.
 RESERVED="^ *(primary_conninfo|primary_slot_name|recovery_target[a-z_]*|recovery_min_apply_delay|promote_trigger_file|\
@@ -43,7 +45,7 @@ wal_keep_setting() {
 }
 
 settings_digest() {
-  sha256sum "$CONFIG"/*.conf "$PASSWORD_FILE" "$PGDATA/postgresql.auto.conf" 2>&1
+  sha256sum "$CONFIG"/*.conf "$PASSWORD_FILE" "$PGDATA/postgresql.auto.conf" "$HBA_FILE" "$MISSING_HBA_FILE" 2>&1
 }
 
 # Apply the files that have changed.
@@ -134,7 +136,8 @@ write_configuration() {
   { rendered postgresql.conf && echo "include 'wal.conf'" && cat "$1"; } > "$file" || return
   sockets=$(configured unix_socket_directories "$file" 2> "$VAR/refusal") &&
     addresses=$(configured listen_addresses "$file") && hba=$(configured hba_file "$file") || return
-  [ -r "$hba" ] || { echo "FATAL: hba_file $hba cannot be read" > "$VAR/refusal" && return 1; }
+  [ -r "$hba" ] || { MISSING_HBA_FILE=$hba && echo "FATAL: hba_file $hba cannot be read" > "$VAR/refusal"; return 1; }
+  HBA_FILE=$hba
   case ",${sockets// /}," in *",$VAR,"*) ;; *) sockets="${sockets:+$sockets,}$VAR" ;; esac
   case ",${addresses// /}," in *",$ME,"* | *',*,'* | *,0.0.0.0,*) ;; *) addresses="${addresses:+$addresses,}$ME" ;; esac
   # Only its pause shows that a standby is idle, and it pauses only for what restore_command leaves of this interval
@@ -214,7 +217,7 @@ needs_higher_limits() {
 
 # Repair the roles, limit the log, and note which settings are in force. The server must accept connections.
 maintain() {
-  local keep output pending
+  local keep output line pending
   keep=$(wal_keep_megabytes)
   if ! wal_keep_setting "$keep" | cmp -s - "$VAR/wal.conf"; then
     wal_keep_setting "$keep" | replace_file "$VAR/wal.conf" && reload_server
@@ -226,7 +229,9 @@ maintain() {
     [ -n "$roles" ] || maintained_at=0
     return
   fi
-  roles=${output%% *} pending=${output#* }
+  roles=${output%% *} output=${output#* }
+  line=${output%% *} pending=${output#* }
+  warn hba "${line:+PostgreSQL refuses line $line of $HBA_FILE, and cannot restart. The last good rules stay in force.}"
   warn maintenance "${pending:+These settings take effect when the pod restarts: $pending.}"
   if [ -z "$pending" ] && has_untried_settings && [ "$(settings_digest)" = "$applied" ]; then
     mkdir -p "$VOLUME/last-good" && cp "$VAR/settings.conf" "$PGDATA/postgresql.auto.conf" "$VOLUME/last-good"
