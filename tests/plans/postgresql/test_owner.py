@@ -93,6 +93,25 @@ def test_change_of_the_own_hba_file_takes_effect_or_is_named(single: Member) -> 
     single.wait_for_health(0)
 
 
+def test_only_settings_that_have_started_a_server_are_the_last_good_ones(single: Member) -> None:
+    single.run("ALTER SYSTEM SET ssl = on")
+    single.configure(work_mem="6MB", hot_standby="off")
+    single.wait_for_health(1, "ignore them: hot_standby")
+    # The repaired role shows that the hooks have checked the running server with these settings.
+    single.run("ALTER ROLE admin VALID UNTIL '2999-01-01'")
+    single.configure(hot_standby=None)
+    single.wait_for_result("SELECT rolvaliduntil FROM pg_roles WHERE rolname = 'admin'", "infinity")
+
+    single.configure(wrok_mem="1MB")
+    single.wait_for_health(1, "refuses the new settings (wrok_mem)")
+    assert single.shell(f"postgres -C work_mem -D {single.data}/pgdata --config-file=var/postgresql.conf") == "6144\n"
+
+    single.configure(wrok_mem=None)
+    single.restart()
+    single.wait_for_health(1, "(ssl, work_mem): it does not start")
+    insert(single, "second")
+
+
 def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: list[Member]) -> None:
     source, a, b = empty_members
     source.password_file = source.password_file.with_name("old-password")

@@ -8,6 +8,7 @@
 #   postgresql.conf.leader            the leader that this member has accepted, for the other members
 #   wanted.conf, settings.conf        the user's settings as rendered, and as in force
 #   unstartable.conf                  settings with which the server did not start
+#   started/                          settings with which it was started, until they are known to be good
 #   limits, *-limits                  see `choose_limits`
 #   password, pgpass                  the last valid password
 #   position, probe*                  caches

@@ -33,6 +33,7 @@ start_server() {
   touch "$PGDATA/standby.signal" || fail "$PGDATA is not writable, or the volume is full."
   apply_settings
   choose_limits "${1:-on}"
+  mkdir -p "$VAR/started" && cp "$VAR/settings.conf" "$PGDATA/postgresql.auto.conf" "$VAR/started"
   # shellcheck disable=SC2046 # Each line is an argument.
   postgres --config-file="$VAR/postgresql.conf" --hot-standby="${1:-on}" $(cat "$VAR/raised-limits") &
   server=$!

@@ -164,17 +164,19 @@ commits_wait_for_member() {
     configured synchronous_standby_names | grep -Eiqx '(ANY |FIRST )?([1-9] *[(])?member[)]?'
 }
 
-# Go back to the settings with which the server has last run. The argument says what is wrong with the new ones.
+# Keep the settings of a running server, or else go back to those with which it has last started. The argument says what
+# is wrong with the new ones.
 keep_last_good_settings() {
-  local good="$VOLUME/last-good" names
+  local good="$VOLUME/last-good" altered="$PGDATA/postgresql.auto.conf" names
+  [ -z "$server" ] || good=$VAR altered=/dev/null
   # The good lines are listed twice, so that only new lines are unique.
-  names=$(cat "$good"/*.conf "$good"/*.conf "$VAR/wanted.conf" "$PGDATA/postgresql.auto.conf" 2> /dev/null |
-    sort | uniq -u | setting_names)
+  names=$({ cat "$VAR/wanted.conf" "$altered"; cat "$good/settings.conf" "$good/postgresql.auto.conf" | sed p; } \
+    2> /dev/null | sort | uniq -u | setting_names)
   # The other lines of ALTER SYSTEM remain as comments.
-  if [ -z "$server" ] && [ -r "$good/postgresql.auto.conf" ] && [ -r "$PGDATA/postgresql.auto.conf" ]; then
-    grep -vxFf "$good/postgresql.auto.conf" "$PGDATA/postgresql.auto.conf" | sed 's/^/# refused: /' |
-      cat "$good/postgresql.auto.conf" - | replace_file "$PGDATA/postgresql.auto.conf"
-    cp "$PGDATA/postgresql.auto.conf" "$good"
+  if [ -z "$server" ] && [ -r "$good/postgresql.auto.conf" ] && [ -r "$altered" ]; then
+    grep -vxFf "$good/postgresql.auto.conf" "$altered" | sed 's/^/# refused: /' |
+      cat "$good/postgresql.auto.conf" - | replace_file "$altered"
+    cp "$altered" "$good"
   fi
   if [ -f "$good/settings.conf" ] && write_configuration "$good/settings.conf" || [ -n "$server" ]; then
     warn settings "PostgreSQL refuses the new settings ($names): $1. The last good ones stay in force."
@@ -217,7 +219,7 @@ needs_higher_limits() {
 
 # Repair the roles, limit the log, and note which settings are in force. The server must accept connections.
 maintain() {
-  local keep output line pending
+  local keep output line pending file
   keep=$(wal_keep_megabytes)
   if ! wal_keep_setting "$keep" | cmp -s - "$VAR/wal.conf"; then
     wal_keep_setting "$keep" | replace_file "$VAR/wal.conf" && reload_server
@@ -233,7 +235,8 @@ maintain() {
   line=${output%% *} pending=${output#* }
   warn hba "${line:+PostgreSQL refuses line $line of $HBA_FILE, and cannot restart. The last good rules stay in force.}"
   warn maintenance "${pending:+These settings take effect when the pod restarts: $pending.}"
-  if [ -z "$pending" ] && has_untried_settings && [ "$(settings_digest)" = "$applied" ]; then
-    mkdir -p "$VOLUME/last-good" && cp "$VAR/settings.conf" "$PGDATA/postgresql.auto.conf" "$VOLUME/last-good"
-  fi
+  # A reload proves too little: it tolerates settings that prevent a start, such as `ssl` without a certificate.
+  for file in "$VAR"/started/*; do
+    [ -f "$file" ] && mkdir -p "$VOLUME/last-good" && replace_file "$VOLUME/last-good/${file##*/}" < "$file" && rm "$file"
+  done
 }
