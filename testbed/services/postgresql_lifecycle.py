@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 import urllib3
 
-from testbed.manual.page import restore_command
+from testbed.manual.page import commands, restore_command
 from testbed.services import containers, postgresql
 from testbed.services.clients import http_get
 from testbed.services.evidence import GATEWAY_PORT
@@ -154,8 +154,9 @@ def _move(run: Run) -> None:
     workload = run.new(POSTGRESQL, *_OPTIONS, "--name=moved", "--group=moved")
     postgresql.prepare(workload)
     new, result = start(workload, 3), Result(run.scenario.name)
-    shell(old, "pg_dumpall > dump.sql")
-    shell(new, restore_command())
+    shell(old, "pg_dumpall > old.sql")
+    for command in (*commands("postgresql.md")["Move to our hooks"], restore_command()):
+        shell(new, command)
     old.workload.kubectl("delete", old.workload.reference)
     until("the old pod to end", lambda: not old.pods(), poll=POLL_SECONDS)
     new.keys = old.keys

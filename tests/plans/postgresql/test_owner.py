@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import re
 
+import psycopg
+import pytest
+
 from testbed import ROOT
-from testbed.manual.page import restore_command
+from testbed.manual.page import commands, restore_command
 from tests.plans.postgresql.group import (
     assert_rows,
     discard_log,
@@ -110,6 +113,17 @@ def test_only_settings_that_have_started_a_server_are_the_last_good_ones(single:
     single.restart()
     single.wait_for_health(1, "(ssl, work_mem): it does not start")
     insert(single, "second")
+
+
+def test_move_from_the_public_plan_closes_its_role_as_the_manual_says(single: Member) -> None:
+    single.run("CREATE ROLE replication REPLICATION LOGIN PASSWORD 'replication'", "GRANT ALL ON rows TO replication")
+    single.shell(f"pg_dumpall > {single.data}/old.sql")
+    single.run("DROP TABLE rows", "DROP ROLE replication")
+    (edit,) = (line for line in commands("postgresql.md")["Move to our hooks"] if "dump.sql" in line)
+    single.shell(f"cd {single.data} && {edit} && {restore_command()}")
+    assert_rows([single], "first")
+    with pytest.raises(psycopg.OperationalError, match="authentication failed"):
+        single.run(user="replication", password="replication", replication="true")
 
 
 def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: list[Member]) -> None:
