@@ -126,6 +126,15 @@ def test_move_from_the_public_plan_closes_its_role_as_the_manual_says(single: Me
         single.run(user="replication", password="replication", replication="true")
 
 
+def test_timeout_ends_the_wait_of_a_procedure_for_a_follower_as_the_manual_says(single: Member) -> None:
+    single.run("CREATE PROCEDURE store() LANGUAGE plpgsql AS $$ BEGIN INSERT INTO rows VALUES ('x'); COMMIT; END $$")
+    single.settings["synchronous"] = True
+    single.configure()
+    single.wait_for_result("SHOW synchronous_standby_names", "ANY 1 (member)")
+    call = "psql -Xd postgres -c 'SET statement_timeout = 500' -c 'CALL store()' || true"
+    single.wait("the warning", lambda: re.search(r"WARNING: +canceling wait.*\nCALL", single.shell(call), re.DOTALL))
+
+
 def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: list[Member]) -> None:
     source, a, b = empty_members
     source.password_file = source.password_file.with_name("old-password")
