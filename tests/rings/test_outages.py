@@ -23,6 +23,8 @@ COPY = Copy.of(numbered_pod(0), "", 0, NOW - 3600)
 REPLICAS = Record(leader=COPY, in_sync=(COPY,), followers=Followers.REPLICAS)
 STANDBYS, SYNCHRONOUS = replace(REPLICAS, followers=Followers.STANDBYS), replace(REPLICAS, synchronous=True)
 FENCING = replace(SYNCHRONOUS, in_sync=(replace(COPY, fencing=True),))
+NEVER_FOLLOWED = replace(FENCING, followers=Followers.UNKNOWN)
+SCALED_DOWN = replace(FENCING, behind=(replace(COPY, since=NOW),))
 
 
 def owned_by(kind: str, name: str = "other") -> dict[str, Owner]:
@@ -54,6 +56,11 @@ OUTAGES = {
     "a standby takes over": (replace(STANDBYS, leader=replace(COPY, since=NOW)), [STANDBY | LEADS], 60, "NoReadyPod"),
     "no follower confirms": (SYNCHRONOUS, [LEADS, PENDING], 60, "NoFollower"),
     "all followers have lost their stream": (FENCING, [LEADS, FAILED, FAILED], 40, "NoFollower"),
+    "scaled to one pod": (SCALED_DOWN, [LEADS], 60, "NoFollower"),
+    "the last follower ends": (SCALED_DOWN, [LEADS, FAILED | TERMINATING], 60, "NoFollower"),
+    "one pod is restored": (FENCING, [LEADS | {"ready_since": NOW}], 60, "NoFollower"),
+    "a quota refuses the followers": (NEVER_FOLLOWED, [LEADS | {"ready_since": NOW}], 300, "NoFollower"),
+    "no node fits the first followers": (NEVER_FOLLOWED, [LEADS, PENDING], 300, "NoFollower"),
 }
 QUIET = {
     "a slow rollout": (None, [READY, STARTING]),
@@ -65,6 +72,9 @@ QUIET = {
     "a follower that lags": (SYNCHRONOUS, [LEADS, FAILED]),
     "a follower that lags, and streams": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS, FAILED, FAILED]),
     "a follower that has just caught up": (FENCING, [LEADS, READY, FAILED]),
+    "one asynchronous pod": (REPLICAS, [LEADS]),
+    "a follower in sync whose pod is not listed": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS]),
+    "synchronous standbys": (replace(FENCING, followers=Followers.STANDBYS), [LEADS, STANDBY]),
     "a Job that waits": (None, [PENDING | owned_by("Job")]),
     "a finished pod": (None, [FAILED | TERMINATING | {"finished": True}]),
     "scaled to 0": (REPLICAS, [FAILED | TERMINATING | LEADS]),
@@ -80,3 +90,12 @@ def test_outage_begins_after_its_grace_period(record, pods, seconds, symptom):
 @pytest.mark.parametrize(("record", "pods"), QUIET.values(), ids=QUIET)
 def test_group_that_serves_or_has_no_clients_is_no_outage(record, pods):
     assert symptoms(record, pods, 86400) == []
+
+
+def test_outage_of_a_leader_without_followers_says_what_to_do():
+    leader = numbered_pod(0, has_leader_topology=True, **LEADS)
+    (outage,) = find_outages([leader], lambda _: {"web.default": SCALED_DOWN}, NOW + 60)
+    assert outage.describe(leader.namespace).message == (
+        f"web.default cannot serve, because its writes wait for a follower, and {leader.name} is its only pod. "
+        "Add pods, or turn off synchronous replication"
+    )

@@ -6,6 +6,7 @@ group is judged as a whole. Other pods are judged by workload, because each usua
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -41,7 +42,10 @@ class Symptom(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """A group that cannot serve. `pods` are those that it waits for, beginning with the most telling one."""
+    """A group that cannot serve. `pods` are those that it waits for, beginning with the most telling one.
+
+    If the group waits for a follower that has no pod, `pods` has its leader.
+    """
 
     symptom: Symptom
     pods: Sequence[RingPod]
@@ -49,7 +53,13 @@ class Outage:
     def describe(self, namespace: str | None) -> Finding:
         """Return the finding, which names the pods of `namespace` without it."""
         names = join_names(sorted(short_name(pod, namespace) for pod in self.pods))
-        message = f"{self.pods[0].service_group} cannot serve, because {self.symptom.clause}: {names}"
+        cause = f"{self.symptom.clause}: {names}"
+        if self.symptom is Symptom.NO_FOLLOWER and self.pods[0].leader_label:
+            cause = (
+                f"its writes wait for a follower, and {names} is its only pod. "
+                "Add pods, or turn off synchronous replication"
+            )
+        message = f"{self.pods[0].service_group} cannot serve, because {cause}"
         return Finding(RingCode.NOT_SERVING, message, tuple(sorted(map(full_name, self.pods))))
 
 
@@ -57,7 +67,7 @@ def find_outages(
     pods: Sequence[RingPod], read_records: Callable[[Ring], Mapping[str, Record]], now: float
 ) -> Iterator[Outage]:
     """Yield the outages among the pods of any number of rings, in linear time. `now` is in seconds since the epoch."""
-    if all(pod.ready for pod in pods):
+    if all(pod.ready and not pod.leader_label for pod in pods):
         return
     groups: dict[Hashable, list[RingPod]] = defaultdict(list)
     for pod in pods:
@@ -67,14 +77,21 @@ def find_outages(
     records_of = cache(read_records)
     for members in groups.values():
         first, ready = members[0], sum(pod.ready for pod in members)
+        if ready == len(members) and (ready > 1 or not first.leader_label):
+            continue
         # While a rollout changes the ring or the group, the workload's other pods serve.
-        if ready == len(members) or (not ready and any(pod.workload in ready_workloads for pod in members)):
+        if not ready and any(pod.workload in ready_workloads for pod in members):
             continue
         records = records_of(first.ring) if first.ring and first.has_leader_topology else {}
         record = records.get(first.service_group, NO_RECORD)
         for symptom, awaited in _symptoms(members, record):
-            active = list(filter(_is_wanted, awaited))
-            if active and now >= _deadline(awaited, active, record):
+            if active := list(filter(_is_wanted, awaited)):
+                deadline = _deadline(symptom, awaited, active, record)
+            elif symptom is Symptom.NO_FOLLOWER and (active := list(filter(_is_wanted, members))):
+                deadline = _deadline_alone(active[0], record)
+            else:
+                continue
+            if now >= deadline:
                 yield Outage(symptom, sorted(active, key=lambda p: (not p.leader_label, not p.running_since, p.name)))
                 break
 
@@ -108,29 +125,41 @@ def _symptoms(members: Sequence[RingPod], record: Record) -> Iterator[tuple[Symp
         yield Symptom.NO_READY_POD, members
     if not any(pod.ready for pod in leaders):
         yield Symptom.LEADER_NOT_READY, leaders
-    elif record.synchronous and record.followers is Followers.REPLICAS and not _may_confirm(followers, record):
+    elif record.synchronous and not _may_confirm(followers, record):
         yield Symptom.NO_FOLLOWER, followers
 
 
 def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
     """Return whether a follower may confirm writes. A running one can, even if it lags too far to be Ready.
 
-    With fencing by followers, it then reports its stream, and stays in sync.
+    With fencing by followers, it then reports its stream, and stays in sync. A standby is never Ready or in sync.
     """
-    has_lost_all_streams = record.fencing and len(record.in_sync) == 1
+    has_lost_all_streams = record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.STANDBYS
     return any(pod.ready if has_lost_all_streams else pod.running_since for pod in followers)
 
 
-def _deadline(awaited: Sequence[RingPod], active: Sequence[RingPod], record: Record) -> float:
+def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[RingPod], record: Record) -> float:
     """Return when the wait for these pods becomes an outage. `active` are those that should serve."""
     deadlines = [failed_at + RECOVERY_SECONDS for failed_at in map(_last_ready, awaited) if failed_at]
     if not any(map(_last_ready, active)):
-        allowed = REPLACEMENT_SECONDS if record.in_sync else FIRST_START_SECONDS
+        has_served = record.followers is not Followers.UNKNOWN if symptom is Symptom.NO_FOLLOWER else record.in_sync
+        allowed = REPLACEMENT_SECONDS if has_served else FIRST_START_SECONDS
         deadlines.append(min(pod.created for pod in active) + allowed)
     if active[0].has_leader_topology and record.followers is not Followers.REPLICAS:
         # A standby is not Ready until it leads, and the pod of the former leader may already be replaced.
         deadlines.append(max(record.led_since, *(pod.created for pod in active)) + REPLACEMENT_SECONDS)
     return max(deadlines)
+
+
+def _deadline_alone(leader: RingPod, record: Record) -> float:
+    """Return when it becomes an outage that a synchronous leader is the only pod of its group.
+
+    A follower that is still in sync has ended only seconds ago, or runs in a namespace that the caller has not read.
+    """
+    if len(record.in_sync) > 1:
+        return math.inf
+    since = max(leader.ready_since or leader.created, record.led_since, *(copy.since for copy in record.behind))
+    return since + (FIRST_START_SECONDS if record.followers is Followers.UNKNOWN else REPLACEMENT_SECONDS)
 
 
 def _last_ready(pod: RingPod) -> float | None:

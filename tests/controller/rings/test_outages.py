@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import replace
 
 from testbed.rings.model.pods import RING
 from tests.controller.rings.harness import Harness
+from tests.controller.rings.test_fencing import DATABASE
 from tests.controller.rings.test_group_metrics import KEY, PODS, RECORD, heal, member, scrape
+from tests.controller.rings.test_status_in_failures import Watched
 from webhook.annotations.rings import Ring
 from webhook.controller.rings import outages
 from webhook.rings.leadership.record import NO_RECORD
@@ -35,6 +38,18 @@ def test_pod_that_only_names_a_ring_does_not_hide_its_outage():
     harness.watch(FAILED)
     harness.watch(member(2, namespace="other"), ring=Ring("other", ""))
     assert scrape(harness, "group_not_serving") == {f"{KEY} NoReadyPod": 1}
+
+
+def test_synchronous_group_is_not_serving_while_it_is_scaled_to_one_pod():
+    watched = Watched(DATABASE)
+    with closing(watched.cluster) as cluster:
+        assert cluster.wait(lambda: cluster.workload.is_available)
+        cluster.workload.replicas = 1
+        assert cluster.wait(cluster.active.rings._outages.current, 300, step=5)
+        assert "is its only pod" in watched.run(1)["NotServing"]
+        cluster.workload.replicas = 3
+        assert cluster.wait(lambda: cluster.workload.is_available)
+        assert watched.run(1) == {}
 
 
 def test_loss_of_data_has_a_series_with_its_time():
