@@ -45,7 +45,7 @@ def test_synchronous_group_is_not_serving_while_it_is_scaled_to_one_pod():
     with closing(watched.cluster) as cluster:
         assert cluster.wait(lambda: cluster.workload.is_available)
         cluster.workload.replicas = 1
-        assert cluster.wait(cluster.active.rings._outages.current, 300, step=5)
+        assert cluster.wait(lambda: "NotServing" in watched.codes(), 300, step=5)
         assert "is its only pod" in watched.run(1)["NotServing"]
         cluster.workload.replicas = 3
         assert cluster.wait(lambda: cluster.workload.is_available)
