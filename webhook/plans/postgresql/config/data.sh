@@ -13,13 +13,12 @@ empty_scratch() {
   rm -rf "$SCRATCH" && mkdir "$SCRATCH" || fail "$SCRATCH cannot be emptied. Check its owner, and the volume's room."
 }
 
-# Finish or undo a replacement that was interrupted. No rename replaces anything: rmdir removes only an empty folder.
+# Finish or undo a replacement that was interrupted. Neither rename replaces anything.
 recover_data() {
   local version
-  rmdir "$PGDATA" 2> /dev/null
   # Both copies exist only between the two renames of `install_new_data`, when the old one is still whole.
-  if has_no_data && [ -d "$SCRATCH/old" ] && [ -d "$SCRATCH/new" ]; then mv "$SCRATCH/old" "$PGDATA" || exit; fi
-  if has_no_data && [ -d "$PGDATA.old" ]; then mv "$PGDATA.old" "$PGDATA" || exit; fi
+  if [ ! -e "$PGDATA" ] && [ -d "$SCRATCH/old" ] && [ -d "$SCRATCH/new" ]; then mv "$SCRATCH/old" "$PGDATA" || exit; fi
+  if [ ! -e "$PGDATA" ] && [ -d "$PGDATA.old" ]; then mv "$PGDATA.old" "$PGDATA" || exit; fi
   rm -rf "$SCRATCH"
   if read -r version 2> /dev/null < "$PGDATA/PG_VERSION" && [ "$version" != "$VERSION" ]; then
     fail "The data is from PostgreSQL $version, but the image has $VERSION. Undo the rollout, and use a dump."
@@ -61,7 +60,7 @@ run_long() {
 install_new_data() {
   local system kept
   stop_server
-  rmdir "$PGDATA" 2> /dev/null
+  rmdir "$PGDATA" 2> /dev/null # This removes only an empty folder.
   if [ ! -e "$PGDATA" ]; then
     rm -f "$VOLUME/group-size" # It describes data that is gone.
   elif [ "$1" = discard ]; then

@@ -139,7 +139,8 @@ copy_peer() {
     equal | behind | superseded) old_data=discard ;;
     missing)
       # The marker of earlier hooks is empty.
-      marker=$(cat "$VOLUME/rewinding" 2> /dev/null) && marker=${marker:-$(control_value 'Database system identifier')} &&
+      marker=$(cat "$VOLUME/rewinding" 2> /dev/null) &&
+        marker=${marker:-$(control_value 'Database system identifier')} &&
         starts_with "$peer_system$peer_history" "${marker:-unknown}" && old_data=discard
       ;;
   esac
