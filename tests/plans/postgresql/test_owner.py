@@ -77,7 +77,8 @@ def test_password_with_line_breaks_works_and_one_that_cannot_is_refused(empty_me
 
 def test_change_of_the_own_hba_file_takes_effect_or_is_named(single: Member) -> None:
     def write(method: str) -> None:
-        (new := rules.with_suffix(".new")).write_text(f"host all shop all {method}\nhost all all all md5\n")
+        lines = [f"host all shop all {method}", "hostssl all all all md5", "host all all all md5"]
+        (new := rules.with_suffix(".new")).write_text("\n".join(lines))
         new.replace(rules)
 
     def login() -> str:

@@ -39,6 +39,6 @@ SELECT pg_is_in_recovery() AS is_standby,
 \endif
 
 SELECT encode((:digest WHERE rolname IN (:'account', :'superuser')), 'hex'),
-       -- `write_configuration` puts two lines before those of the user.
-       (SELECT min(line_number) - 2 FROM pg_hba_file_rules() WHERE error IS NOT NULL), string_agg(name, ', ')
+       -- `write_configuration` puts two lines before those of the user. A valid line can have an `error`, too.
+       (SELECT min(line_number) - 2 FROM pg_hba_file_rules() WHERE type IS NULL), string_agg(name, ', ')
 FROM pg_show_all_settings() WHERE pending_restart;

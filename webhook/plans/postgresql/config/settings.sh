@@ -96,14 +96,15 @@ END
   warn options "$problem"
 }
 
-# The server reads only UTF-8, and stores a hash as it is. With either fault, the members could not log in.
+# The server reads only UTF-8, and stores a hash as it is. So the members could not log in with either a hash
+# or other bytes.
 apply_password() {
   local password line problem='' utf8
   utf8=$(printf '([\1-\177]|[\302-\337][\200-\277]|[\340-\357][\200-\277]{2}|[\360-\364][\200-\277]{3})*')
   password=$(cat "$PASSWORD_FILE")
   # A passfile cannot hold line breaks (`passwordFromFile` in libpq), so ACCOUNT has the password without them.
   line=$(printf '%s' "$password" | tr -d '\r\n')
-  printf '%s\n' "$line" | LC_ALL=C grep -Eqx "$utf8" || problem='is not UTF-8 text'
+  printf '%s\n' "$line" | LC_ALL=C grep -Evqx "$utf8" && problem='is not UTF-8 text'
   printf '%s\n' "$line" | grep -Eqx 'md5[0-9a-f]{32}|SCRAM-SHA-256[$].*' && problem='is a hash'
   [ -n "$line" ] || problem='is missing'
   if [ -n "$problem" ]; then
