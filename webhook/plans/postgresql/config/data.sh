@@ -10,7 +10,8 @@
 SCRATCH="$VOLUME/hooks-scratch"
 
 empty_scratch() {
-  rm -rf "$SCRATCH" && mkdir "$SCRATCH" || fail "$SCRATCH cannot be emptied. Check its owner, and the volume's room."
+  rm -rf "$SCRATCH"
+  mkdir "$SCRATCH" || fail "$SCRATCH cannot be created anew. Check that the volume is writable, and is not full."
 }
 
 # Finish or undo a replacement that was interrupted. Neither rename replaces anything.

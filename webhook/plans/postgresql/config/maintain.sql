@@ -31,7 +31,8 @@ SELECT pg_is_in_recovery() AS is_standby,
       EXECUTE format(
         '%s ROLE %I SUPERUSER LOGIN REPLICATION VALID UNTIL %L PASSWORD %L',
         CASE WHEN EXISTS (SELECT FROM pg_authid WHERE rolname = role_name) THEN 'ALTER' ELSE 'CREATE' END,
-        role_name, 'infinity', CASE role_name WHEN editable THEN translate(secret, chr(13) || chr(10), '') ELSE secret END
+        role_name, 'infinity',
+        CASE role_name WHEN editable THEN translate(secret, chr(13) || chr(10), '') ELSE secret END
       );
     END LOOP;
     UPDATE pg_authid SET rolname = account WHERE rolname = editable;

@@ -96,8 +96,7 @@ END
   warn options "$problem"
 }
 
-# The server reads only UTF-8, and stores a hash as it is. So the members could not log in with either a hash
-# or other bytes.
+# Refuse a password with which the members could not log in: the server reads only UTF-8, and stores a hash as it is.
 apply_password() {
   local password line problem='' utf8
   utf8=$(printf '([\1-\177]|[\302-\337][\200-\277]|[\340-\357][\200-\277]{2}|[\360-\364][\200-\277]{3})*')
@@ -238,6 +237,7 @@ maintain() {
   warn maintenance "${pending:+These settings take effect when the pod restarts: $pending.}"
   # A reload proves too little: it tolerates settings that prevent a start, such as `ssl` without a certificate.
   for file in "$VAR"/started/*; do
-    [ -f "$file" ] && mkdir -p "$VOLUME/last-good" && replace_file "$VOLUME/last-good/${file##*/}" < "$file" && rm "$file"
+    [ -f "$file" ] || return 0
+    mkdir -p "$VOLUME/last-good" && replace_file "$VOLUME/last-good/${file##*/}" < "$file" && rm "$file"
   done
 }
