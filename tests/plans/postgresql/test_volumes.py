@@ -94,12 +94,13 @@ def test_member_states_no_position_from_a_part_of_its_log(empty_members: list[Me
     segment = a.sql("SELECT pg_walfile_name(pg_current_wal_lsn())")
     b.power_off()
     a.power_off()
+    observation = b.folder / "var/stand-in/observation"
     for name in (segment, "00000002.history"):
         file = b.data / "pgdata/pg_wal" / name
         file.chmod(0)
-        (b.folder / "var/status").unlink()
+        observation.unlink(missing_ok=True)
         b.start()
-        b.wait_for_health(2, "cannot be read")
-        assert b.position() is None
+        b.wait("its stand-in", observation.exists)
+        assert observation.read_text().split()[1] == "unreadable"
         b.stop()
         file.chmod(0o600)
