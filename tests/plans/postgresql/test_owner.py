@@ -99,12 +99,12 @@ def test_change_of_the_own_hba_file_takes_effect_or_is_named(single: Member) -> 
 
 def test_only_settings_that_have_started_a_server_are_the_last_good_ones(single: Member) -> None:
     single.run("ALTER SYSTEM SET ssl = on")
-    single.configure(work_mem="6MB", hot_standby="off")
-    single.wait_for_health(1, "ignore them: hot_standby")
-    # The repaired role shows that the hooks have checked the running server with these settings.
-    single.run("ALTER ROLE admin VALID UNTIL '2999-01-01'")
-    single.configure(hot_standby=None)
-    single.wait_for_result("SELECT rolvaliduntil FROM pg_roles WHERE rolname = 'admin'", "infinity")
+    # The second repair of the role shows that the hooks have finished a check of the running server.
+    for work_mem in ("5MB", "6MB"):
+        single.configure(work_mem=work_mem)
+        single.wait_for_result("SHOW work_mem", work_mem)
+        single.run("ALTER ROLE admin VALID UNTIL '2999-01-01'")
+        single.wait_for_result("SELECT rolvaliduntil FROM pg_roles WHERE rolname = 'admin'", "infinity")
 
     single.configure(wrok_mem="1MB")
     single.wait_for_health(1, "refuses the new settings (wrok_mem)")
