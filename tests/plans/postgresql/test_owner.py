@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import re
 
+import psycopg
+import pytest
+
 from testbed import ROOT
-from testbed.manual.page import restore_command
+from testbed.manual.page import commands, restore_command
 from tests.plans.postgresql.group import (
     assert_rows,
     discard_log,
@@ -33,6 +36,104 @@ def test_changed_password_takes_effect_and_is_never_shown(empty_members: list[Me
         statements = member.sql("SELECT query FROM pg_stat_statements")
         assert "FROM rows" in statements
         assert "swordfish" not in statements + member.log
+
+
+def test_group_with_a_slow_restore_command_fails_over(postgresql: list[Member]) -> None:
+    a, b, c = postgresql
+    for member in postgresql:
+        member.configure(restore_command="sleep 0.6; false")
+    for member in postgresql:
+        member.wait_for_result("SHOW restore_command", "sleep 0.6; false")
+    insert(a, "second")
+    a.crash()
+    elect(b, c)
+    insert(b, "third")
+    assert_rows([b, c], "first second third")
+
+
+def test_password_with_line_breaks_works_and_one_that_cannot_is_refused(empty_members: list[Member]) -> None:
+    a, b = members = empty_members[:2]
+    populate(members)
+    password = "två\r\nlines\r"
+
+    def is_accepted() -> bool:
+        return "in force" in a.shell("psql -Xwd postgres -c \"SELECT 'in force'\" || true", PGPASSWORD=password)
+
+    a.password_file.write_bytes(f"{password}\n".encode())
+    a.wait("the new password", is_accepted)
+    session = a.session(password=password)
+    b.restart()
+    b.wait_for_health(0)
+    for refused, problem in ((b"caf\xe9", "is not UTF-8 text"), (b"md5" + b"0" * 32, "is a hash")):
+        a.password_file.write_bytes(refused)
+        for member in members:
+            member.wait_for_health(1, problem)
+    session.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+    session.execute("SET statement_timeout = '150s'")
+    session.execute("INSERT INTO rows VALUES ('second')")
+    assert session.execute("SELECT count(*) FROM pg_stat_replication").fetchone() != (0,)
+    a.run(password=password)
+
+
+def test_change_of_the_own_hba_file_takes_effect_or_is_named(single: Member) -> None:
+    def write(method: str) -> None:
+        lines = [f"host all shop all {method}", "hostssl all all all md5", "host all all all md5"]
+        (new := rules.with_suffix(".new")).write_text("\n".join(lines))
+        new.replace(rules)
+
+    def login() -> str:
+        return single.shell("psql -XAtwd postgres -U shop -c 'SELECT user' || true")
+
+    rules = single.folder / "rules.conf"
+    single.run("CREATE ROLE shop LOGIN")
+    single.configure(hba_file=rules)
+    single.wait_for_health(1, "cannot be read")
+    write("trust")
+    single.wait("the first rule", lambda: login() == "shop\n")
+    write("rejcet")
+    single.wait_for_health(1, f"line 1 of {rules}")
+    write("reject")
+    single.wait("the second rule", lambda: "rejects connection" in login())
+    single.wait_for_health(0)
+
+
+def test_only_settings_that_have_started_a_server_are_the_last_good_ones(single: Member) -> None:
+    single.run("ALTER SYSTEM SET ssl = on")
+    # The second repair of the role shows that the hooks have finished a check of the running server.
+    for work_mem in ("5MB", "6MB"):
+        single.configure(work_mem=work_mem)
+        single.wait_for_result("SHOW work_mem", work_mem)
+        single.run("ALTER ROLE admin VALID UNTIL '2999-01-01'")
+        single.wait_for_result("SELECT rolvaliduntil FROM pg_roles WHERE rolname = 'admin'", "infinity")
+
+    single.configure(wrok_mem="1MB")
+    single.wait_for_health(1, "refuses the new settings (wrok_mem)")
+    assert single.shell(f"postgres -C work_mem -D {single.data}/pgdata --config-file=var/postgresql.conf") == "6144\n"
+
+    single.configure(wrok_mem=None)
+    single.restart()
+    single.wait_for_health(1, "(ssl, work_mem): it does not start")
+    insert(single, "second")
+
+
+def test_move_from_the_public_plan_closes_its_role_as_the_manual_says(single: Member) -> None:
+    single.run("CREATE ROLE replication REPLICATION LOGIN PASSWORD 'replication'", "GRANT ALL ON rows TO replication")
+    single.shell(f"pg_dumpall > {single.data}/old.sql")
+    single.run("DROP TABLE rows", "DROP ROLE replication")
+    (edit,) = (line for line in commands("postgresql.md")["Move to our hooks"] if "dump.sql" in line)
+    single.shell(f"cd {single.data} && {edit} && {restore_command()}")
+    assert_rows([single], "first")
+    with pytest.raises(psycopg.OperationalError, match="authentication failed"):
+        single.run(user="replication", password="replication", replication="true")
+
+
+def test_timeout_ends_the_wait_of_a_procedure_for_a_follower_as_the_manual_says(single: Member) -> None:
+    single.run("CREATE PROCEDURE store() LANGUAGE plpgsql AS $$ BEGIN INSERT INTO rows VALUES ('x'); COMMIT; END $$")
+    single.settings["synchronous"] = True
+    single.configure()
+    single.wait_for_result("SHOW synchronous_standby_names", "ANY 1 (member)")
+    call = "psql -Xd postgres -c 'SET statement_timeout = 500' -c 'CALL store()' || true"
+    single.wait("the warning", lambda: re.search(r"WARNING: +canceling wait.*\nCALL", single.shell(call), re.DOTALL))
 
 
 def test_dump_of_another_group_is_restored_as_the_manual_says(empty_members: list[Member]) -> None:

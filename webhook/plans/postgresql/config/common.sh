@@ -1,12 +1,14 @@
 # Paths and functions that the hooks `run` and `health-check` share.
 #
-# The Supervisor renders CONFIG. VOLUME is described in data.sh. VAR can be lost between two runs, and has:
+# The Supervisor renders CONFIG. VOLUME is described in data.sh. VAR can be lost between two runs, so the hooks
+# may delete or replace any file there. It has:
 #   status, warning.*                 what the run hook tells the health check
 #   hung-since                        what the health check tells the run hook
 #   postgresql.conf, pg_hba.conf      the configuration in force; it includes upstream.conf and wal.conf
 #   postgresql.conf.leader            the leader that this member has accepted, for the other members
 #   wanted.conf, settings.conf        the user's settings as rendered, and as in force
 #   unstartable.conf                  settings with which the server did not start
+#   started/                          settings with which it was started, until they are known to be good
 #   limits, *-limits                  see `choose_limits`
 #   password, pgpass                  the last valid password
 #   position, probe*                  caches

@@ -1,4 +1,5 @@
--- Repair what SQL can change. Print a digest of the two roles, and the settings that wait for a restart.
+-- Repair what SQL can change. Print a digest of the two roles, the first invalid line of the user's hba_file, and the
+-- settings that wait for a restart.
 \set digest 'SELECT sha256(textsend(coalesce(array_agg(role::text ORDER BY oid)::text, ''''))) FROM pg_authid AS role'
 SELECT pg_is_in_recovery() AS is_standby,
        encode((:digest WHERE rolname IN (:'account', :'superuser')), 'hex') <> :'roles' AS roles_differ \gset
@@ -23,18 +24,22 @@ SELECT pg_is_in_recovery() AS is_standby,
     -- Only the catalog accepts the account's reserved name, so it has another one within this transaction.
     editable text := 'editing_' || account;
     role_name text;
+    secret text := pg_read_file(current_setting('habitat.password_file'));
   BEGIN
     UPDATE pg_authid SET rolname = editable WHERE rolname = account;
     FOREACH role_name IN ARRAY ARRAY[editable, current_setting('habitat.superuser')] LOOP
       EXECUTE format(
         '%s ROLE %I SUPERUSER LOGIN REPLICATION VALID UNTIL %L PASSWORD %L',
         CASE WHEN EXISTS (SELECT FROM pg_authid WHERE rolname = role_name) THEN 'ALTER' ELSE 'CREATE' END,
-        role_name, 'infinity', pg_read_file(current_setting('habitat.password_file'))
+        role_name, 'infinity',
+        CASE role_name WHEN editable THEN translate(secret, chr(13) || chr(10), '') ELSE secret END
       );
     END LOOP;
     UPDATE pg_authid SET rolname = account WHERE rolname = editable;
   END $$;
 \endif
 
-SELECT encode((:digest WHERE rolname IN (:'account', :'superuser')), 'hex'), string_agg(name, ', ')
+SELECT encode((:digest WHERE rolname IN (:'account', :'superuser')), 'hex'),
+       -- `write_configuration` puts two lines before those of the user. A valid line can have an `error`, too.
+       (SELECT min(line_number) - 2 FROM pg_hba_file_rules() WHERE type IS NULL), string_agg(name, ', ')
 FROM pg_show_all_settings() WHERE pending_restart;

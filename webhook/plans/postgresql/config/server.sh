@@ -16,6 +16,7 @@ kill_processes() {
 kill_server() {
   kill_processes postgres "$PGDATA"
   # In a new container, another process can have the id in these files, and PostgreSQL would refuse to start.
+  # They lock nothing: this member's server has just ended, and no other pod may use the volume.
   rm -f "$PGDATA/postmaster.pid" "/tmp/.s.PGSQL.$PGPORT.lock" "$VAR/.s.PGSQL.$PGPORT.lock"
   rm -f "$VAR/hung-since" "$VAR/position"
   server='' upstream=''
@@ -32,6 +33,7 @@ start_server() {
   touch "$PGDATA/standby.signal" || fail "$PGDATA is not writable, or the volume is full."
   apply_settings
   choose_limits "${1:-on}"
+  mkdir -p "$VAR/started" && cp "$VAR/settings.conf" "$PGDATA/postgresql.auto.conf" "$VAR/started"
   # shellcheck disable=SC2046 # Each line is an argument.
   postgres --config-file="$VAR/postgresql.conf" --hot-standby="${1:-on}" $(cat "$VAR/raised-limits") &
   server=$!
@@ -74,6 +76,7 @@ set_upstream() {
     echo "$line" | replace_file "$VAR/upstream.conf"
     reload_server
   elif [ -n "$1" ]; then
+    [ "$state" != idle ] || reload_server # It connects again at once.
     return
   fi
   # The receiver would go on confirming commits for as long as replay is blocked.

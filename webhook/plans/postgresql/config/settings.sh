@@ -2,6 +2,8 @@
 
 # The last valid values of options.conf.
 MAX_LAG_BYTES=16777216 WAL_KEEP_MEGABYTES=auto SUPERUSER=admin PASSWORD_FILE=''
+# The server reads a copy of the user's hba_file, so the hooks watch that file, and one that they could not read.
+HBA_FILE="$CONFIG/pg_hba.conf" MISSING_HBA_FILE=''
 
 # The hooks cannot work with these lines, whether they come from `settings`, ALTER SYSTEM, or a restored volume.
 RESERVED="^ *(primary_conninfo|primary_slot_name|recovery_target[a-z_]*|recovery_min_apply_delay|promote_trigger_file|\
@@ -9,7 +11,7 @@ hot_standby|port|data_directory|update_process_title|wal_retrieve_retry_interval
 # ALTER SYSTEM would also override what `write_configuration` adds to these settings.
 RESERVED_IN_ALTER_SYSTEM="$RESERVED|^ *(listen_addresses|unix_socket_directories|hba_file)[ =]"
 
-# Write the input to a file, so that no reader sees a part of it.
+# Write the input to a file, so that no reader sees a part of it. The old file stays if the volume is full.
 replace_file() {
   cat > "$1.new" && mv "$1.new" "$1"
 }
@@ -43,7 +45,7 @@ wal_keep_setting() {
 }
 
 settings_digest() {
-  sha256sum "$CONFIG"/*.conf "$PASSWORD_FILE" "$PGDATA/postgresql.auto.conf" 2>&1
+  sha256sum "$CONFIG"/*.conf "$PASSWORD_FILE" "$PGDATA/postgresql.auto.conf" "$HBA_FILE" "$MISSING_HBA_FILE" 2>&1
 }
 
 # Apply the files that have changed.
@@ -54,7 +56,7 @@ apply_settings() {
   applied=$inputs maintained_at=0
   read_options
   apply_password
-  [ -f "$PGDATA/PG_VERSION" ] || return 0
+  can_open_data || return 0
   clean_alter_system
   warn reserved "$(grep -Ei "$RESERVED" "$CONFIG/settings.conf" | setting_names |
     sed 's/.*/The hooks cannot work with these settings, and ignore them: &. Remove them./')"
@@ -94,16 +96,25 @@ END
   warn options "$problem"
 }
 
+# Refuse a password with which the members could not log in: the server reads only UTF-8, and stores a hash as it is.
 apply_password() {
-  local password problem="The password of $SUPERUSER is missing. Put it into $PASSWORD_FILE, or set superuser.password."
-  if ! password=$(cat "$PASSWORD_FILE") || [ -z "$password" ]; then
+  local password line problem='' utf8
+  utf8=$(printf '([\1-\177]|[\302-\337][\200-\277]|[\340-\357][\200-\277]{2}|[\360-\364][\200-\277]{3})*')
+  password=$(cat "$PASSWORD_FILE")
+  # A passfile cannot hold line breaks (`passwordFromFile` in libpq), so ACCOUNT has the password without them.
+  line=$(printf '%s' "$password" | tr -d '\r\n')
+  printf '%s\n' "$line" | LC_ALL=C grep -Evqx "$utf8" && problem='is not UTF-8 text'
+  printf '%s\n' "$line" | grep -Eqx 'md5[0-9a-f]{32}|SCRAM-SHA-256[$].*' && problem='is a hash'
+  [ -n "$line" ] || problem='is missing'
+  if [ -n "$problem" ]; then
+    problem="The password of $SUPERUSER $problem. Put it into $PASSWORD_FILE as plain text, or set superuser.password."
     [ -s "$VAR/password" ] || fail "$problem"
     warn password "$problem"
     return
   fi
   warn password ''
   printf '%s' "$password" | replace_file "$VAR/password"
-  printf '%s\n' "$password" | sed 's/[\\:]/\\&/g; s/^/*:*:*:*:/' | replace_file "$VAR/pgpass"
+  printf '%s\n' "$line" | sed 's/[\\:]/\\&/g; s/^/*:*:*:*:/' | replace_file "$VAR/pgpass"
   roles=''
   stop_stand_in
 }
@@ -120,14 +131,18 @@ clean_alter_system() {
 
 # Write the server's configuration with the user's settings from a file, unless PostgreSQL refuses them.
 write_configuration() {
-  local file="$VAR/candidate.conf" sockets addresses hba
+  local file="$VAR/candidate.conf" sockets addresses hba retry=500ms
   wal_keep_setting "$(wal_keep_megabytes)" | replace_file "$VAR/wal.conf"
   { rendered postgresql.conf && echo "include 'wal.conf'" && cat "$1"; } > "$file" || return
   sockets=$(configured unix_socket_directories "$file" 2> "$VAR/refusal") &&
     addresses=$(configured listen_addresses "$file") && hba=$(configured hba_file "$file") || return
-  [ -r "$hba" ] || { echo "FATAL: hba_file $hba cannot be read" > "$VAR/refusal" && return 1; }
+  [ -r "$hba" ] || { MISSING_HBA_FILE=$hba && echo "FATAL: hba_file $hba cannot be read" > "$VAR/refusal"; return 1; }
+  HBA_FILE=$hba
   case ",${sockets// /}," in *",$VAR,"*) ;; *) sockets="${sockets:+$sockets,}$VAR" ;; esac
   case ",${addresses// /}," in *",$ME,"* | *',*,'* | *,0.0.0.0,*) ;; *) addresses="${addresses:+$addresses,}$ME" ;; esac
+  # Only its pause shows that a standby is idle, and it pauses only for what restore_command leaves of this interval
+  # (`WaitForWALToBecomeAvailable` in access/transam/xlogrecovery.c). A reload or a promotion ends the pause.
+  [ -z "$(configured restore_command "$file")" ] || retry=30s
   cat - "$hba" << END | replace_file "$VAR/pg_hba.conf"
 local all,replication $ACCOUNT,"$SUPERUSER" trust
 host all,replication $ACCOUNT all scram-sha-256
@@ -136,7 +151,7 @@ END
 unix_socket_directories = '$sockets'
 listen_addresses = '$addresses'
 hba_file = '$VAR/pg_hba.conf'
-wal_retrieve_retry_interval = 500ms
+wal_retrieve_retry_interval = $retry
 include 'upstream.conf'
 END
   replace_file "$VAR/settings.conf" < "$1"
@@ -149,16 +164,19 @@ commits_wait_for_member() {
     configured synchronous_standby_names | grep -Eiqx '(ANY |FIRST )?([1-9] *[(])?member[)]?'
 }
 
-# Go back to the settings with which the server has last run. The argument says what is wrong with the new ones.
+# Keep the settings of a running server, or else go back to those with which it has last started. The argument says what
+# is wrong with the new ones.
 keep_last_good_settings() {
-  local good="$VOLUME/last-good" names
+  local good="$VOLUME/last-good" altered="$PGDATA/postgresql.auto.conf" names
+  [ -z "$server" ] || good=$VAR altered=/dev/null
   # The good lines are listed twice, so that only new lines are unique.
-  names=$(cat "$good"/*.conf "$good"/*.conf "$VAR/wanted.conf" "$PGDATA/postgresql.auto.conf" 2> /dev/null |
-    sort | uniq -u | setting_names)
-  if [ -z "$server" ] && [ -f "$good/postgresql.auto.conf" ]; then
-    grep -vxFf "$good/postgresql.auto.conf" "$PGDATA/postgresql.auto.conf" | sed 's/^/# refused: /' |
-      cat "$good/postgresql.auto.conf" - | replace_file "$PGDATA/postgresql.auto.conf"
-    cp "$PGDATA/postgresql.auto.conf" "$good"
+  names=$({ cat "$VAR/wanted.conf" "$altered"; cat "$good/settings.conf" "$good/postgresql.auto.conf" | sed p; } \
+    2> /dev/null | sort | uniq -u | setting_names)
+  # The other lines of ALTER SYSTEM remain as comments.
+  if [ -z "$server" ] && [ -r "$good/postgresql.auto.conf" ] && [ -r "$altered" ]; then
+    grep -vxFf "$good/postgresql.auto.conf" "$altered" | sed 's/^/# refused: /' |
+      cat "$good/postgresql.auto.conf" - | replace_file "$altered"
+    cp "$altered" "$good"
   fi
   if [ -f "$good/settings.conf" ] && write_configuration "$good/settings.conf" || [ -n "$server" ]; then
     warn settings "PostgreSQL refuses the new settings ($names): $1. The last good ones stay in force."
@@ -201,7 +219,7 @@ needs_higher_limits() {
 
 # Repair the roles, limit the log, and note which settings are in force. The server must accept connections.
 maintain() {
-  local keep output pending
+  local keep output line pending file
   keep=$(wal_keep_megabytes)
   if ! wal_keep_setting "$keep" | cmp -s - "$VAR/wal.conf"; then
     wal_keep_setting "$keep" | replace_file "$VAR/wal.conf" && reload_server
@@ -213,9 +231,13 @@ maintain() {
     [ -n "$roles" ] || maintained_at=0
     return
   fi
-  roles=${output%% *} pending=${output#* }
+  roles=${output%% *} output=${output#* }
+  line=${output%% *} pending=${output#* }
+  warn hba "${line:+PostgreSQL refuses line $line of $HBA_FILE, and cannot restart. The last good rules stay in force.}"
   warn maintenance "${pending:+These settings take effect when the pod restarts: $pending.}"
-  if [ -z "$pending" ] && has_untried_settings && [ "$(settings_digest)" = "$applied" ]; then
-    mkdir -p "$VOLUME/last-good" && cp "$VAR/settings.conf" "$PGDATA/postgresql.auto.conf" "$VOLUME/last-good"
-  fi
+  # A reload proves too little: it tolerates settings that prevent a start, such as `ssl` without a certificate.
+  for file in "$VAR"/started/*; do
+    [ -f "$file" ] || return 0
+    mkdir -p "$VOLUME/last-good" && replace_file "$VOLUME/last-good/${file##*/}" < "$file" && rm "$file"
+  done
 }
