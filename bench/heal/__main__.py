@@ -47,10 +47,17 @@ def _run(arguments: argparse.Namespace, directory: Path) -> list[Section]:
         part_directory = directory / part
         part_directory.mkdir()
         if part == "f":
-            sections.append(trials.measure(1 if arguments.quick else 2, part_directory))
+            sections.append(trials.measure(1 if arguments.quick else 2, part_directory, arguments.former_members))
         else:
-            sections.append(cost.measure((Scale(60, 6),) if arguments.quick else SCALES, part_directory))
+            scales = arguments.scale or ((Scale(60, 6),) if arguments.quick else SCALES)
+            variant = cost.Variant(arguments.former_members, arguments.consumers, arguments.compare)
+            sections.append(cost.measure(scales, part_directory, variant))
     return sections
+
+
+def _parse_scale(text: str) -> Scale:
+    pods, rings = map(int, text.split("/"))
+    return Scale(pods, rings)
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -60,6 +67,11 @@ def _parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("--quick", action="store_true", help="run each trial once and with few pods, as a smoke test")
     parser.add_argument("--only", action="append", choices=PARTS, help=f"{parts}; may be repeated")
+    add = parser.add_argument
+    add("--former-members", type=int, default=0, metavar="N", help="age each ring of f, and one ring of g")
+    add("--scale", type=_parse_scale, action="append", metavar="PODS/RINGS", help="the size of g; may be repeated")
+    add("--consumers", action="store_true", help="give each pod of g a bind to a Service")
+    add("--compare", default="", metavar="COMMIT", help="compare g with a commit instead of with --gossip=none")
     parser.add_argument("-o", "--output", choices=("table", "json"), default="table")
     return parser
 

@@ -6,16 +6,17 @@ import contextlib
 import math
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from bench import targets
 from bench.errors import BenchError
 from bench.heal import pods
-from bench.heal.gateway import Gateway
+from bench.heal.gateway import BIND, BOUND_HOST, BOUND_PORT, Gateway
 from bench.heal.gossip_port import GossipPort
 from bench.process import CpuClock, memory, peak_memory
 from bench.report import Section, at_most
+from bench.rings.scale import NAMESPACE as POD_NAMESPACE
 from bench.rings.scale import Scale, injected
 from testbed.controlplane.cluster import ControlPlane
 from testbed.controlplane.progress import Progress
@@ -27,6 +28,7 @@ from testbed.kubelet.registration import Registration
 from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.inpod import InPod
 from testbed.rings.installation import ACCOUNT, NAMESPACE, USER
+from testbed.services.product import tree_of
 from webhook.kube.client import Client
 from webhook.rings.pods import ring_pod
 
@@ -41,9 +43,6 @@ _TIMEOUT_SECONDS = 900.0
 _POLL_SECONDS = 0.5
 _MB_PER_MIB = 1.048576
 """The number of megabytes in a mebibyte."""
-
-DESIGNS = ("managed", "none")
-"""The values of --gossip that are compared."""
 
 _COLUMNS = ("pods", "--gossip", "CPU %", "Pss MiB", "RSS", "peak RSS", "probes/s", "API requests", "start: CPU s")
 _NOTES = (
@@ -77,17 +76,29 @@ class Cost:
     """The number of responses that came after the controller had timed out."""
 
 
-def measure(scales: Sequence[Scale], directory: Path) -> Section:
+@dataclass(frozen=True, slots=True)
+class Variant:
+    """How the rings differ from young ones without binds, and what the controller is compared with."""
+
+    former_members: int = 0
+    """The first ring has this many."""
+    consumers: bool = False
+    """Whether each pod binds to a Service."""
+    commit: str = ""
+    """The commit whose controller is measured instead of one with --gossip=none."""
+
+
+def measure(scales: Sequence[Scale], directory: Path, variant: Variant) -> Section:
     """Measure each scale on its own control plane. `directory` must be empty."""
     costs = []
     for number, scale in enumerate(scales):
         scale_directory = directory / str(number)
         scale_directory.mkdir()
-        costs += _measure_scale(scale, scale_directory)
+        costs += _measure_scale(scale, scale_directory, variant)
     return section(costs)
 
 
-def _measure_scale(scale: Scale, directory: Path) -> list[Cost]:
+def _measure_scale(scale: Scale, directory: Path, variant: Variant) -> list[Cost]:
     with contextlib.ExitStack() as stack:
         gossip_port = stack.enter_context(GossipPort())
         gateway = stack.enter_context(Gateway(gossip_port.port, gossip_port.recipients))
@@ -99,15 +110,32 @@ def _measure_scale(scale: Scale, directory: Path) -> list[Cost]:
         client = stack.enter_context(
             contextlib.closing(Client.connect(cluster.kubeconfig, user_agent="bench", connections=pods.CONCURRENCY))
         )
-        for count, _ in enumerate(pods.run(client, scale, port=gateway.port, gossip_port=gossip_port.port), 1):
+        binds, annotations = {}, {"bind": str(BIND)} if variant.consumers else {}
+        created = pods.run(client, scale, port=gateway.port, gossip_port=gossip_port.port, **annotations)
+        for count, (address, uid) in enumerate(created, 1):
+            binds |= {address: BIND.group(uid)} if variant.consumers else {}
             progress.label = f"pods: {count:,} of {scale}"
             progress.tick()
-        gateway.add_rings(ring_pod(injected("any", "any")).service_group, pods.rings(scale).values())
+        spec = {"type": "ExternalName", "externalName": BOUND_HOST, "ports": [{"port": BOUND_PORT}]}
+        client.create(
+            f"/api/v1/namespaces/{POD_NAMESPACE}/services", {"metadata": {"name": BIND.service}, "spec": spec}
+        )
+        group, (first, *others) = ring_pod(injected("any", "any")).service_group, pods.rings(scale).values()
+        gateway.add_rings(group, [first], variant.former_members, binds)
+        gateway.add_rings(group, others, binds=binds)
         environment = _Environment(
             scale, gateway, directory, InPod(directory / "serviceaccount", cluster, NAMESPACE, ACCOUNT), progress
         )
         _prepare(environment)
-        return [_measure_controller(gossip, environment) for gossip in DESIGNS]
+        cost = _measure_controller("managed", environment)
+        if not variant.commit:
+            return [cost, _measure_controller("none", environment)]
+        earlier = InPod(directory / variant.commit, cluster, NAMESPACE, ACCOUNT, tree_of(variant.commit))
+        environment = replace(environment, pod=earlier)
+        return [
+            cost,
+            replace(_measure_controller("managed", environment, "earlier"), gossip=f"managed, {variant.commit}"),
+        ]
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,14 +172,14 @@ def _wait_until_idle(environment: _Environment) -> None:
         _sleep(_QUIET_SECONDS, environment.progress)
 
 
-def _measure_controller(gossip: str, environment: _Environment) -> Cost:
+def _measure_controller(gossip: str, environment: _Environment, name: str = "") -> Cost:
     """Start a controller, wait until it knows all rings, and measure it."""
     environment.progress.label = f"pods: {environment.scale}, --gossip={gossip}"
     environment.gateway.requests_by_path.clear()
     environment.gateway.late = 0
     expected = environment.scale.pods if gossip == "managed" else 0
     before = _count_requests(environment)
-    with _leading(environment, gossip, gossip) as process:
+    with _leading(environment, name or gossip, gossip) as process:
         _wait(
             "every Supervisor to be probed",
             lambda: environment.gateway.requests_by_path["/services"] >= expected,
@@ -210,7 +238,7 @@ def _sleep(seconds: float, progress: Progress) -> None:
 
 
 def section(costs: Sequence[Cost]) -> Section:
-    """Return the table. For each scale, `costs` has the result with gossip and then the one without."""
+    """Return the table. For each scale, `costs` has the result with gossip and then the one to compare with."""
     result = Section("g", "what idle rings cost", _COLUMNS, text_columns=2)
     result.notes = list(_NOTES)
     if late := sum(cost.late for cost in costs):

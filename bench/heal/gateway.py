@@ -8,12 +8,18 @@ import socket
 import sys
 import threading
 from collections import Counter
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Self
 
+from webhook.annotations.binds import ServiceBind
 from webhook.rings.gossip.message import GOSSIP_PORT
+
+BIND, BOUND_HOST, BOUND_PORT = ServiceBind("backend", "backend"), "backend.example.com", 80
+"""The bind of consumers, and the ExternalName that it leads to."""
+_BOUND_SYSTEM = {"ip": BOUND_HOST, "hostname": BOUND_HOST}
+_NO_BINDS: Mapping[str, str] = {}
 
 _TERM = 10
 """A controller raises the term of a new group from 0 to this. A ring reports it once it has got a message."""
@@ -61,18 +67,26 @@ class Gateway(ThreadingHTTPServer):
             super().handle_error(request, client_address)
         self.late += 1
 
-    def add_rings(self, group: str, rings: Iterable[Sequence[str]]) -> None:
-        """Start responding for these rings, each given as its addresses. All pods are in one service group."""
+    def add_rings(
+        self, group: str, rings: Iterable[Sequence[str]], former_members: int = 0, binds: Mapping[str, str] = _NO_BINDS
+    ) -> None:
+        """Start responding for these rings, each given as its addresses. All pods are in one service group.
+
+        `binds` has the group of each pod's bind to a Service, by address. The controller has delivered these binds.
+        """
         for addresses in rings:
-            first_state, ring_state = (
-                json.dumps(butterfly(group, addresses, self._gossip_port, term)).encode() for term in (0, _TERM)
-            )
+            states = [
+                butterfly(group, addresses, self._gossip_port, term, former_members, binds) for term in (0, _TERM)
+            ]
+            first_state, ring_state = (json.dumps(state, separators=(",", ":")).encode() for state in states)
             ring_census = json.dumps(census(group, addresses)).encode()
             for address in addresses:
                 self._responses[address, "/butterfly"] = ring_state
                 self._first_state[address] = addresses, first_state
                 self._responses[address, "/census"] = ring_census
-                self._responses[address, "/services"] = json.dumps(services(group, address)).encode()
+                self._responses[address, "/services"] = json.dumps(
+                    services(group, address, binds.get(address))
+                ).encode()
 
     def respond(self, address: str, path: str) -> bytes | None:
         """Count a request, and return its response body, or None if the address or path is unknown."""
@@ -103,11 +117,12 @@ def member_id_at(address: str) -> str:
     return f"{int(ipaddress.ip_address(address)):032x}"
 
 
-def services(group: str, address: str) -> list[dict[str, Any]]:
+def services(group: str, address: str, bound_group: str | None = None) -> list[dict[str, Any]]:
     """Return the response to GET /services, which has about 3 KB on a real Supervisor."""
     system = _system(address) | {"member_id": member_id_at(address)}
     hooks = dict.fromkeys(("health_check", "init", "post_run", "reconfigure", "run", "suitability"))
-    return [{"service_group": group, "initialized": True, "sys": system, "hooks": hooks, "cfg": {"text": "x" * 2000}}]
+    service = {"service_group": group, "initialized": True, "sys": system, "hooks": hooks, "cfg": {"text": "x" * 2000}}
+    return [service | {"binds": [f"{BIND.name}:{bound_group}"] if bound_group else []}]
 
 
 def census(group: str, addresses: Sequence[str]) -> dict[str, Any]:
@@ -117,7 +132,14 @@ def census(group: str, addresses: Sequence[str]) -> dict[str, Any]:
     return {"census_groups": {group: entry}}
 
 
-def butterfly(group: str, addresses: Sequence[str], gossip_port: int = GOSSIP_PORT, term: int = 0) -> dict[str, Any]:
+def butterfly(
+    group: str,
+    addresses: Sequence[str],
+    gossip_port: int = GOSSIP_PORT,
+    term: int = 0,
+    former_members: int = 0,
+    binds: Mapping[str, str] = _NO_BINDS,
+) -> dict[str, Any]:
     """Return the response to GET /butterfly, in which all members are alive and the first one leads.
 
     It is as large as a real response: 1.4 KB per member.
@@ -133,10 +155,21 @@ def butterfly(group: str, addresses: Sequence[str], gossip_port: int = GOSSIP_PO
         "status": "Finished",
         "votes": list(ids),
     }
+    health, services = dict.fromkeys(ids, "Alive"), {group: rumors}
+    elections = {group: {"election": election}}
+    for member, address in ((member_id_at(address), address) for address in addresses if address in binds):
+        services[binds[address]] = {member: {"incarnation": 1, "cfg": {"port": BOUND_PORT}, "sys": _BOUND_SYSTEM}}
+        elections[binds[address]] = {"election": election | {"member_id": member, "votes": [member]}}
+    for number in range(former_members):
+        member = f"f{number:031x}"
+        members[member], health[member] = _member(member, "127.254.0.1", gossip_port), "Departed"
+        services.setdefault("former.default", {})[member] = _service("former.default", member, "127.254.0.1", 300)
+    listed = {member: fields | {"health": health[member]} for member, fields in members.items()}
     return {
-        "member": {"members": members, "health": dict.fromkeys(ids, "Alive"), "update_counter": 3},
-        "service": {"list": {group: rumors}},
-        "election": {"list": {group: {"election": election}}},
+        "member": {"members": members, "health": health, "update_counter": 3},
+        "membership": listed,
+        "service": {"list": services},
+        "election": {"list": elections},
     }
 
 
@@ -145,9 +178,9 @@ def _member(member: str, address: str, gossip_port: int) -> dict[str, Any]:
     return {"id": member, "incarnation": 0, "address": address, **ports, "persistent": False, "departed": False}
 
 
-def _service(group: str, member: str, address: str) -> dict[str, Any]:
+def _service(group: str, member: str, address: str, length: int = 560) -> dict[str, Any]:
     package = "core/redis/4.0.14/20260101000000"
-    configuration = {"text": "x" * 700}
+    configuration = {"text": "x" * length}
     return {
         "member_id": member,
         "service_group": group,

@@ -26,25 +26,27 @@ def rings(scale: Scale) -> dict[str, list[str]]:
     return by_ring
 
 
-def run(client: Client, scale: Scale, *, port: int, gossip_port: int) -> Iterator[str]:
-    """Create all pods with their gateways on `port`, and yield each pod's name once it is reported as running.
+def run(client: Client, scale: Scale, *, port: int, gossip_port: int, **annotations: str) -> Iterator[tuple[str, str]]:
+    """Create all pods with their gateways on `port`, and yield each pod's address and uid once it is running.
 
     The pods already have their peers and their role labels, as they do in a cluster that has been running for a while.
     """
 
-    def create(number: int, name: str, address: str, peers: Iterable[str], template: dict[str, Any], role: str) -> str:
-        annotations = template["metadata"]["annotations"] | {PEERS: "\n".join(peers)}
+    def create(
+        number: int, name: str, address: str, peers: Iterable[str], template: dict[str, Any], role: str
+    ) -> tuple[str, str]:
+        with_peers = template["metadata"]["annotations"] | {PEERS: "\n".join(peers)}
         labels = template["metadata"]["labels"] | {role: "true"}
-        metadata = template["metadata"] | {"name": name, "annotations": annotations, "labels": labels}
+        metadata = template["metadata"] | {"name": name, "annotations": with_peers, "labels": labels}
         spec = template["spec"] | {"nodeName": f"node-{number % scale.nodes + 1}"}
-        client.create(_PATH, {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+        pod = client.create(_PATH, {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
         client.patch(f"{_PATH}/{name}/status", {"status": _status(address, spec)})
-        return name
+        return address, pod["metadata"]["uid"]
 
     with ThreadPoolExecutor(CONCURRENCY) as pool:
         futures = []
         for ring, addresses in rings(scale).items():
-            template = injected(ring, ring, http_port=str(port), gossip_port=str(gossip_port))
+            template = injected(ring, ring, http_port=str(port), gossip_port=str(gossip_port), **annotations)
             for number, address in enumerate(addresses):
                 others = (addresses * 2)[number + 1 : number + min(MAX_PEERS + 1, len(addresses))]
                 peers = [f"{other}:{gossip_port}" for other in others]

@@ -62,17 +62,17 @@ _NOTES = (
 )
 
 
-def measure(rounds: int, directory: Path) -> Section:
+def measure(rounds: int, directory: Path, former_members: int = 0) -> Section:
     """Run each trial `rounds` times on several rings. `directory` must be empty."""
     with contextlib.ExitStack() as stack:
         rings, nodes = stack.enter_context(simulated(directory))
         progress = stack.enter_context(Progress("rings that heal"))
-        outcomes = {design: _run_trials(design, rounds, rings, nodes, progress) for design in DESIGNS}
+        outcomes = {design: _run_trials(design, rounds, rings, nodes, progress, former_members) for design in DESIGNS}
     return section(outcomes)
 
 
 def _run_trials(
-    design: str, rounds: int, rings: Installation, nodes: SupervisorNodes, progress: Progress
+    design: str, rounds: int, rings: Installation, nodes: SupervisorNodes, progress: Progress, former_members: int
 ) -> dict[str, list[Outcome]]:
     """Run all trials with one value of --gossip, and return the outcomes by the name of the trial."""
     outcomes = {}
@@ -80,12 +80,16 @@ def _run_trials(
         for trial in TRIALS:
             progress.label = f"--gossip={design}, {trial.name}"
             progress.tick()
-            outcomes[trial.name] = [outcome for _ in range(rounds) for outcome in _run_trial(trial, rings, nodes)]
+            outcomes[trial.name] = [
+                outcome for _ in range(rounds) for outcome in _run_trial(trial, rings, nodes, former_members)
+            ]
     return outcomes
 
 
-def _run_trial(trial: Trial, rings: Installation, nodes: SupervisorNodes) -> Sequence[Outcome]:
+def _run_trial(trial: Trial, rings: Installation, nodes: SupervisorNodes, former_members: int) -> Sequence[Outcome]:
     with _groups(trial.size, rings, nodes) as groups:
+        for group in groups:
+            group.make_old(former_members)
         return trials.at_once(trial.run, groups)
 
 

@@ -1,7 +1,16 @@
-# A producer and a consumer. The consumer learns the producer's address from the
-# ring, not from a Service.
+# A provider and a consumer. The consumer binds to the provider's Service, so it
+# keeps serving while the provider's pods are replaced (docs/binds.md).
 #
-# Both have to be in the same ring.
+# Both are in the same ring, so the consumer also gets the provider's exports.
+apiVersion: v1
+kind: Service
+metadata:
+  name: sessions
+spec:
+  selector: {app: sessions}
+  ports:
+    - {name: memcached, port: 11211}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -45,11 +54,11 @@ spec:
         habitat.sh/service: shop
         habitat.sh/group: production
         habitat.sh/ring: shop
-        # name:service.group. The package's plan declares the name in pkg_binds.
+        # NAME:service/SERVICE. The package's plan declares NAME in pkg_binds.
         # With an unknown name, the Supervisor exits.
         # Separate several binds by commas.
-        habitat.sh/bind: sessions:memcached.production
-        # strict: the shop starts when memcached runs. relaxed: it starts at once.
+        habitat.sh/bind: sessions:service/sessions
+        # strict: the shop starts when it has the bind. relaxed: it starts at once.
         habitat.sh/binding-mode: strict
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist

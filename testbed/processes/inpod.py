@@ -21,14 +21,14 @@ MALLOC_ENV = tuple(
 class InPod:
     """The files and variables that a kubelet gives to a pod, and the image's settings for malloc.
 
-    `command` runs `habitat-webhook` in this environment, from any directory.
+    `command` runs the `habitat-webhook` of a source tree in this environment, from any directory.
     """
 
-    def __init__(self, directory: Path, cluster: Cluster, namespace: str, account: str) -> None:
+    def __init__(self, directory: Path, cluster: Cluster, namespace: str, account: str, tree: Path = ROOT) -> None:
         host, _, port = cluster.url.removeprefix("https://").rpartition(":")
         variables = {"KUBERNETES_SERVICE_HOST": host, "KUBERNETES_SERVICE_PORT": port}
-        variables["PYTHONPATH"] = str(ROOT)
-        program = (sys.executable, "-m", "testbed.processes.pod_main", str(directory))
+        variables["PYTHONPATH"] = str(tree)
+        program = (sys.executable, "-P", "-m", "testbed.processes.pod_main", str(directory))
         self.command = ("env", *MALLOC_ENV, *(f"{name}={value}" for name, value in variables.items()), *program)
         directory.mkdir(parents=True)
         (directory / "token").write_text(cluster.token(namespace, account))

@@ -12,6 +12,9 @@ from testbed.rings.installation import Installation
 from testbed.simulation.nodes import SupervisorNodes
 from testbed.simulation.pod import SupervisorPod
 from testbed.simulation.whole import elected, leaderless, problems
+from testbed.supervisor.age import former_members
+from testbed.supervisor.running.supervisor import Supervisor
+from webhook.rings.gossip.message import frame
 
 TIMEOUT = 180.0
 """A busy machine needs up to a minute for what takes seconds on an idle one."""
@@ -48,6 +51,16 @@ class Ring:
         """Create the Deployment in a ring of the same name, and wait until that is whole. Keywords are annotations."""
         self.rings.deploy(self.namespace, self.name, replicas, ring=self.name, **annotations)
         return self.settle(replicas)
+
+    def make_old(self, count: int) -> None:
+        """Tell the Supervisors of this many former members."""
+
+        def tell(process: Supervisor) -> None:
+            for rumor in former_members(count):
+                process.receive(frame(rumor, process.key))
+
+        for process in filter(None, (pod.process for pod in self.pods())):
+            self.nodes.call(tell, process)
 
     def settle(
         self, replicas: int, *, timeout: float = TIMEOUT, new: Callable[[SupervisorPod], bool] = bool

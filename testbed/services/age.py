@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 
 from testbed.services import containers
-from testbed.services.consumers import consumer, provider, start
+from testbed.services.consumers import consumer, observe, provider, require_undisturbed, start
 from testbed.services.former_members import count_former_members, make_old
 from testbed.services.packages import PROXIES
 from testbed.services.results import Result
@@ -82,7 +82,6 @@ def _measure(run: Run, age: str, web: Workload, proxy: Workload) -> dict[str, li
 def _binds(run: Run) -> None:
     web, proxy = provider(run, "--replicas=2"), consumer(run, PROXIES["members"], "proxy", "backend:web.default")
     web.on_rolled_out = proxy.on_rolled_out = None
-    web.spec["minReadySeconds"] = proxy.spec["minReadySeconds"] = 0
     start(web, proxy)
     young = _measure(run, "young", web, proxy)
     count = run.options.former_members or FORMER_MEMBERS
@@ -100,4 +99,23 @@ def _binds(run: Run) -> None:
     run.record(result)
 
 
-SCENARIOS = [Scenario("age", ["age"], _binds)]
+def _fresh_ring(run: Run) -> None:
+    """Follow "Move to a fresh ring" in docs/rings.md."""
+    name, web, proxy = run.scenario.name, provider(run), consumer(run, PROXIES["first"], "proxy", "backend:service/web")
+    web.on_rolled_out = proxy.on_rolled_out = None
+    start(web, proxy)
+    make_old([*web.pods(), *proxy.pods()], run.options.former_members or FORMER_MEMBERS, set())
+    until("a note about the age", lambda: "ManyFormerMembers" in run.status().stdout, 60, 2)
+
+    def move() -> None:
+        patch = {"spec": {"template": {"metadata": {"annotations": {"habitat.sh/ring": "second"}}}}}
+        for workload in (web, proxy):
+            workload.kubectl("patch", workload.reference, "-p", json.dumps(patch))
+            workload.wait_for_rollout()
+
+    result = require_undisturbed(observe(move, {name: proxy})[name])
+    result.require(not any(map(count_former_members, [*web.pods(), *proxy.pods()])), "the new ring has former members")
+    run.record(result)
+
+
+SCENARIOS = [Scenario(name, [name], run) for name, run in (("age/binds", _binds), ("age/fresh-ring", _fresh_ring))]

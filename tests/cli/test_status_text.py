@@ -214,6 +214,7 @@ def test_json_holds_everything_that_the_text_shows() -> None:
         "generation": "0123456789abcdef",
         "group": "web.default",
         "role": None,
+        "serviceBinds": [],
         "owner": {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "cache"},
         "node": "node-1",
     }

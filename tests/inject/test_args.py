@@ -116,3 +116,18 @@ def test_restart_delay_adds_the_flags_that_the_user_has_not_set(delay, user_args
 def test_restart_delay_makes_the_readiness_probe_fail_after_two_seconds(token) -> None:
     probe = injected(a_pod(with_redis(restart_delay="10", gateway_auth_secret=token)))[0]["readinessProbe"]
     assert (probe["periodSeconds"], probe["failureThreshold"]) == (1, 2)
+
+
+@pytest.mark.parametrize(
+    ("annotations", "container", "text"),
+    [
+        ({"discovery": "none"}, {}, "does not manage pods with discovery none"),
+        ({"gateway-auth-secret": "token"}, {}, "cannot open a gateway"),
+        ({"bind": ",".join(f"b{n}:service/web" for n in range(33))}, {}, "at most 32"),
+        ({}, {"env": [{"name": "HABITAT_SERVICE_BINDS", "value": "backend:service/other"}]}, "is needed for the binds"),
+        ({}, {"args": ["--bind=other:service/web"]}, "only habitat.sh/bind can name a Service"),
+    ],
+)
+def test_bind_to_a_service_is_refused_where_the_controller_cannot_deliver_it(annotations, container, text):
+    pod = a_pod(with_redis(**{"bind": "backend:service/web"} | annotations), **container)
+    assert text in inject(pod).message()

@@ -209,6 +209,7 @@ ROWS: dict[str, tuple[Panel, ...]] = {
                 "rings": f"max({PREFIX}rings)",
                 "members": f"max({PREFIX}ring_members)",
                 "largest ring": f"max({PREFIX}ring_size_max)",
+                "most former members": f"max({PREFIX}ring_former_members_max)",
             },
         ),
         Panel(

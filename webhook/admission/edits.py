@@ -122,7 +122,10 @@ def _check_topology(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         if edit.old.replicas not in (0, 1):
             yield {"risk": "the data of one pod replaces that of the others", "advice": edit.advice(_BACK_UP)}
     elif {edit.old.replicas, edit.new.replicas} - {0, 1}:
-        yield {"risk": "the pods no longer share their data", "advice": edit.advice("scale to 1 first, or undo it")}
+        yield {
+            "risk": "the pods no longer share their data",
+            "advice": edit.advice("run new with --replicas 1 first, or undo it"),
+        }
 
 
 def _check_stalled_rollout(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:

@@ -144,9 +144,12 @@ PEER = pattern_kind(
     "allowed: an IPv4 address or a host name, optionally with :port; the Supervisor does not support IPv6 peers",
     max_length=260,
 )
+_BIND_NAME, _BOUND_GROUP = r"[A-Za-z0-9_-]+:", r"[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+(?:@[A-Za-z0-9_-]+)?"
+GROUP_BIND = pattern_kind(
+    _BIND_NAME + _BOUND_GROUP, "a bind", "allowed: name:service.group or name:service.group@org", max_length=255
+)
 BIND = pattern_kind(
-    r"[A-Za-z0-9_-]+:(?:[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+(?:@[A-Za-z0-9_-]+)?"
-    rf"|service/{_DNS_LABEL}(?:\.{_DNS_LABEL})?)",
+    rf"{_BIND_NAME}(?:{_BOUND_GROUP}|service/{_DNS_LABEL}(?:\.{_DNS_LABEL})?)",
     "a bind",
     "allowed: name:service/NAME[.NAMESPACE] for a Kubernetes Service, or name:service.group[@org]",
     max_length=255,

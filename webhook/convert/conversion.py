@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from webhook.annotations.keys import PREFIX
-from webhook.annotations.kinds import BIND, RING
+from webhook.annotations.kinds import GROUP_BIND, RING
 from webhook.annotations.shape import type_problem, type_problems
 from webhook.convert.fields import FieldOutcome, ReportRow
 from webhook.convert.parser import ParsedHabitat, parse_habitat
@@ -29,7 +29,7 @@ VOLUME = "persistent"
 """The operator's names. Claims are named <volume>-<StatefulSet>-<ordinal>, so existing claims are reused."""
 
 _DROPPED_ANNOTATIONS = frozenset({"kubectl.kubernetes.io/last-applied-configuration"})
-_BIND_FIELDS = ("name", "service", "group")
+_GROUP_BIND_FIELDS = ("name", "service", "group")
 _LABEL_VALUE = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?")
 _SERVICE_NAME = re.compile(r"[a-z](?:[-a-z0-9]{0,61}[a-z0-9])?")
 _QUANTITY = re.compile(r"\+?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+|[KMGTPE]i|[munkMGTPE])?")
@@ -219,7 +219,7 @@ class _Converter:
             self.parsed.problems.append(problem)
             return ""
         for field in bind:
-            if field not in _BIND_FIELDS:
+            if field not in _GROUP_BIND_FIELDS:
                 self.parsed.report(
                     f"{path}.{field}",
                     "the operator does not know this field, so it had no effect",
@@ -230,9 +230,9 @@ class _Converter:
             self.parsed.report(f"{path}.group", text, FieldOutcome.BY_HAND)
         text = f"{bind.get('name') or ''}:{bind.get('service') or ''}.{bind.get('group') or 'default'}"
         try:
-            return BIND.parse(text)
+            return GROUP_BIND.parse(text)
         except ValueError as error:
-            self.parsed.add_problem(path, str(error), "set name, service and group: " + BIND.allowed)
+            self.parsed.add_problem(path, str(error), "set name, service and group: " + GROUP_BIND.allowed)
             return ""
 
     def _check_secret(self, path: str, secret: str, key: str) -> None:

@@ -4,8 +4,9 @@
 the controller writes to the API server.
 
 The other modules also use what the Supervisors report. `gossip` encodes and decodes their protocol, and `observation`
-keeps track of their reports. `leadership` decides who leads, and `healing` puts these together: start reading at
-`healing/healer.py`. `leader_label` and `follower_label` then plan the labels that Services select.
+keeps track of their reports. `leadership` decides who leads, `delivery` what binds need, and `healing` puts these
+together: start reading at `healing/healer.py`.
+`leader_label` and `follower_label` then plan the labels that Services select.
 
 `webhook.controller.rings` does the I/O. Tests run the same code against simulated Supervisors, in virtual time.
 
@@ -24,7 +25,7 @@ Design decisions:
 - New pods also get a list of peers. The controller may be unable to reach them. A list must be right at the first
   attempt, so `peers.py` prefers members that have certainly joined. Until a member has joined, all lists of a ring
   name the same three pods, because random lists often partition a new ring.
-- Messages are encoded by our own code, and sealed by PyNaCl. Two messages with six fields and a fixed greeting take a
-  few lines. `protobuf` and `pyzmq` would add megabytes to the controller's memory. PyNaCl calls libsodium, as the
+- Messages are encoded by our own code, and sealed by PyNaCl. Four messages and a fixed greeting take a
+  few lines each. `protobuf` and `pyzmq` would add megabytes to the controller's memory. PyNaCl calls libsodium, as the
   Supervisor does.
 """

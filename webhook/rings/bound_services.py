@@ -14,7 +14,7 @@ from typing import Any
 from webhook.objects.raw import mapping, sequence
 from webhook.rings.service import HEADLESS
 
-_MAX_LABELS_LENGTH = 8192
+_MAX_TEXT_LENGTH = 4096
 _MAX_SELECTOR_TERMS = 16
 _MAX_PORTS = 64
 
@@ -36,8 +36,8 @@ def selectable(labels: Mapping[str, Any], containers: Iterable[Mapping[str, Any]
     """Return the labels and ports of a pod. If its labels are too long to keep, it counts as selected by no Service."""
     ports = ((port.get("name"), port.get("containerPort")) for c in containers for port in sequence(c, "ports"))
     named = islice(((name, number) for name, number in ports if name and isinstance(number, int)), _MAX_PORTS)
-    text = _lines(labels.items())
-    return Selectable(sys.intern(text) if len(text) <= _MAX_LABELS_LENGTH else "", sys.intern(_lines(named)))
+    texts = _lines(labels.items()), _lines(named)
+    return Selectable(*(sys.intern(text) if len(text) <= _MAX_TEXT_LENGTH else "" for text in texts))
 
 
 def _lines(pairs: Iterable[tuple[Any, Any]]) -> str:

@@ -17,8 +17,8 @@ spec:
       labels: {app: orders}
       annotations:
         habitat.sh/service: orders
-        # The database must be in the same ring, here the namespace's default.
-        habitat.sh/bind: database:postgresql15.default
+        # This Service leads to the leader, so a failover changes no address.
+        habitat.sh/bind: database:service/postgresql15-leader
         habitat.sh/gateway-auth: managed
         # Readiness does not query the database, so the pods stay in their
         # Service during a failover.

@@ -182,7 +182,8 @@ class FencingService(Service):
                 return
             if peer.storage.history and not self._catch_up(peer):
                 return
-            if peer.leader == self._identity:
+            has_forked = peer.storage.history and self._relation(peer) is Relation.FORKED
+            if peer.leader == self._identity and not has_forked:
                 doubts -= 1
                 witnesses += self._relation(peer) in (Relation.EQUAL, Relation.AHEAD)
         can_ignore = doubts == 1 and self.storage.history and self._are_all_but_one(witnesses)

@@ -1,7 +1,16 @@
-# A producer and a consumer. The consumer learns the producer's address from the
-# ring, not from a Service.
+# A provider and a consumer. The consumer binds to the provider's Service, so it
+# keeps serving while the provider's pods are replaced (docs/binds.md).
 #
-# Both have to be in the same ring.
+# Both are in the same ring, so the consumer also gets the provider's exports.
+apiVersion: v1
+kind: Service
+metadata:
+  name: sessions
+spec:
+  selector: {app: sessions}
+  ports:
+    - {name: memcached, port: 11211}
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -154,15 +163,15 @@ spec:
         habitat.sh/service: shop
         habitat.sh/group: production
         habitat.sh/ring: shop
-        # name:service.group. The package's plan declares the name in pkg_binds.
+        # NAME:service/SERVICE. The package's plan declares NAME in pkg_binds.
         # With an unknown name, the Supervisor exits.
         # Separate several binds by commas.
-        habitat.sh/bind: sessions:memcached.production
-        # strict: the shop starts when memcached runs. relaxed: it starts at once.
+        habitat.sh/bind: sessions:service/sessions
+        # strict: the shop starts when it has the bind. relaxed: it starts at once.
         habitat.sh/binding-mode: strict
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"33ee68d12780c993","added":{"args":["--group=production","--bind=sessions:memcached.production","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,2225209023,3390620316],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1839212078,1563110872],"startupProbe":[1000125058,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"shop","digest":"4f6b617887836550","added":{"args":["--group=production","--bind=sessions:sessions.$(HABITAT_POD_UID)","--binding-mode=strict","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HABITAT_POD_UID","HABITAT_SERVICE_BINDS","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,3562830776,1442884808,1966401168,1118174989,2225209023,3390620316],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[1839212078,1563110872],"startupProbe":[1000125058,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[43185250,43185250,1138987844,2511422538]}}'
     spec:
       containers:
         - name: shop
@@ -184,7 +193,7 @@ spec:
             limits: {memory: 256Mi}
           args:
             - --group=production
-            - --bind=sessions:memcached.production
+            - --bind=sessions:sessions.$(HABITAT_POD_UID)
             - --binding-mode=strict
             - --peer-watch-file=/habitat/peers
             - --sys-ip-address=$(POD_IP)
@@ -209,6 +218,12 @@ spec:
               value: shop
             - name: HABITAT_RING_SERVICE
               value: habitat-ring-shop.default.svc.cluster.local
+            - name: HABITAT_POD_UID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
+            - name: HABITAT_SERVICE_BINDS
+              value: sessions:service/sessions
             - name: HAB_LICENSE
               value: accept-no-persist
             - name: HAB_RING_KEY

@@ -182,7 +182,8 @@ spec:
         habitat.sh/service: billing
         # The ring `shared` of the namespace habitat-infra.
         habitat.sh/ring: shared.habitat-infra
-        # A bind finds services in the whole ring, also in other namespaces.
+        # A bind finds service groups in the whole ring, also in other namespaces.
+        # In a leader group, `first` is the leader, so it changes only with that.
         habitat.sh/bind: cache:redis.platform
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist

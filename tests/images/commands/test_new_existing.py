@@ -331,11 +331,16 @@ def test_flag_that_is_added_or_removed_takes_effect(flag, name, new, api):
 
 
 @pytest.mark.parametrize(("option", "value", "edited"), [("group", "a", "b"), ("bind", "db:a.a", "db:b.b")])
-def test_flag_that_would_undo_a_patch_is_refused(option, value, edited, new, api):
-    new("acme/api", f"--{option}={value}").apply(api).annotations[f"habitat.sh/{option}"] = edited
-    refused = new("acme/api", f"--{option}={value}")
+def test_flag_that_would_undo_a_patch_is_refused_only_if_data_is_at_risk(option, value, edited, new, api):
+    line = ("acme/api", f"--{option}={value}")
+    standalone, leader = new(*line), new(*line, "--topology=leader")
+    standalone.apply(api).annotations[f"habitat.sh/{option}"] = edited
+    undone = new(*line)
+    assert (undone.exit_code, f"habitat.sh/{option}" in undone.notes) == (0, True)
+    leader.apply(api).annotations[f"habitat.sh/{option}"] = edited
+    refused = new(*line, "--topology=leader")
     assert (refused.exit_code, refused.text, f"make --{option} match" in refused.notes) == (2, "", True)
-    assert new("acme/api", f"--{option}={edited}").exit_code == 0
+    assert new("acme/api", f"--{option}={edited}", "--topology=leader").exit_code == 0
 
 
 def test_what_the_comments_ask_for_stays(new, api):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 
 import psycopg
@@ -73,6 +74,13 @@ def test_password_with_line_breaks_works_and_one_that_cannot_is_refused(empty_me
     session.execute("INSERT INTO rows VALUES ('second')")
     assert session.execute("SELECT count(*) FROM pg_stat_replication").fetchone() != (0,)
     a.run(password=password)
+
+
+def test_single_member_takes_a_hash_as_its_password(single: Member) -> None:
+    digest = hashlib.md5(b"plainadmin").hexdigest()
+    single.password_file.write_text(f"md5{digest}")
+    query = "psql -XAtwd postgres -c \"SELECT 'in force'\" || true"
+    single.wait("the hash", lambda: "in force" in single.shell(query, PGPASSWORD="plain"))
 
 
 def test_change_of_the_own_hba_file_takes_effect_or_is_named(single: Member) -> None:

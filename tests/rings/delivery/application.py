@@ -35,7 +35,7 @@ class Client(ModelClient):
 
 
 class Application:
-    """One ring, its kubelets, and a controller that runs a round after each change, when it asks for one, and in sweeps.
+    """One ring, its kubelets, and a controller that runs a round after each change, on request, and in sweeps.
 
     `rendered` has each different thing that the templates of a consumer have read, in order.
     """
@@ -86,7 +86,13 @@ class Application:
         pod = numbered_pod(self._number, peers=peers, key_present=key is not None, **fields)
         self.pods[pod.address], self.configs[pod.address], self._due = pod, config, 0.0
         self.network.keys[pod.uid] = key
-        options = {"group": group, "hostname": pod.name, "key": key, "exported": ("port", "password"), **(process or {})}
+        options = {
+            "group": group,
+            "hostname": pod.name,
+            "key": key,
+            "exported": ("port", "password"),
+            **(process or {}),
+        }
 
         def launch(member_id=""):
             self.lab.listening[pod.address] = Supervisor(

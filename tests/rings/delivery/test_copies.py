@@ -51,7 +51,11 @@ def test_copy_is_the_same_as_the_original():
     application.run(3)
     for copy in application.bind(consumer).members:
         original = application.lab.listening[copy.sys["ip"]].rumors[copy.member]["web.default"]
-        assert (copy.incarnation, copy.package, copy.exports) == (original.incarnation, original.package, original.exports)
+        assert (copy.incarnation, copy.package, copy.exports) == (
+            original.incarnation,
+            original.package,
+            original.exports,
+        )
         assert original.sys.items() <= copy.sys.items()
     renderings = len(application.rendered[consumer])
     application.run(FORMER_MEMBERS / 5 + 30)

@@ -95,7 +95,7 @@ def test_first_leaves_a_pod_on_a_dead_node_before_kubernetes_notices():
 
 
 def test_first_stays_if_the_controller_misses_its_pod_for_a_moment():
-    application, first, consumer = started()
+    application, first, _ = started()
     application.network.silent.add(first)
     application._round({application.pods[first].uid: 0.0})
     application.run(2)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 
+import orjson
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -11,7 +12,7 @@ from hypothesis import strategies as st
 from testbed.supervisor.running.election import Election, Status
 from testbed.supervisor.running.frames import read
 from testbed.supervisor.running.gossip import Known
-from webhook.rings.gossip.message import ElectionRumor, Health, MemberRumor, frame
+from webhook.rings.gossip.message import ElectionRumor, Health, MemberRumor, ServiceRumor, SysInfo, frame
 
 KEYS = [None, bytes(range(32))]
 TEXT = st.text(st.characters(codec="ascii", categories=("L", "N")), min_size=1, max_size=64)
@@ -41,3 +42,17 @@ def test_supervisor_decodes_an_election_rumor(candidate: str, term: int, key: by
 def test_no_two_sealed_messages_are_alike() -> None:
     rumor, key = MemberRumor("ab", "10.0.0.1", 1, Health.ALIVE), os.urandom(32)
     assert frame(rumor, key) != frame(rumor, key)
+
+
+@pytest.mark.parametrize(
+    "exports",
+    [
+        {},
+        {"port": 8080, "ratio": 1.0, "huge": 1e300, "on": True, "port as text": "80"},
+        {"table": {"b": [1, {"c": []}], "": {}}, "after": "a table"},
+        {"text": "quotes \" ' \\ \n \t \x00 \x7f é 🙂", 'odd."key"\n': 1},
+    ],
+)
+def test_service_rumor_has_its_exports_as_toml_in_the_same_order(exports):
+    rumor = ServiceRumor("id1", "web.default", 2, "acme/web", SysInfo("10.0.0.1", "web-1"), orjson.dumps(exports))
+    assert orjson.dumps(read(frame(rumor), None).exports) == rumor.exports

@@ -65,8 +65,12 @@ class Deliverer:
         if ring_is_old or any(s.service and s.service.binds for s in supervisors):
             supervisors = self._refresh(supervisors, now, ring_is_old=ring_is_old, hurried=hurried)
             return self._plan_by_key(observed.pods, supervisors, now, ring_is_old=ring_is_old)
-        self._views.update(supervisors, now)
-        repairs = self._plan_by_key(observed.pods, supervisors, now, ring_is_old=False)
+        self.forget()
+        reporting = [s for s in supervisors if s.reported]
+        if len(reporting) < 2:
+            return []
+        self._views.update(reporting, now)
+        repairs = self._plan_by_key(observed.pods, reporting, now, ring_is_old=False)
         self.forget()
         return repairs
 

@@ -15,6 +15,7 @@ import msgspec
 
 from webhook.rings.gossip.message import GOSSIP_PORT
 from webhook.rings.gossip.reported import (
+    MAX_ENTRIES,
     Focus,
     ReportedState,
     SupervisorIdentity,
@@ -37,9 +38,9 @@ class TooLargeError(ValueError):
 
 
 class _Parts(msgspec.Struct):
-    membership: msgspec.Raw = _EMPTY
-    service: msgspec.Raw = _EMPTY
-    election: msgspec.Raw = _EMPTY
+    membership: msgspec.Raw
+    service: msgspec.Raw
+    election: msgspec.Raw
 
 
 class _Member(msgspec.Struct, gc=False):
@@ -58,7 +59,7 @@ class _Rumor(msgspec.Struct, gc=False):
 
 
 class _Services(msgspec.Struct):
-    list: dict[str, dict[str, _Rumor]] = {}
+    list: dict[str, dict[str, _Rumor]]
 
 
 class _Election(msgspec.Struct, gc=False):
@@ -69,7 +70,7 @@ class _Election(msgspec.Struct, gc=False):
 
 
 class _Elections(msgspec.Struct):
-    list: dict[str, dict[str, _Election]] = {}
+    list: dict[str, dict[str, _Election]]
 
 
 class _CensusGroup(msgspec.Struct, gc=False):
@@ -95,6 +96,8 @@ def parse_large_state(body: memoryview, focus: Focus) -> ReportedState:
     voters = {member_id for group in elections for member_id in services.get(group, ())}
     listed = msgspec.json.decode(parts.membership, type=dict[str, _Member])
     members = {i: member for i, member in listed.items() if _can_matter(member, focus, may_vote=i in voters)}
+    if max(len(members), len(elections)) > MAX_ENTRIES:
+        raise TooLargeError
     response = {
         "member": {"members": msgspec.to_builtins(members), "health": {i: m.health for i, m in members.items()}},
         "service": {"list": {group: _select_rumors(rumors, members, focus) for group, rumors in services.items()}},

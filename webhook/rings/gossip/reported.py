@@ -17,7 +17,7 @@ from webhook.rings.gossip.reported_services import LoadedService, ReportedGroup,
 
 _MAX_ID_LENGTH = 64
 _MAX_NAME_LENGTH = 255
-_MAX_ENTRIES = 5000
+MAX_ENTRIES = 5000
 """This limits members and elections, apart from the former members that `large_response` leaves out."""
 
 _MAX_TERM = 2**63
@@ -174,7 +174,7 @@ def parse_reported_state(response: Any, focus: Focus = NO_FOCUS) -> ReportedStat
     membership = mapping(response, "member")
     health = mapping(membership, "health")
     listed_members, listed_elections = mapping(membership, "members"), mapping(mapping(response, "election"), "list")
-    if max(len(listed_members), len(listed_elections)) > _MAX_ENTRIES:
+    if max(len(listed_members), len(listed_elections)) > MAX_ENTRIES:
         raise ValueError("the response has more members or elections than a ring can have")
     members = {}
     for member_id, entry in listed_members.items():

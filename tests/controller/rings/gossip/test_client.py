@@ -17,13 +17,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from bench.heal.gateway import butterfly
 from testbed.rings.model.client import pod
 from testbed.samples.ring_pods import with_fields
 from webhook.controller.rings.gossip import client
 from webhook.controller.rings.gossip.client import HttpGossipClient, push
 from webhook.rings.gossip import reported
 from webhook.rings.gossip.message import Health, MemberRumor, frame
-from webhook.rings.gossip.reported import Position, ReportedState, SupervisorIdentity
+from webhook.rings.gossip.reported import Focus, Position, ReportedState, SupervisorIdentity
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
 
@@ -95,7 +96,6 @@ INVALID = {
     "no JSON": http(200, b"<html>"),
     "no HTTP": lambda connection: connection.sendall(connection.recv(4096)),
     "nothing": lambda connection: connection.recv(4096),
-    "without an end": endless(HEAD, b" " * 65536, 0),
     # Without limits, these responses cost the controller up to 500 MB.
     "too many values": ok({"member": [0] * client.MAX_RESPONSE_VALUES}),
     "too many members": ok({"member": {"members": MANY}}),
@@ -107,6 +107,30 @@ INVALID = {
 def test_client_classifies_an_unusable_response(name: str) -> None:
     with serving(INVALID.get(name, http(401, b""))) as target:
         assert CLIENT.fetch_state(target) is (ProbeError.INVALID_RESPONSE if name in INVALID else ProbeError.TOKEN)
+
+
+TOO_LARGE = {
+    "without an end": endless(HEAD, b" " * 65536, 0),
+    "announced, and never sent": endless(b"HTTP/1.1 200 OK\r\ncontent-length: 40000000\r\n\r\n"),
+    "too many objects": ok({"membership": [{}] * 200_000, "service": {}, "election": {}}),
+}
+
+
+@pytest.mark.parametrize("name", TOO_LARGE)
+def test_client_refuses_a_response_beyond_its_limits_with_the_true_cause(name: str) -> None:
+    with serving(TOO_LARGE[name]) as target:
+        assert CLIENT.fetch_state(target) is ProbeError.TOO_LARGE
+
+
+def test_client_limits_the_values_of_a_response_that_it_decodes_whole() -> None:
+    with serving(ok([0] * 2 * client.MAX_RESPONSE_VALUES, "/services")) as target:
+        assert CLIENT.identify(target) is ProbeError.TOO_LARGE
+
+
+def test_client_reads_a_ring_with_two_years_of_former_members() -> None:
+    with serving(ok(butterfly("web.default", ["10.0.0.1", "10.0.0.2"], former_members=15_000))) as target:
+        state = CLIENT.fetch_state(target, Focus(ring_groups={"web.default"}))
+    assert (len(state.members), state.former_members, list(state.elections)) == (2, 15_000, ["web.default"])
 
 
 @pytest.mark.parametrize(
@@ -205,7 +229,7 @@ def test_large_responses_in_memory_are_limited_until_they_are_decoded(monkeypatc
     with serving(http(200, b"[" + b" " * 100_000 + b"]")) as first_pod, serving(second) as second_pod:
         probing = threading.Thread(target=gossip_client.fetch_state, args=(second_pod,))
 
-        def decoded(_: object) -> ProbeError:
+        def decoded(_: object, focus: object) -> ProbeError:
             probing.start()
             return ProbeError.INVALID_RESPONSE if received.wait(0.5) else ProbeError.TOKEN
 
@@ -246,7 +270,7 @@ def test_small_response_does_not_wait_until_a_large_one_is_decoded(monkeypatch: 
         results: queue.Queue[object] = queue.Queue()
         probing = threading.Thread(target=lambda: results.put(gossip_client.identify(first_pod)))
 
-        def decoded(_: object) -> object:
+        def decoded(_: object, focus: object) -> object:
             probing.start()
             return results.get(timeout=5)
 

@@ -4,7 +4,8 @@
 has. So every field of the running workload stays, unless `_command_fields` lists it as one that the command decides.
 
 Such a field may differ because the user has changed a flag, or has edited the workload. If the last applied manifest
-proves an edit, and the new one would undo it, the command stops. Otherwise, the command wins, and a note says so.
+proves an edit, and the new one would undo it in a workload that may keep data, the command stops. Otherwise, the
+command wins, and a note says so.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ def keep_own_edits(
     printed = split_workload(document)
     applied = _fields(running.last_applied) if is_update else {}
     live = _live_fields(running, applied, is_update=is_update)
-    if applied:
+    if applied and (workload.storage or workload.leader):
         _check_patches(workload, printed, live, applied)
 
     routine = _routine_fields(workload)

@@ -104,7 +104,7 @@ apply_password() {
   # A passfile cannot hold line breaks (`passwordFromFile` in libpq), so ACCOUNT has the password without them.
   line=$(printf '%s' "$password" | tr -d '\r\n')
   printf '%s\n' "$line" | LC_ALL=C grep -Evqx "$utf8" && problem='is not UTF-8 text'
-  printf '%s\n' "$line" | grep -Eqx 'md5[0-9a-f]{32}|SCRAM-SHA-256[$].*' && problem='is a hash'
+  [ -n "$ROLE" ] && printf '%s\n' "$line" | grep -Eqx 'md5[0-9a-f]{32}|SCRAM-SHA-256[$].*' && problem='is a hash'
   [ -n "$line" ] || problem='is missing'
   if [ -n "$problem" ]; then
     problem="The password of $SUPERUSER $problem. Put it into $PASSWORD_FILE as plain text, or set superuser.password."

@@ -1,0 +1,88 @@
+"""Test what `status` says about binds, and about the age of a ring."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.cli.test_status_gateways import FIRST_POD, all_findings
+from tests.cli.test_status_services import log, pods, ring_service
+from webhook.rings.delivery.problems import BindCause, BindProblem
+from webhook.rings.healing.health import RingHealth
+from webhook.rings.healing.service_state import GroupState
+from webhook.rings.observation.client import ProbeError
+
+BIND = {"bind": "backend:service/web"}
+SERVICE = {
+    "metadata": {"namespace": "shop", "name": "web"},
+    "spec": {"clusterIP": "10.96.0.80", "selector": {"a": "b"}},
+}
+HEADLESS = {"metadata": {"namespace": "other", "name": "web"}, "spec": {"clusterIP": "None"}}
+WAITS = "redis.default(SR): Waiting for service binds..."
+
+
+def codes(api):
+    (ring,) = api.json("status")["rings"]
+    return {
+        finding["code"]: finding["message"]
+        for finding in ring["findings"]
+        if "Bind" in finding["code"] or "Bound" in finding["code"]
+    }
+
+
+@pytest.mark.parametrize(
+    ("problem", "code", "text"),
+    [
+        (BindProblem("backend", BindCause.SERVICE_MISSING, "web"), "BoundServiceMissing", "Service web of the bind"),
+        (BindProblem("backend", BindCause.SERVICE_HEADLESS, "web"), "BoundServiceHeadless", "backend is headless"),
+        (BindProblem("backend", BindCause.EXPORT_MISSING, "web", ("a", "b")), "BindExportMissing", "needs a, b"),
+        (BindProblem("backend", BindCause.FIRST_DEAD, "web.a@b"), "BindFirstDead", "former member of web.a@b"),
+    ],
+)
+def test_problem_that_the_controller_reports_is_the_only_finding_about_a_waiting_pod(problem, code, text, api):
+    state = GroupState(binds={problem: FIRST_POD})
+    api.update(pods=pods(ready=False, **BIND), services=[ring_service(state)], log=log(WAITS))
+    ((found, message),) = codes(api).items()
+    assert (found, text in message) == (code, True)
+    api.update(services=[ring_service(GroupState())])
+    assert list(codes(api)) == ["WaitsForBind"]
+
+
+@pytest.mark.parametrize(
+    ("slices", "is_empty"),
+    [
+        ([], True),
+        ([{"endpoints": [{"conditions": {"ready": False}}]}], True),
+        ([{"endpoints": [{"conditions": {"ready": True}}]}], False),
+        (403, False),
+    ],
+)
+def test_service_without_a_ready_endpoint_is_an_error(slices, is_empty, api):
+    api.update({"pods": pods(**BIND), "services/web": SERVICE, "endpointslices": slices})
+    assert list(codes(api)) == (["BoundServiceEmpty"] if is_empty else [])
+    assert "binds of redis.default: backend to the Service web" in api.run("status").stdout
+
+
+def test_leader_service_is_not_called_empty_while_its_group_changes_its_leader(api):
+    selector = {"habitat.sh/service": "redis", "habitat.sh/leader": "true"}
+    api.update({"pods": pods(**BIND), "services/web": SERVICE | {"spec": SERVICE["spec"] | {"selector": selector}}})
+    assert not codes(api)
+
+
+@pytest.mark.parametrize(
+    ("response", "found"), [(404, ["BoundServiceMissing"]), (HEADLESS, ["BoundServiceHeadless"]), (403, [])]
+)
+def test_service_of_another_namespace_is_read_with_the_users_permissions(response, found, api):
+    api.update({"pods": pods(bind="backend:service/web.other"), "namespaces/other/services/web": response})
+    assert list(codes(api)) == found
+
+
+@pytest.mark.parametrize(("count", "notes"), [(999, 0), (1000, 1)])
+def test_former_members_are_shown_and_many_get_a_note(count, notes, api):
+    api.update(pods=pods(), services=[ring_service(GroupState(), RingHealth(members=1, former_members=count))])
+    assert f"{count} former members" in api.run("status").stdout
+    assert [note["severity"] for note in all_findings(api, "ManyFormerMembers")] == ["note"] * notes
+
+
+def test_response_beyond_the_limit_is_not_blamed_on_a_closed_gateway(api):
+    api.update(pods=pods(), services=[ring_service(None, RingHealth(unreachable={ProbeError.TOO_LARGE: FIRST_POD}))])
+    assert (len(all_findings(api, "ResponseTooLarge")), all_findings(api, "GatewayClosed")) == (1, [])
