@@ -40,6 +40,8 @@ class Application:
             self.web.wait_for_rollout()
 
     def drain(self) -> None:
+        """Evict all pods of the provider. Without a budget, they would end at once, and its own Service would fail."""
+        self.web.kubectl("create", "poddisruptionbudget", "web", "--selector=app=web", "--max-unavailable=1")
         self.web.drain()
         self.web.wait_for_rollout()
 

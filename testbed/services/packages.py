@@ -97,12 +97,14 @@ _REPORT_QUERY = """\
 #!/bin/sh
 export PGPASSWORD='{{bind.database.first.cfg.superuser_password}}' PGCONNECT_TIMEOUT=2
 {{pkg.path}}/bin/psql -h {{bind.database.first.sys.ip}} -p {{bind.database.first.cfg.port}} \\
-  -U {{bind.database.first.cfg.superuser_name}} -d postgres -Atc 'select pg_is_in_recovery()' 2>&1 | grep -qx f ||
+  -U {{bind.database.first.cfg.superuser_name}} -d postgres -Atc 'select pg_is_in_recovery()' 2>&1 | /bin/grep -qx f ||
   printf 'Status: 503 Unavailable\\r\\n'
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
 """
 _REPORT_RUN = """\
-install -D -m 755 {{pkg.svc_config_path}}/query {{pkg.svc_var_path}}/cgi-bin/query
+/bin/mkdir -p {{pkg.svc_var_path}}/cgi-bin
+/bin/cp {{pkg.svc_config_path}}/query {{pkg.svc_var_path}}/cgi-bin/query
+/bin/chmod +x {{pkg.svc_var_path}}/cgi-bin/query
 exec /bin/httpd -f -p {{cfg.port}} -h {{pkg.svc_var_path}}"""
 
 _RECONFIGURE = """\

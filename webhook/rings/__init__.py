@@ -20,8 +20,8 @@ Design decisions:
 - Pods are not replaced to repair a ring. The service would be down each time.
 - A failover names the next leader. The failover then takes one second. If the members only learn that the leader has
   departed, it takes three.
-- At most half of a ring is reported as departed within a minute. A ring falls apart if all of its members are
-  reported at once.
+- At most half of a ring is reported as departed within a minute, or within ten seconds in an old ring. A ring falls
+  apart if all of its members are reported at once.
 - New pods also get a list of peers. The controller may be unable to reach them. A list must be right at the first
   attempt, so `peers.py` prefers members that have certainly joined. Until a member has joined, all lists of a ring
   name the same three pods, because random lists often partition a new ring.

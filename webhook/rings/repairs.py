@@ -17,6 +17,9 @@ _MAX_RESEND_SECONDS = 20.0
 _SENDS_PER_BACKOFF_STEP = 4
 
 _MINUTE = 60.0
+_OLD_RING_DEPARTURE_SECONDS = 10.0
+"""The members of an old ring hear of departures only from the controller, because a Supervisor announces its own to ten
+listed members (testbed/supervisor.md#age). This is twice the time in which a live member refutes a wrong one."""
 
 
 class RepairKind(StrEnum):
@@ -72,9 +75,10 @@ class RepairHistory:
     _needed_since: dict[Topic, float] = field(default_factory=dict)
     _departed_at: dict[str, float] = field(default_factory=dict)
 
-    def recently_departed(self, now: float) -> Collection[str]:
-        """Return the members that were reported as departed within the last minute."""
-        self._departed_at = {member_id: time for member_id, time in self._departed_at.items() if now - time < _MINUTE}
+    def recently_departed(self, now: float, *, ring_is_old: bool = False) -> Collection[str]:
+        """Return the members that were reported as departed within the last minute, or less in an old ring."""
+        seconds = _OLD_RING_DEPARTURE_SECONDS if ring_is_old else _MINUTE
+        self._departed_at = {member_id: time for member_id, time in self._departed_at.items() if now - time < seconds}
         return self._departed_at.keys()
 
     def record_sent(self, repair: Repair, now: float) -> None:

@@ -96,3 +96,15 @@ def test_copies_grow_with_the_change_and_not_with_the_age():
         application.run(30)
         counts.append(sum(repair.kind is RepairKind.COPY for repair in application.sent))
     assert max(counts) <= 5, "the new pod needs two rumors, and three pods need its rumor"
+
+
+def test_old_ring_learns_of_each_departure_in_a_long_rollout():
+    """A Supervisor announces its own departure to ten listed members, and in an old ring those are former ones."""
+    application, consumer = started(0)
+    for _ in range(8):
+        application.provider()
+    application.make_old(FORMER_MEMBERS)
+    for old in application.providers()[1:]:
+        application.delete(old)
+        assert application.seconds_until(lambda old=old: old not in application.members(consumer)) <= 3
+        application.run(4)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from webhook.rings.bound_services import FindService
+from webhook.rings.delivery.copies import is_old
 from webhook.rings.delivery.deliverer import Deliverer
 from webhook.rings.delivery.problems import BindProblem
 from webhook.rings.healing.observer import Observer
@@ -131,7 +132,8 @@ class Healer:
 
     def _plan_repairs(self, observed: Observation, leadership: Mapping[str, Leadership], now: float) -> list[Repair]:
         ended = set(observed.ended).difference(*(group.not_departing for group in leadership.values()))
-        departed = self._history.recently_departed(now)
+        ring_is_old = is_old(self._deliverer.former_members, len(observed.supervisors))
+        departed = self._history.recently_departed(now, ring_is_old=ring_is_old)
         repairs = plan_repairs(observed.supervisors, ended, departed, single_pod=len(observed.pods) == 1)
         repairs = _without_doubted(repairs, leadership)
         if any(group.is_changing for group in leadership.values()):

@@ -32,7 +32,7 @@ def plan_repairs(
 ) -> list[Repair]:
     """Return the messages that repair the ring.
 
-    `ended` has the members that are to depart, and `recently_departed` the departures sent within the last minute.
+    `ended` has the members that are to depart, and `recently_departed` the departures that were sent recently.
     """
     listed = {member_id: entry for s in supervisors if s.reported for member_id, entry in s.reported.members.items()}
     addresses, departing = {s.pod.address for s in supervisors}, listed.keys() & set(ended)
@@ -102,8 +102,8 @@ def _plan_departures(
 ) -> Iterator[Repair]:
     """Notify every probed Supervisor of the departing members, because elections wait for that and gossip is slow.
 
-    At most half of a ring is reported within a minute, because a ring that loses too many members at once falls apart
-    for good. `reported` has the members that were reported in this minute so far. The limit does not apply to the
+    At most half of a ring is reported in a short time, because a ring that loses too many members at once falls apart
+    for good. `reported` has the members that were reported in this time so far. The limit does not apply to the
     `exempt` members: either a new Supervisor has their address, or the ring is a single pod that cannot fall apart.
     """
     for supervisor in supervisors:
