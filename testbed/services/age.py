@@ -85,7 +85,7 @@ def _binds(run: Run) -> None:
     start(web, proxy)
     young = _measure(run, "young", web, proxy)
     count = run.options.former_members or FORMER_MEMBERS
-    make_old([*web.pods(), *proxy.pods()], count, set())
+    make_old([*web.pods(), *proxy.pods()], count)
     for name, times in _measure(run, "old", web, proxy).items():
         old, baseline = statistics.median(times), statistics.median(young[name])
         note = f"median; at most {max(times):.1f} s; {baseline:.1f} s in the young ring"
@@ -104,7 +104,7 @@ def _fresh_ring(run: Run) -> None:
     name, web, proxy = run.scenario.name, provider(run), consumer(run, PROXIES["first"], "proxy", "backend:service/web")
     web.on_rolled_out = proxy.on_rolled_out = None
     start(web, proxy)
-    make_old([*web.pods(), *proxy.pods()], run.options.former_members or FORMER_MEMBERS, set())
+    make_old([*web.pods(), *proxy.pods()], run.options.former_members or FORMER_MEMBERS)
     until("a note about the age", lambda: "ManyFormerMembers" in run.status().stdout, 60, 2)
 
     def move() -> None:

@@ -24,13 +24,11 @@ def count_former_members(pod: Pod) -> int:
     return sum(state in ("Confirmed", "Departed") for state in health.values())
 
 
-def make_old(pods: Sequence[Pod], count: int, old_rings: set[tuple[str, str]]) -> None:
-    """Tell these pods of former members, unless their ring is among the `old_rings`. Later pods inherit the list."""
-    rings = {pod.name: (pod.raw["metadata"]["namespace"], variable(pod, "HABITAT_RING")) for pod in pods}
-    young = [pod for pod in pods if rings[pod.name][1] and rings[pod.name] not in old_rings]
+def make_old(pods: Sequence[Pod], count: int) -> None:
+    """Tell the pods that lack them of former members. By gossip, a new pod inherits them only after a whole round."""
+    young = [pod for pod in pods if variable(pod, "HABITAT_RING") and count_former_members(pod) < count]
     for pod in young:
         key_file = variable(pod, "HAB_RING_KEY")
         key = b64decode(key_file.split("\n")[3]) if key_file else None
         push((pod.address, GOSSIP_PORT), *(frame(rumor, key) for rumor in former_members(count)), timeout=_SECONDS)
     until(f"{count} former members", lambda: all(count_former_members(pod) >= count for pod in young), _SECONDS, 2)
-    old_rings.update(rings.values())

@@ -98,7 +98,10 @@ class Group:
             pods = self.pods()
             return len(pods) == self.replicas and self.database.replicates(pods) and self.database.is_master(address)
 
-        return replication.settle(works, seconds, POLL_SECONDS)
+        since = replication.settle(works, seconds, POLL_SECONDS)
+        if self.workload.on_rolled_out:
+            self.workload.on_rolled_out(self.pods())
+        return since
 
     def place_leader(self) -> None:
         """Switch over until the leader runs on the first worker of the layout."""

@@ -89,13 +89,12 @@ class Run:
     namespace: str = ""
     finished: bool = False
     results: list[Result] = field(default_factory=list)
-    _old_rings: set[tuple[str, str]] = field(default_factory=set)
 
     def new(self, ident: str, *options: str, tree: Path | None = None) -> Workload:
         workload = Workload.new(self.product, self.namespace, ident, *options, tree=tree)
         workload.annotations.update(self.options.annotations)
         if self.options.former_members:
-            workload.on_rolled_out = lambda pods: make_old(pods, self.options.former_members, self._old_rings)
+            workload.on_rolled_out = lambda pods: make_old(pods, self.options.former_members)
         if self.options.probe_period and "readinessProbe" in workload.container:
             workload.container["readinessProbe"]["periodSeconds"] = self.options.probe_period
         return workload
