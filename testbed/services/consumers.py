@@ -24,18 +24,22 @@ def provider(run: Run, *options: str) -> Workload:
     run.product.cluster.kubectl(
         "label", "namespace", run.namespace, "pod-security.kubernetes.io/enforce=restricted", "--overwrite"
     )
-    return _without_pauses(run.new(WEB["healthy"], "--restricted", *options))
+    return _prepared(run.new(WEB["healthy"], "--restricted", *options))
 
 
 def consumer(run: Run, ident: str, name: str, bind: str, *options: str) -> Workload:
     """Return the manifests of two pods with a bind. Their name is also that of their group."""
     workload = run.new(ident, f"--name={name}", f"--group={name}", "--replicas=2", "--restricted", *options)
     workload.annotations["habitat.sh/bind"] = bind
-    return _without_pauses(workload)
+    return _prepared(workload)
 
 
-def _without_pauses(workload: Workload) -> Workload:
-    """Let a rollout go on as soon as a new pod is Ready, which leaves the controller the least time."""
+def _prepared(workload: Workload) -> Workload:
+    """Let a rollout go on as soon as a new pod is Ready, which leaves the controller the least time.
+
+    Pods without a CPU request would starve for seconds while a controller starts on the same cores.
+    """
+    workload.container["resources"] = {"requests": {"cpu": "200m"}}
     workload.spec["minReadySeconds"] = 0
     return workload
 

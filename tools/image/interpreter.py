@@ -53,6 +53,7 @@ class Interpreter:
             "PYTHONHOME": str(self._program.parent.parent),
             "PYTHONPATH": str(site_packages or ""),
             "PYTHONDONTWRITEBYTECODE": "1",
+            "PYTHONSAFEPATH": "1",  # the current folder may have another version of the program
             "PYTHONHASHSEED": "0",  # compiled files must not differ
         }
         result = subprocess.run(
