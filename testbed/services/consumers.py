@@ -75,6 +75,8 @@ def observe(
     """
     addresses = {name: workload.address() for name, workload in workloads.items()}
     until("all Services to respond", lambda: all(serves(address, path) for address in addresses.values()), 60)
+    # A gateway shows the process of its service up to a second after the start.
+    until("all processes", lambda: all(pid for w in workloads.values() for _, _, pid in processes(w)), 30)
     before = {name: processes(workload) for name, workload in workloads.items()}
     traffic: dict[str, Traffic] = {}
     with contextlib.ExitStack() as clients:

@@ -237,7 +237,7 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [list]
-  # Each ring has a headless Service, which the controller creates, repairs and deletes.
+  # Each ring has a headless Service, which the controller creates, repairs and deletes. It reads the others for binds.
   - apiGroups: [""]
     resources: [services]
     verbs: [list, watch, create, update, delete]
