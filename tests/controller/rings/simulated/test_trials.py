@@ -92,28 +92,6 @@ def closed_gateways_still_heal_and_fail_over(ring: Ring) -> None:
     assert ring.settle(3).healed
 
 
-def consumer_in_an_old_ring_waits_for_its_service_and_gets_it(ring: Ring) -> None:
-    """The ring has 1,000 former members, and a leader group that fails over in it."""
-    assert ring.start(3, topology="leader").healed
-    ring.make_old(1000)
-    consumer = replace(ring, name="shop")
-    ring.rings.deploy(ring.namespace, consumer.name, 1, ring=ring.name, bind="db:service/db, all:redis.default")
-    wait_for_event(ring.rings, ring.namespace, "ManyFormerMembers", "Service")
-    wait_for_event(ring.rings, ring.namespace, "BoundServiceMissing", "Service", note="the Service db of the bind db")
-    service = {"metadata": {"name": "db"}, "spec": {"selector": {"app": ring.name}, "ports": [{"port": 6379}]}}
-    created = admin_request(ring.rings, "POST", f"/api/v1/namespaces/{ring.namespace}/services", service, expected=201)
-
-    def has_binds() -> bool:
-        db, group = (ring.nodes.call(consumer.pods()[0].process.bind, name) for name in ("db", "all"))
-        return bool(db and group and len(group.members) == 3 and db.leader.sys["ip"] == created["spec"]["clusterIP"])
-
-    ring.rings.wait("the consumer's binds", has_binds, seconds=trials.TIMEOUT)
-    before = wait_for_labeled_leader(ring)
-    ring.nodes.kill(next(pod for pod in ring.pods() if pod.name == before))
-    wait_for_another_leader(ring, before)
-    ring.rings.cluster.kubectl("delete", "deployment", consumer.name, f"--namespace={ring.namespace}")
-
-
 def start_with_pre_stop_hook(ring: Ring) -> None:
     """Start a leader group whose grace period is long enough for the injected hook."""
     body = deployment(ring.namespace, ring.name, 3, ring=ring.name, topology="leader")
@@ -268,7 +246,6 @@ def statefulset_starts_pod_by_pod_and_scales_down_to_one(ring: Ring) -> None:
 TRIALS = (
     label_moves_when_the_leader_is_killed,
     closed_gateways_still_heal_and_fail_over,
-    consumer_in_an_old_ring_waits_for_its_service_and_gets_it,
     leader_hands_over_when_its_pod_is_evicted,
     label_goes_to_the_new_pods_of_a_rollout,
     followers_have_their_label_before_and_after_a_switchover,
@@ -309,8 +286,38 @@ def test_metrics_count_probes_and_unreachable_rings(healer: ControllerProcess) -
 def test_rings_have_keys_of_their_own_and_stay_apart_after_a_node_reboot(runs: Runs) -> None:
     """Every pod restarts with the former address of another pod, usually one of another ring."""
     broken = (blocked_ring_forms_by_its_lists_and_is_reported, release_that_exits_is_never_ready_and_gets_an_event)
-    omitted = (*broken, consumer_in_an_old_ring_waits_for_its_service_and_gets_it)
-    rings = [ring for trial, (ring, _) in runs.items() if trial not in omitted]
+    rings = [ring for trial, (ring, _) in runs.items() if trial not in broken]
     keys = {pod.process.key for ring in rings for pod in ring.pods() if pod.process}
     assert len(keys - {None}) == len(keys) == len(rings)
     assert trials.reboot(rings).problems == ()
+
+
+@pytest.fixture
+def ring(installation: Simulated, healer: ControllerProcess) -> Iterator[Ring]:
+    rings, nodes = installation
+    with rings.namespace() as namespace:
+        yield Ring(rings, nodes, namespace, "redis")
+
+
+def test_consumer_in_an_old_ring_waits_for_its_service_and_gets_it(ring: Ring) -> None:
+    """The ring has 1,000 former members, and a leader group that fails over in it.
+
+    This is not one of the parallel trials, because its large reports delay all simulated Supervisors.
+    """
+    assert ring.start(3, topology="leader").healed
+    ring.make_old(1000)
+    consumer = replace(ring, name="shop")
+    ring.rings.deploy(ring.namespace, consumer.name, 1, ring=ring.name, bind="db:service/db, all:redis.default")
+    wait_for_event(ring.rings, ring.namespace, "ManyFormerMembers", "Service")
+    wait_for_event(ring.rings, ring.namespace, "BoundServiceMissing", "Service", note="the Service db of the bind db")
+    service = {"metadata": {"name": "db"}, "spec": {"selector": {"app": ring.name}, "ports": [{"port": 6379}]}}
+    created = admin_request(ring.rings, "POST", f"/api/v1/namespaces/{ring.namespace}/services", service, expected=201)
+
+    def has_binds() -> bool:
+        db, group = (ring.nodes.call(consumer.pods()[0].process.bind, name) for name in ("db", "all"))
+        return bool(db and group and len(group.members) == 3 and db.leader.sys["ip"] == created["spec"]["clusterIP"])
+
+    ring.rings.wait("the consumer's binds", has_binds, seconds=trials.TIMEOUT)
+    before = wait_for_labeled_leader(ring)
+    ring.nodes.kill(next(pod for pod in ring.pods() if pod.name == before))
+    wait_for_another_leader(ring, before)

@@ -96,6 +96,12 @@ END
   warn options "$problem"
 }
 
+# Succeed in a group that is meant to have one member, in which no other member needs the password to log in.
+is_single() {
+  local synchronous='{{#if cfg.synchronous}}true{{/if}}'
+  [ -z "$synchronous" ] && [ "$MEMBERS" = "$ME " ]
+}
+
 # Refuse a password with which the members could not log in: the server reads only UTF-8, and stores a hash as it is.
 apply_password() {
   local password line problem='' utf8
@@ -104,7 +110,7 @@ apply_password() {
   # A passfile cannot hold line breaks (`passwordFromFile` in libpq), so ACCOUNT has the password without them.
   line=$(printf '%s' "$password" | tr -d '\r\n')
   printf '%s\n' "$line" | LC_ALL=C grep -Evqx "$utf8" && problem='is not UTF-8 text'
-  [ -n "$ROLE" ] && printf '%s\n' "$line" | grep -Eqx 'md5[0-9a-f]{32}|SCRAM-SHA-256[$].*' && problem='is a hash'
+  ! is_single && printf '%s\n' "$line" | grep -Eqx 'md5[0-9a-f]{32}|SCRAM-SHA-256[$].*' && problem='is a hash'
   [ -n "$line" ] || problem='is missing'
   if [ -n "$problem" ]; then
     problem="The password of $SUPERUSER $problem. Put it into $PASSWORD_FILE as plain text, or set superuser.password."
