@@ -62,7 +62,7 @@ def _selects_any(service: BoundService, pods: Iterable[RingPod]) -> bool:
 
 
 def describe_service_binds(status: RingStatus) -> Iterator[tuple[str, str]]:
-    """Yield each service group that binds to Services, with a text such as "backend to the Service web"."""
+    """Yield each service group that binds to Services, with a phrase such as "backend to the Service web"."""
     texts: dict[str, dict[str, None]] = defaultdict(dict)
     for pod in (pod.pod for pod in status.pods):
         for bind in pod.service_binds:

@@ -42,7 +42,7 @@ def parse_settings(text: str) -> Settings:
 
 
 def is_valid(text: str) -> bool:
-    """Return whether `parse_settings` can read a text."""
+    """Return whether `parse_settings` can read the string."""
     return _parse(text) is not None
 
 
