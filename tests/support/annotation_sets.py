@@ -152,6 +152,8 @@ def annotations_for(
         del chosen["ring-key"]  # only a managed ring gets a key
     if alone or "peer" in chosen or "HAB_SUP_GATEWAY_AUTH_TOKEN" in str(pod):
         chosen.pop("gateway-auth", None)  # only a managed ring gets a token, and it never replaces the user's
+    if ":service/" in chosen.get("bind", "") and (alone or "peer" in chosen or "gateway-auth-secret" in chosen):
+        del chosen["bind"]  # the controller must manage the pod and open its gateway to deliver a bind to a Service
     if draw(st.integers(0, 3)) == 0:
         chosen |= _data(draw, pod)
     # A name that is no well-known sidecar's would make the choice ambiguous.
