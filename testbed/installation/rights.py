@@ -20,7 +20,8 @@ from testbed.installation.manifests import Document, as_text, install, rendered
 
 RIGHTS, FENCE, CERTIFICATES = "rights", "fence", "certificates"
 WATCH_SECRETS = "watch secrets"
-FOLLOW = "follow"
+FOLLOW, START_ROLLOUTS = "follow", "start rollouts"
+FOLLOW_AND_START_ROLLOUTS = "follow and start rollouts"
 SERVE = "serve"
 PLAIN = (RIGHTS, FENCE)
 """The parts that the ring controller needs. CERTIFICATES is also in deploy/install.yaml, the others in renders."""
@@ -54,16 +55,21 @@ def _rights(name: str) -> list[Document]:
     return [d for d in documents if d["kind"] == "Namespace"] + keyless + account + _roles(documents, name)
 
 
+def _workload_rights(documents: Sequence[Document], role: str) -> list[Document]:
+    """Return a role that lets the controller patch workloads, and the policy that limits it."""
+    policy = [d for d in documents if d["metadata"]["name"] == "habitat-webhook-controller-workloads"]
+    return _roles(documents, role) + policy
+
+
 _PARTS: Mapping[str, Callable[[], list[Document]]] = {
     RIGHTS: lambda: _rights(ACCOUNT),
     SERVE: lambda: _rights(SERVE_ACCOUNT) + _policies(SERVE_ACCOUNT),
     FENCE: lambda: _policies(ACCOUNT),
     CERTIFICATES: lambda: _roles(install(), "habitat-webhook-certificates"),
     WATCH_SECRETS: lambda: _roles(rendered("rings"), "habitat-webhook-watch-secrets"),
-    FOLLOW: lambda: [
-        *_roles(rendered("follow"), "habitat-webhook-follow"),
-        *(d for d in rendered("follow") if d["metadata"]["name"] == "habitat-webhook-controller-workloads"),
-    ],
+    FOLLOW: lambda: _workload_rights(rendered("follow"), "habitat-webhook-follow"),
+    START_ROLLOUTS: lambda: _workload_rights(rendered("rings"), "habitat-webhook-start-rollouts"),
+    FOLLOW_AND_START_ROLLOUTS: lambda: _workload_rights(rendered("image-builder"), "habitat-webhook-start-rollouts"),
 }
 
 

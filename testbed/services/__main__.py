@@ -29,6 +29,7 @@ from testbed.services import (
     availability,
     binds,
     bound_databases,
+    configuration,
     cuts,
     data,
     edits,
@@ -48,12 +49,14 @@ from testbed.services import (
 )
 from testbed.services.connection import connected, require_tools
 from testbed.services.packages import (
+    GREETER,
     HTTP_PORT,
     PLANS,
     POSTGRESQL,
     POSTGRESQL_PORT,
     PROXIES,
     PUBLIC_REDIS,
+    RECONFIGURING_GREETER,
     RECONFIGURING_REDIS,
     REDIS,
     REDIS_DEFAULTS,
@@ -69,7 +72,7 @@ from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, restarts, edits, new_again, upgrade)
-MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age)
+MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age, configuration)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -162,7 +165,7 @@ def _installed_product(
     with contextlib.ExitStack() as cleanup:
         cluster, registry = cleanup.enter_context(connected(arguments.kubeconfig, scratch, keep=keep))
         product = Product(cluster, registry, cleanup.enter_context(fake_builder()), built[0], tree)
-        for ident in (*WEB.values(), *PROXIES.values(), REPORT):
+        for ident in (*WEB.values(), *PROXIES.values(), REPORT, GREETER, RECONFIGURING_GREETER):
             product.builder.publish(ident, PLAN, f"port = {HTTP_PORT}\n", (HTTP_PORT,))
         for ident in (REDIS, RECONFIGURING_REDIS):
             product.builder.publish(ident, PLAN, REDIS_DEFAULTS, (REDIS_PORT,))

@@ -48,6 +48,8 @@ BINDING_WEB = f"acme/shop/1.0.0/{RELEASE}"
 """It binds to PostgreSQL, and serves the password that it has received."""
 PROXIES = {form: f"acme/proxy/1.{n}.0/{RELEASE}" for n, form in enumerate(("first", "members", "leader"))}
 """HAProxy in front of the bind `backend`, for each way in which a template can read a bind. It does not reload."""
+GREETER, RECONFIGURING_GREETER = (f"acme/greeter/1.{n}.0/{RELEASE}" for n in range(2))
+"""HAProxy, which responds with its setting `greeting`, or with its file `page`. The second package reloads."""
 REPORT = f"acme/report/1.0.0/{RELEASE}"
 """It binds to PostgreSQL with a password, and runs a query for each request to REPORT_PATH."""
 REPORT_PATH = "/cgi-bin/query"
@@ -92,6 +94,24 @@ _PROXY_SERVERS = {
     "members": "{{#each bind.backend.members as |m|}}\n  server s{{@index}} {{m.sys.ip}}:{{m.cfg.port}}\n{{/each}}\n",
     "leader": "  server leader {{bind.backend.leader.sys.ip}}:{{bind.backend.leader.cfg.port}}\n",
 }
+
+_GREETER_CONFIG = """\
+global
+  maxconn 256
+  nbthread 1
+listen greeter
+  mode http
+  timeout connect 1s
+  timeout client {{cfg.timeout}}
+  timeout server 5s
+  bind :{{cfg.port}}
+{{#if cfg.greeting}}
+  http-request return status 200 content-type text/plain string "{{cfg.greeting}}"
+{{else}}
+  http-request return status 200 content-type text/plain file {{pkg.svc_files_path}}/page
+{{/if}}
+"""
+_GREETER_RECONFIGURE = "#!/bin/sh\nkill -USR2 $(cat {{pkg.svc_pid_file}})\n"
 
 _REPORT_QUERY = """\
 #!/bin/sh
@@ -195,6 +215,12 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     for form, ident in PROXIES.items():
         files = {**haproxy, "config/haproxy.conf": _PROXY_CONFIG + _PROXY_SERVERS[form]}
         _service(origins, ident, HTTP_PORT, run, files, BINDS="backend=port")
+    defaults = f'port = {HTTP_PORT}\ntimeout = "5s"\ngreeting = ""\n'
+    greeter = {**haproxy, "config/haproxy.conf": _GREETER_CONFIG, "default.toml": defaults}
+    _service(origins, GREETER, HTTP_PORT, run, greeter)
+    _service(
+        origins, RECONFIGURING_GREETER, HTTP_PORT, f"{run} -W", greeter | {"hooks/reconfigure": _GREETER_RECONFIGURE}
+    )
 
 
 def _plan_files(name: str) -> dict[str, str]:

@@ -104,6 +104,11 @@ class Product:
         self._helm("upgrade", "--install", RELEASE, str(tree / "deploy" / "chart"), "--create-namespace", values)
         self.wait_until_running()
 
+    def set_values(self, values: str) -> None:
+        """Change values of the installation, given in the syntax of `helm --set`."""
+        self._helm("upgrade", RELEASE, str(self.tree / "deploy" / "chart"), "--reuse-values", f"--set={values}")
+        self.wait_until_running()
+
     def roll_back(self, revision: int) -> None:
         self._helm("rollback", RELEASE, str(revision))
         self.wait_until_running()

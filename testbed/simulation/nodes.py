@@ -149,7 +149,7 @@ class SupervisorNodes(Nodes[SupervisorPod]):
 
     async def _sync_config(self, pod: SupervisorPod) -> None:
         """Refresh the mounted user.toml now, whenever the pod changes, and otherwise about once a minute."""
-        while pod.config_source:
+        while pod.config_source and not pod.copies_config:
             pod.updated.clear()
             _mount_config(pod, await self._read_object(pod, pod.config_source) or {})
             await _wait_for_update(pod, self.network.random.uniform(*timing.VOLUME_SYNC_SECONDS))

@@ -11,7 +11,7 @@ from testbed.kubelet.logs import ContainerLog, NoLogError
 from testbed.kubelet.pod import Pod
 from testbed.supervisor.running.service import HEALTHY, Package
 from webhook.inject import record
-from webhook.inject.files import CONFIG_VOLUME
+from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME
 from webhook.rings.pods import SELECTOR
 
 BEHAVIOR = "simulated.service/behavior"
@@ -75,6 +75,11 @@ class SupervisorPod(Pod):
         """The object from which user.toml is mounted."""
         volumes = self.body["spec"].get("volumes", ())
         return next((_required_object(volume) for volume in volumes if volume["name"] == CONFIG_VOLUME), None)
+
+    @property
+    def copies_config(self) -> bool:
+        """Whether the pod keeps the user.toml with which it started."""
+        return any(volume["name"] == CONFIG_COPY_VOLUME for volume in self.body["spec"].get("volumes", ()))
 
     @property
     def secrets_in_environment(self) -> set[Reference]:

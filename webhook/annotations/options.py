@@ -187,24 +187,33 @@ class Options:
     )
     config_secret: str | None = option(
         kinds.OBJECT,
-        "A Secret whose key `user.toml` holds the configuration. Changes reach running services.",
+        "A Secret whose key `user.toml` holds the configuration. By default, changes reach running services.",
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
         scope=POD_OR_POLICY,
     )
     config_map: str | None = option(
         kinds.OBJECT,
-        "A ConfigMap whose key `user.toml` holds the configuration. Changes reach running services.",
+        "A ConfigMap whose key `user.toml` holds the configuration. By default, changes reach running services.",
         becomes="directory mount at /hab/user/<service>/config",
         example="redis-config",
         scope=POD_OR_POLICY,
     )
     files_secret: str | None = option(
         kinds.OBJECT,
-        "A Secret whose keys become files of the service.",
+        "A Secret whose keys become files of the service. Changes reach only new pods.",
         becomes="init container that copies them to /hab/svc/<service>/files",
         example="redis-files",
         scope=POD_OR_POLICY,
+    )
+    config_update: str = option(
+        kinds.choice("live", "rollout"),
+        "How a change of `config-secret` or `config-map` takes effect. live: it reaches running services. rollout: a "
+        "pod keeps the configuration and the files with which it started, so a mistake stops at the first new pod.",
+        becomes="init container that copies user.toml to /hab/user/<service>/config",
+        example="rollout",
+        default="live",
+        since="0.2",
     )
     data_claim: str | None = option(
         kinds.OBJECT,

@@ -13,7 +13,7 @@ from certs.rotation import RotationPolicy
 from webhook.annotations.kinds import URL
 from webhook.annotations.rings import shared_rings
 from webhook.images.habitat.defaults import PUBLIC_URL, TARGETS, parse_builder_url, parse_registry_list
-from webhook.rings.config_rollout import Pace
+from webhook.rings.config_waves import Pace
 from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.runtime.settings import (
     LOG_LEVELS,
@@ -57,6 +57,11 @@ class ControllerSettings:
     watch_secrets: bool = setting(
         default=False, doc="Also deliver changed Secrets to running Supervisors. Requires permission to read Secrets."
     )
+    start_rollouts: bool = setting(
+        default=False,
+        doc="Start a rollout when the configuration of a workload with config-update: rollout has changed. Requires "
+        "permission to patch workloads.",
+    )
     gossip: str = setting(
         "managed",
         "managed: contact Supervisors, to repair split rings and to replace leaders. none: never contact them, so that "
@@ -86,7 +91,7 @@ class ControllerSettings:
     )
     wave_parts: int = setting(4, "Number of waves in which a ring gets a changed configuration.")
     wave_seconds: float = setting(3.0, "Minimum number of seconds between two waves.")
-    wave_patience: float = setting(30.0, "Maximum seconds to wait for the pods of the previous wave to be Ready again.")
+    wave_patience: float = setting(30.0, "Seconds after which a service that is not up again stops the waves.")
     resync: float = setting(600.0, "Seconds after which every ring is reconciled, even if nothing has changed.")
     key_check: float = setting(
         60.0,
@@ -217,7 +222,7 @@ class ControllerSettings:
         return frozenset(self.adopt_keys.replace(",", " ").split())
 
     def pace(self) -> Pace:
-        """Return the pace of configuration rollouts in a ring. Raises ValueError."""
+        """Return the pace at which a changed configuration spreads over a ring. Raises ValueError."""
         return Pace(self.wave_parts, self.wave_seconds, self.wave_patience)
 
     def certificate_names(self, namespace: str) -> list[str]:

@@ -2,7 +2,7 @@
 
 Configuration is mounted as a directory, because changes never reach a subPath (testbed/supervisor.md#configuration).
 Files are copied, because the Supervisor changes their owner, which is not possible in a mounted Secret
-(testbed/supervisor.md#users).
+(testbed/supervisor.md#users). With `config-update: rollout`, the configuration is copied, too.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from webhook.annotations.keys import PREFIX
+from webhook.annotations.options import Options
 from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject.filesystem import SERVICE_USER, Identity
@@ -26,12 +27,22 @@ INHERITED_FIELDS = ("imagePullPolicy", "resources")
 INHERITED_SECURITY_FIELDS = ("runAsUser", "runAsGroup")
 """Fields of the securityContext that the init container copies from the target container."""
 CONFIG_VOLUME = "habitat-config"
-_SOURCE_DIRECTORY = "/habitat-files-source"
+CONFIG_COPY_VOLUME = "habitat-config-copy"
+"""Only pods with `config-update: rollout` have this volume."""
+FILES_VOLUME = "habitat-files-source"
+COPIER_PATHS = frozenset(f"/{name}" for name in (FILES_VOLUME, COPIER, CONFIG_VOLUME, CONFIG_COPY_VOLUME))
+"""All paths at which the init container can have an injected mount."""
 _USER_TOML = [{"key": "user.toml", "path": "user.toml"}]
 
 # A mounted Secret also has the folders ..data and ..<date>; only plain files are copied
 # (testbed/supervisor.md#users).
 _COPY_SCRIPT = 'set -e; for file in "$1"/* "$1"/.[!.]*; do if [ -f "$file" ]; then cp -f "$file" "$2/"; fi; done'
+
+# The kubelet runs init containers again when it creates another sandbox, as after a reboot. An emptyDir survives that.
+_COPY_ONCE_SCRIPT = (
+    f'set -e; done=/{CONFIG_COPY_VOLUME}/.copied; if [ -e "$done" ]; then exit 0; fi; while [ $# -gt 0 ]; do '
+    f'{_COPY_SCRIPT.removeprefix("set -e; ")}; shift 2; done; : >"$done"'
+)
 
 
 def prepare(
@@ -43,10 +54,13 @@ def prepare(
         storage.add_volume(CONFIG_VOLUME, {"secret": {"secretName": options.config_secret, "items": _USER_TOML}})
     elif options.config_map:
         storage.add_volume(CONFIG_VOLUME, {"configMap": {"name": options.config_map, "items": _USER_TOML}})
+    if _copies_once(options):
+        storage.add_volume(CONFIG_COPY_VOLUME, {"emptyDir": {}})
     if options.config_secret or options.config_map:
-        storage.add_mount(CONFIG_VOLUME, f"/hab/user/{service}/config", read_only=True)
+        volume = CONFIG_COPY_VOLUME if _copies_once(options) else CONFIG_VOLUME
+        storage.add_mount(volume, f"/hab/user/{service}/config", read_only=True)
     if options.files_secret:
-        storage.add_volume("habitat-files-source", {"secret": {"secretName": options.files_secret}})
+        storage.add_volume(FILES_VOLUME, {"secret": {"secretName": options.files_secret}})
         storage.add_volume(COPIER, {"emptyDir": {}})
         storage.add_mount(COPIER, f"/hab/svc/{service}/files")
     data = f"/hab/svc/{service}/data"
@@ -64,6 +78,12 @@ def prepare(
         storage.add_mount(options.data_volume, data)
 
 
+def _copies_once(options: Options) -> bool:
+    return options.config_update == "rollout" and bool(
+        options.config_secret or options.config_map or options.files_secret
+    )
+
+
 def write_copier(
     patch: Patch,
     pod: Mapping[str, Any],
@@ -72,11 +92,11 @@ def write_copier(
     spec: SupervisorSpec,
     collector: ProblemCollector,
 ) -> None:
-    """Add the init container that copies the Secret's files. It meets the Pod Security Standard `restricted`."""
-    if not spec.options.files_secret:
+    """Add the init container that makes the copies. It meets the Pod Security Standard `restricted`."""
+    if not (spec.options.files_secret or _copies_once(spec.options)):
         return
     pod_spec = mapping(pod, "spec")
-    desired = _build_copier(target, identity)
+    desired = _build_copier(target, identity, spec.options)
     existing = next(
         (container for container in sequence(pod_spec, "initContainers") if container.get("name") == COPIER), None
     )
@@ -91,7 +111,7 @@ def write_copier(
         patch.append(pod_spec, "/spec", "initContainers", [desired])
 
 
-def _build_copier(target: Target, identity: Identity) -> dict[str, Any]:
+def _build_copier(target: Target, identity: Identity, options: Options) -> dict[str, Any]:
     """Return the init container.
 
     It uses the application's image, which has a shell and `cp`, and is on the node already.
@@ -110,15 +130,27 @@ def _build_copier(target: Target, identity: Identity) -> dict[str, Any]:
         security |= {
             name: target_security[name] for name in INHERITED_SECURITY_FIELDS if target_security.get(name) is not None
         }
+    script, mounts = _COPY_SCRIPT, _copy_mounts(FILES_VOLUME, COPIER) if options.files_secret else []
+    if _copies_once(options) and (options.config_secret or options.config_map):
+        mounts += _copy_mounts(CONFIG_VOLUME, CONFIG_COPY_VOLUME)
+    directories = [mount["mountPath"] for mount in mounts]
+    if _copies_once(options):
+        script = _COPY_ONCE_SCRIPT
+        if not (options.config_secret or options.config_map):
+            mounts.append({"name": CONFIG_COPY_VOLUME, "mountPath": f"/{CONFIG_COPY_VOLUME}"})
     container: dict[str, Any] = {
         "name": COPIER,
         "image": target.container.get("image", ""),
-        "command": ["/bin/sh", "-c", _COPY_SCRIPT, "copy", _SOURCE_DIRECTORY, "/habitat-files"],
+        "command": ["/bin/sh", "-c", script, "copy", *directories],
         "securityContext": security,
-        "volumeMounts": [
-            {"name": "habitat-files-source", "mountPath": _SOURCE_DIRECTORY, "readOnly": True},
-            {"name": COPIER, "mountPath": "/habitat-files"},
-        ],
+        "volumeMounts": mounts,
     }
     # Resources that differ from the target's could change the pod's QoS class or exceed a quota.
     return container | {name: target.container[name] for name in INHERITED_FIELDS if target.container.get(name)}
+
+
+def _copy_mounts(source: str, destination: str) -> list[dict[str, Any]]:
+    return [
+        {"name": source, "mountPath": f"/{source}", "readOnly": True},
+        {"name": destination, "mountPath": f"/{destination}"},
+    ]

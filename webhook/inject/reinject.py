@@ -23,7 +23,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.problems import ProblemCollector
-from webhook.inject.files import INHERITED_FIELDS, INHERITED_SECURITY_FIELDS
+from webhook.inject.files import COPIER_PATHS, INHERITED_FIELDS, INHERITED_SECURITY_FIELDS
 from webhook.inject.patch import Operation, Pod, covers
 from webhook.inject.record import Record
 from webhook.inject.uninject import (
@@ -151,8 +151,7 @@ def _merge_init_container(current: Mapping[str, Any], desired: Mapping[str, Any]
     security = {
         key: value for key, value in mapping(current, "securityContext").items() if key not in INHERITED_SECURITY_FIELDS
     }
-    injected_paths = {mount["mountPath"] for mount in desired["volumeMounts"]}
-    mounts = [mount for mount in sequence(current, "volumeMounts") if mount["mountPath"] not in injected_paths]
+    mounts = [mount for mount in sequence(current, "volumeMounts") if mount["mountPath"] not in COPIER_PATHS]
     return {
         **kept_fields,
         **desired,

@@ -11,7 +11,7 @@ from webhook.annotations.keys import EVICTABLE_VOLUMES, INJECTED, PREFIX
 from webhook.annotations.options import BY_NAME, FLAG_OPTIONS, SECRET_OPTIONS
 from webhook.annotations.spec import SupervisorSpec
 from webhook.diagnosis.explain.explanation import effective_settings
-from webhook.inject.files import CONFIG_VOLUME, COPIER
+from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
 from webhook.inject.membership import JOINS_LABEL, PEERS_VOLUME
 from webhook.playground.added import Added
 
@@ -48,8 +48,9 @@ _OPTIONS: Mapping[str, tuple[str, ...]] = {
     "livenessProbe": ("probes",),
     PEERS_VOLUME: ("discovery",),
     CONFIG_VOLUME: ("config-secret", "config-map"),
-    COPIER: ("files-secret",),
-    "habitat-files-source": ("files-secret",),
+    CONFIG_COPY_VOLUME: ("config-update",),
+    COPIER: ("files-secret", "config-update"),
+    FILES_VOLUME: ("files-secret",),
     "habitat-data": ("data-claim",),
     JOINS_LABEL: ("ring",),
     **{PREFIX + name: (name,) for name in ("service", "group", "topology", "ring")},

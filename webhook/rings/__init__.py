@@ -1,6 +1,6 @@
 """Model rings, and plan their peers, repairs, and leaders, without any I/O.
 
-`pods` reduces a pod to what rings need. From the pods alone, `peers`, `service`, `keys`, and `config_rollout` plan what
+`pods` reduces a pod to what rings need. From the pods alone, `peers`, `service`, `keys`, and `config_waves` plan what
 the controller writes to the API server.
 
 The other modules also use what the Supervisors report. `gossip` encodes and decodes their protocol, and `observation`

@@ -467,6 +467,24 @@ class RingCode(FindingKind, Enum):
             f"0, and up again when all pods are gone. {_LOSES_DATA}"
         ),
     )
+    INVALID_CONFIGURATION = (
+        "InvalidConfiguration",
+        Severity.ERROR,
+        "The Supervisor cannot read this configuration. Running services keep their last one, but new pods fail.",
+        "Correct it, or revert the change.",
+    )
+    CONFIGURATION_STALLS = (
+        "ConfigurationStalls",
+        Severity.ERROR,
+        "Services do not stay up with a changed configuration, so the change has stopped at the first pods.",
+        "Read their logs, and revert or correct the change.",
+    )
+    CONFIGURATION_OUTDATED = (
+        "ConfigurationOutdated",
+        Severity.NOTE,
+        "Pods keep the files, or with config-update: rollout the configuration, that they copied when they started.",
+        "Start a rollout.",
+    )
     ROLLOUT = (
         "ConfigurationRollsOut",
         Severity.NOTE,

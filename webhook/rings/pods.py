@@ -20,7 +20,7 @@ from webhook.annotations.kinds import BIND
 from webhook.annotations.rings import Ring
 from webhook.inject import record
 from webhook.inject.env import RING_KEY, RING_SERVICE_VARIABLE
-from webhook.inject.files import CONFIG_VOLUME
+from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
 from webhook.inject.membership import (
     APPOINTMENT_LABEL,
     FOLLOWER_LABEL,
@@ -108,12 +108,17 @@ class KeyUse:
 
 @dataclass(frozen=True, slots=True)
 class MountedConfig:
-    """The ConfigMap or the Secret that holds the configuration of a pod's service."""
+    """The ConfigMap or the Secret that holds the configuration of a pod's service, and the Secret with its files."""
 
     map: str = ""
     secret: str = ""
     generation: str | None = None
-    """The generation that the pod was last notified of. It is UNKNOWN if the controller did not write the text."""
+    """The annotation that config_sources.py describes. It is UNKNOWN if the controller did not write the text."""
+    files: str = ""
+    by_rollout: bool = False
+    """Whether the pod keeps the configuration with which it started."""
+    copied_at: float | None = None
+    """When the init container has made its copies, by the node's clock."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -231,6 +236,14 @@ class RingPod:
         return self.namespace, self.owner.kind, self.owner.name.removesuffix(f"-{self.template_hash}")
 
     @property
+    def rollout_kind(self) -> str:
+        """The kind of its workload if that has rollouts, and otherwise an empty string."""
+        kind = "Deployment" if self.owner.kind == "ReplicaSet" and self.template_hash else self.owner.kind
+        return (
+            kind if kind in ("Deployment", "StatefulSet", "DaemonSet") and self.owner.api_version == "apps/v1" else ""
+        )
+
+    @property
     def identity(self) -> tuple[Ring | None, str, bool]:
         """Its ring, its service group, and whether it elects. Pods share their data only if these are the same."""
         return self.ring, self.service_group, self.has_leader_topology
@@ -260,7 +273,6 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     injection = record.read(annotations)
     container = injection.container if injection else ""
     volumes = {v.get("name"): v for v in sequence(spec, "volumes")}
-    config = volumes.get(CONFIG_VOLUME) or {}
     target = _find_by_name(containers_of(pod), container)
     running, started = _container_start(status, container)
     namespace = sys.intern(str(metadata.get("namespace") or ""))
@@ -304,11 +316,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         # Blank lines are kept, because a write tests for the exact old value and must repair them.
         peers=None if peers is None else tuple(peers.split("\n")) if peers else (),
         peers_written_at=_parse_time(next(_managed_fields(metadata, PEERS_MANAGER), {}).get("time")) or 0.0,
-        config=MountedConfig(
-            map=_bounded_name(mapping(config, "configMap").get("name")),
-            secret=_bounded_name(mapping(config, "secret").get("secretName")),
-            generation=_bounded_annotation(annotations.get(CONFIG_GENERATION)),
-        ),
+        config=_mounted_config(volumes, annotations, status),
         key=KeyUse(
             secret=_bounded_name(key.get("name")),
             present=_has_ring_key(target),
@@ -345,6 +353,24 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),
         unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
         resource_version=int(metadata.get("resourceVersion") or 0),
+    )
+
+
+def _mounted_config(
+    volumes: Mapping[str, Any], annotations: Mapping[str, Any], status: Mapping[str, Any]
+) -> MountedConfig:
+    config, by_rollout = mapping(volumes, CONFIG_VOLUME), CONFIG_COPY_VOLUME in volumes
+    copier = _find_by_name(sequence(status, "initContainerStatuses"), COPIER)
+    run = mapping(mapping(copier, "state"), "terminated")
+    # With `by_rollout`, a later run keeps the copies of the first one, whose time is no longer known.
+    copied_at = status.get("startTime") if by_rollout and copier.get("restartCount") else run.get("startedAt")
+    return MountedConfig(
+        map=_bounded_name(mapping(config, "configMap").get("name")),
+        secret=_bounded_name(mapping(config, "secret").get("secretName")),
+        generation=_bounded_annotation(annotations.get(CONFIG_GENERATION)),
+        files=_bounded_name(mapping(mapping(volumes, FILES_VOLUME), "secret").get("secretName")),
+        by_rollout=by_rollout,
+        copied_at=_parse_time(copied_at) if run.get("exitCode") == 0 else None,
     )
 
 

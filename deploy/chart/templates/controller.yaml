@@ -72,6 +72,9 @@ spec:
             {{- if .Values.rings.watchSecrets }}
             - --watch-secrets
             {{- end }}
+            {{- if .Values.rings.startRollouts }}
+            - --start-rollouts
+            {{- end }}
             {{- with .Values.follow }}
             {{- if .enabled }}
             - --follow

@@ -38,7 +38,7 @@ class Api:
         self.patches: list[tuple[str, list[Object]]] = []
 
     def _call(self, verb: str, path: str, name: str = "") -> tuple[dict[str, Object], str]:
-        namespace, resource, name, *_ = *path.split("/")[4:], name
+        namespace, resource, name, *_ = *path.partition("/namespaces/")[2].split("/"), name
         self.calls.append(call := f"{verb} {resource} {namespace}/{name}")
         for text, error in self.refusals.items():
             if text in call:
@@ -75,6 +75,9 @@ class Api:
     def patch(self, path: str, operations: Any, **_: str) -> Object:
         """Record a patch. A test of the resourceVersion can fail only for a pod that is in `objects`."""
         objects, key = self._call("patch", path)
+        if isinstance(operations, dict):
+            self.patches.append((key.partition("/")[2], [operations]))
+            return {"metadata": {"uid": "1"}}
         tested = [o["value"] for o in operations if o["path"] == "/metadata/resourceVersion"]
         if key in objects and tested not in ([], [objects[key]["metadata"]["resourceVersion"]]):
             raise ApiError(422, "Invalid", key)

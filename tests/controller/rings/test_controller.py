@@ -1,4 +1,4 @@
-"""Test the controller as a whole: its queue, and how it writes Services, peers, and configuration."""
+"""Test the controller as a whole: its queue, and how it writes Services and peers."""
 
 from __future__ import annotations
 
@@ -10,16 +10,13 @@ from unittest.mock import Mock
 import pytest
 
 from testbed.rings.model.pods import RING, SHARED, keyed_pod, numbered_pod
-from testbed.samples.ring_pods import with_fields
 from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.reconcile.configs import ObjectVersion
 from webhook.controller.rings.reconcile.services import FOREIGN_RETRY_SECONDS
 from webhook.controller.rings.reconcile.writes import AnnotationChange
 from webhook.kube.client import ApiError
 from webhook.rings import service
-from webhook.rings.config_rollout import generation
 from webhook.rings.pods import UNKNOWN
 
 POD = numbered_pod(1)
@@ -93,25 +90,6 @@ def test_service_of_an_empty_ring_stays_while_it_names_a_key() -> None:
     harness = Harness(ring_linger=0)
     harness.api.add_service(RING, {service.KEY_REVISION: "default.shop-1"})
     assert (harness.reconcile().requeue_after, harness.api.calls) == (None, [])
-
-
-@pytest.mark.parametrize("ring", [RING, None])
-def test_configuration_rolls_out_in_waves_although_other_steps_fail(
-    harness: Harness, clock: Clock, ring: Ring | None
-) -> None:
-    source = harness.api.objects["configmaps"]["shop/settings"] = {
-        "metadata": {"name": "settings", "resourceVersion": "1"}
-    }
-    harness.api.refusals["create"] = QUOTA
-    harness.reconciler.configs.versions = {"ConfigMap": {"shop/settings": ObjectVersion("shop", "settings", "1")}}
-    old, young = (
-        numbered_pod(n, ring=ring, has_peers_file=False, config_map="settings", config_generation="old") for n in (2, 3)
-    )
-    updated = with_fields(young, config_generation=generation("ConfigMap", source))
-    for seconds, pod, waves in ((0, young, 1), (1, updated, 1), (5, replace(updated, ready=False), 1), (1, updated, 2)):
-        clock.now += seconds
-        harness.reconcile(old, pod)
-        assert [name for name, _ in harness.api.patches] == ["web-3", "web-2"][:waves]
 
 
 def test_ring_that_is_not_shared_gets_an_event_and_no_peers(harness: Harness) -> None:

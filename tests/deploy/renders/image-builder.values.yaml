@@ -9,3 +9,5 @@ images:
   origins: [acme, shop]
   pushSecret: pusher
   env: {HTTPS_PROXY: "http://proxy.example.com:3128"}
+rings:
+  startRollouts: true

@@ -12,13 +12,15 @@ from testbed.samples.harts import SERVICE
 
 WEB = "acme/web/1.0.0/20261201000000"
 
+RELOADS = {"hooks/reconfigure": "kill -HUP 1"}
+
 
 @pytest.fixture
 def new(depot):
     """Return a function that publishes a package, whose plan says nothing, and runs the command for it."""
 
     def new(config: str, *options: str, files: dict[str, str] | None = None, **metadata: str):
-        templates = files or {"config/settings.toml": "{{toToml cfg}}"}
+        templates = files or {"config/settings.toml": "{{toToml cfg}}"} | RELOADS
         depot.origins.package(WEB, SERVICE | {"default.toml": config} | templates, **metadata)
         depot.publish(WEB, "source ../other/plan.sh", config)
         result = run("new", "acme/web", "--builder", depot.url, "--offline", "--accept-license", *options)
@@ -128,7 +130,7 @@ def test_low_port_is_allowed_for_a_service_that_is_not_root(new):
 )
 def test_setting_that_no_template_reads_gets_a_note(new, template, is_read):
     flags = ("--config=log.max-size = 1", "--config=port = 81")
-    notes = new("port = 80", *flags, files={"config/a": template}, EXPORTS="port=port").stderr
+    notes = new("port = 80", *flags, files={"config/a": template} | RELOADS, EXPORTS="port=port").stderr
     assert notes == "" if is_read else "log.max-size has no effect" in notes and "mean log.max-sizes?" in notes
 
 
@@ -136,3 +138,10 @@ def test_setting_that_no_template_reads_gets_a_note(new, template, is_read):
 def test_bind_that_needs_the_password_of_postgresql_gets_a_note(new, exports, has_note):
     notes = new("port = 80", "--bind=database:postgresql15.default", BINDS=f"database={exports}").stderr
     assert ("#bind-to-postgresql" in notes) == has_note
+
+
+@pytest.mark.parametrize(("files", "notes"), [({"config/a": "{{cfg.port}}"}, 1), (RELOADS, 0)])
+def test_note_names_the_annotation_for_a_service_that_cannot_reload(new, files, notes):
+    result = new("port = 80", files=files, EXPORTS="port=port")
+    assert result.stderr.count("add the annotation habitat.sh/config-update: rollout") == notes
+    assert "config-update" not in result.stdout

@@ -44,6 +44,7 @@ from webhook.objects.raw import mapping, sequence, string
 from webhook.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.rings import service
 from webhook.rings.bound_services import bound_service
+from webhook.rings.config_sources import Source, SourceVersion, Versions, sources
 from webhook.rings.pods import SELECTOR, RingPod, ring_pod
 
 SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
@@ -57,6 +58,7 @@ _DEBOUNCE_SECONDS = 0.2
 _MAX_NODES = 50
 _MAX_MOUNT_CHECKS = 20
 _MAX_BOUND_SERVICES = 100
+_MAX_CONFIG_SOURCES = 500
 _MAX_SINGLE_SECRET_READS = 3
 """Up to this many Secrets are read individually, which needs fewer permissions than a list."""
 
@@ -135,12 +137,26 @@ class RingReader:
         reasons |= self._missing_mounts(objects.pods, now)
         safeguards = {pod.member.uid: pod.safeguards for pod in objects.pods if pod.safeguards}
         evidence = Evidence(reasons, logs, safeguards, now=now, probe_failures=self._probe_failures(quoted))
-        evidence = replace(evidence, bound_services=self._bound_services(pods))
+        evidence = replace(
+            evidence, bound_services=self._bound_services(pods), config_versions=self._config_versions(pods)
+        )
         if has_majority_on_one_node(pods):
             evidence = replace(evidence, nodes=self._cached("nodes", self._list_nodes, None))
         if not any(map(evidence.may_keep_data, pods)):
             return evidence
         return replace(evidence, budgets=self._cached("budgets", self._list_budgets, None))
+
+    def _config_versions(self, pods: Iterable[RingPod]) -> Versions:
+        """Read the ConfigMaps and Secrets that configure the pods, as far as the user may. No value is kept."""
+
+        def read(source: Source) -> SourceVersion | None:
+            path = path_to("/api/v1/namespaces", source.namespace, f"{source.kind.lower()}s", source.name)
+            return SourceVersion.read(source.kind, self.client.get(path))
+
+        used = sorted({source for pod in pods if not pod.terminating_or_finished for source in sources(pod)})
+        on_status: dict[int, SourceVersion | None] = {403: None, 404: None}
+        found = ((s, self._cached(s, partial(read, s), None, on_status)) for s in used[:_MAX_CONFIG_SOURCES])
+        return {source: version for source, version in found if version}
 
     def _bound_services(self, pods: Iterable[RingPod]) -> dict[tuple[str, str], BindTarget | None]:
         targets = sorted({(bind.namespace, bind.service) for pod in pods for bind in pod.service_binds})

@@ -25,7 +25,7 @@ from webhook.controller.rings.keyless import KeylessRings, runs_without_key
 from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.rings.outages import OutageReporter
 from webhook.controller.rings.reconcile import Reconciler
-from webhook.controller.rings.reconcile.configs import ObjectVersion
+from webhook.controller.rings.reconcile.config_sources import ObjectVersion
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import WORKERS
@@ -36,6 +36,7 @@ from webhook.kube.informer import Informer
 from webhook.kube.queue import WorkQueue
 from webhook.rings import service
 from webhook.rings.bound_services import BoundService, bound_service
+from webhook.rings.config_sources import Source
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.peers import has_live_peer
@@ -196,7 +197,7 @@ class RingController:
     def _on_config_source(self, kind: str, old: ObjectVersion | None, new: ObjectVersion | None) -> None:
         current = new or old
         if new is None and old is not None:
-            self._reconciler.configs.forget(kind, old.namespace, old.name)
+            self._reconciler.sources.forget(Source(kind, old.namespace, old.name))
         if current is not None and old != new:
             self._enqueue(self._index.using(kind, current.namespace, current.name))
 
@@ -245,6 +246,7 @@ class RingController:
         self._groups.record(ring, result.leadership)
         self._reconciler.keys.own.record(ring, pods, result)
         changed = self._reconciler.states.record(ring, pods, result)
+        changed |= self._reconciler.waves.record(ring, result.supervisors)
         changed |= self._reconciler.records.record(ring, result.leadership)
         if self._reconciler.leaders.record(ring, result.leadership, pods) or changed:
             self._queue.add(ring)

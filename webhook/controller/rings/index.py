@@ -7,6 +7,7 @@ from collections import defaultdict
 from itertools import islice
 
 from webhook.annotations.rings import Ring
+from webhook.rings.config_sources import sources
 from webhook.rings.pods import RingPod
 
 _Key = tuple[str, ...]
@@ -138,7 +139,6 @@ class PodIndex:
 
 def _lookup_keys(pod: RingPod) -> list[_Key]:
     """Return what a pod is looked up by: the objects that it uses, and its workload if it may have data."""
-    sources = (("ConfigMap", pod.config.map), ("Secret", pod.config.secret))
-    keys: list[_Key] = [(kind, pod.namespace, name) for kind, name in sources if name]
+    keys: list[_Key] = list(set(sources(pod)))
     keys += {("Service", bind.namespace, bind.service) for bind in pod.service_binds}
     return [*keys, ("workload", *pod.workload)] if pod.has_leader_topology or pod.keeps_data else keys

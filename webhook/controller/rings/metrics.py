@@ -13,7 +13,7 @@ Kind = Literal["peers", "config", "leader", "follower", "switchover", "service",
 Result = Literal["ok", "conflict", "gone", "error"]
 KINDS: dict[Kind, str] = {
     "peers": "The annotation habitat.sh/peers of a pod.",
-    "config": "The annotation habitat.sh/config-generation of a pod.",
+    "config": "The annotation habitat.sh/config-generation of a pod, or the checksum in a pod template.",
     "leader": "The label habitat.sh/leader of a pod.",
     "follower": "The label habitat.sh/follower of a pod.",
     "switchover": "The response to a request for a switchover, on a pod.",

@@ -24,6 +24,7 @@ from dataclasses import replace
 from webhook.controller.rings.keyless import runs_without_key
 from webhook.diagnosis.rings.binds import check_binds
 from webhook.diagnosis.rings.causes import Cause
+from webhook.diagnosis.rings.configuration import configuration_findings, waves_in_progress
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
 from webhook.diagnosis.rings.gateways import exposed_secrets
 from webhook.diagnosis.rings.leaders import check_leaders, check_placement, open_elections, pods_held_by_controller
@@ -251,22 +252,12 @@ def _check_gossip(facts: RingFacts) -> Iterator[Finding]:
             yield finding
 
 
-def _check_config_rollouts(facts: RingFacts) -> Iterator[Finding]:
-    """Report pods that mount the same configuration, but have different generations of it."""
-    by_source: dict[tuple[str, str, str], list[RingPod]] = defaultdict(list)
-    for pod in facts.active_pods:
-        if (pod.config.map or pod.config.secret) and pod.config.generation is not None:
-            by_source[pod.namespace, pod.config.map, pod.config.secret].append(pod)
-    for (_, config_map, secret), pods in sorted(by_source.items()):
-        by_generation: dict[str, list[RingPod]] = defaultdict(list)
-        for pod in pods:
-            by_generation[pod.config.generation or ""].append(pod)
-        if len(by_generation) > 1:
-            source = f"ConfigMap {config_map}" if config_map else f"Secret {secret}"
-            parts = (f"{generation}: {facts.names(group)}" for generation, group in sorted(by_generation.items()))
-            yield _finding(
-                RingCode.ROLLOUT, f"{len(by_generation)} versions of the {source} ({', '.join(parts)})", pods
-            )
+def _check_configuration(facts: RingFacts) -> Iterator[Finding]:
+    groups = read_service_state(facts.service).values()
+    crashing = {name for group in groups if group.crashing for name in group.crashing.pods.first}
+    working = [pod for pod in facts.active_pods if pod.node not in facts.failed_nodes]
+    yield from configuration_findings(working, facts.cluster.evidence, crashing, facts.name)
+    yield from waves_in_progress(facts.active_pods, facts.name)
 
 
 def _check_coverage(facts: RingFacts) -> Iterator[Finding]:
@@ -297,7 +288,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_gossip,
     check_placement,
     _check_gateways,
-    _check_config_rollouts,
+    _check_configuration,
     _check_coverage,
 )
 """The rules, in the order in which their findings are shown."""
@@ -321,4 +312,5 @@ def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> It
         yield _finding(RingCode.LABEL_REMOVED, message, unlabeled)
     working = [pod for pod in current if pod.injected and pod.node not in cluster.marked_nodes]
     yield from ServiceExaminer(working, {}, cluster.evidence, full_name).findings()
+    yield from configuration_findings(working, cluster.evidence, (), full_name)
     yield from exposed_secrets(current, cluster.evidence, None)

@@ -13,6 +13,7 @@ from webhook.diagnosis.rings.service_log import ServiceLog
 from webhook.objects.selectors import Selector
 from webhook.objects.volumes import data_folder
 from webhook.rings.bound_services import BoundService
+from webhook.rings.config_sources import Versions
 from webhook.rings.finding_codes import RingCode
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.healing.health import NameSample
@@ -65,6 +66,8 @@ class Evidence:
     bound_services: Mapping[tuple[str, str], BindTarget | None] = field(default_factory=dict)
     """The Services that binds name, by namespace and name. One that could not be read is None."""
 
+    config_versions: Versions = field(default_factory=dict)
+
     def may_keep_data(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""
         return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
@@ -76,7 +79,7 @@ def workload_names(pods: Iterable[RingPod]) -> list[str]:
     for pod in pods:
         _, kind, name = pod.workload
         if kind != "Pod" and not pod.terminating_or_finished:
-            names.add(f"{'Deployment' if kind == 'ReplicaSet' and pod.template_hash else kind}/{name}")
+            names.add(f"{pod.rollout_kind or kind}/{name}")
     return sorted(names)
 
 

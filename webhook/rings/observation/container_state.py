@@ -10,6 +10,7 @@ from webhook.rings.observation.census import CensusCheck
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
 from webhook.rings.observation.positions import LastPosition
+from webhook.rings.observation.reconfiguration import Outcome, Reconfiguration
 from webhook.rings.observation.roles import RoleCheck
 from webhook.rings.pods import RingPod
 
@@ -56,6 +57,22 @@ class ContainerState:
     position: LastPosition = field(default_factory=LastPosition)
     pid: int | None = None
     """The last known process of the service, unless the Supervisor has stopped it for a new configuration."""
+    reconfiguration: Reconfiguration | None = None
+    """This is None until the pod's configuration changes."""
+
+    def update_pod(self, pod: RingPod, now: float) -> None:
+        """Store a newer version of the pod, whose container is the same."""
+        if self.identity and self.pod.config.generation not in (None, pod.config.generation):
+            self.reconfiguration = Reconfiguration.begin(self.identity, now)
+        self.pod = pod
+
+    @property
+    def config_outcome(self) -> Outcome:
+        """How the service does with its configuration. The kubelet can deliver one without the controller."""
+        outcome = self.reconfiguration.outcome if self.reconfiguration else Outcome.UP
+        if outcome is Outcome.CRASHED and not self.crashes.in_a_row:
+            return Outcome.UP
+        return Outcome.CRASHED if outcome is Outcome.UP and self.crashes.loop else outcome
 
     def record(self, identity: SupervisorIdentity, now: float) -> None:
         """Store a response. Ignore one that has no service, because a restart unloads the service for a moment."""
@@ -70,6 +87,8 @@ class ContainerState:
             self._record_process(identity.process)
         self.identity, self.member_id, self.failing_since, self.has_ended = identity, identity.member_id, None, False
         self.crashes.record(identity.crashes, now)
+        if self.reconfiguration:
+            self.reconfiguration.record(identity, now)
 
     def _record_process(self, process: Process) -> None:
         is_loaded_late = process.since - (self.pod.running_since or process.since) > STARTUP_SECONDS
@@ -107,6 +126,8 @@ class ContainerState:
         identity, crashes = self.identity, self.crashes
         if identity is None:
             return None
+        if self.reconfiguration and (due := self.reconfiguration.next_check(crashes.checked_at)):
+            return due
         if self.pod.ready and identity.hooks is not None and not crashes.in_a_row:
             # Only its process shows later whether the Supervisor of a leader group has restarted.
             lacks_process = self.pod.has_leader_topology and identity.process and identity.process.pid is None

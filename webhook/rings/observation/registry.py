@@ -97,7 +97,7 @@ class SupervisorRegistry:
             was_cut_off = is_reported_late or (container is not None and container.keeps_timing_out(now))
             returned_at = now if was_cut_off else container.returned_at if container else 0.0
             return ContainerState(pod, started, CrashCounter(started), returned_at=returned_at)
-        container.pod = pod
+        container.update_pod(pod, now)
         return container
 
     def mark_unreachable(self, uid: str, error: ProbeError, since: float) -> None:
@@ -250,6 +250,7 @@ class SupervisorRegistry:
                 crash_loop=c.crashes.loop,
                 has_warning=c.identity.has_warning,
                 service=c.identity.service,
+                reconfiguration=c.config_outcome,
             )
             for c in self._containers.values()
             if c.identity is not None

@@ -9,6 +9,7 @@ from webhook.rings.gossip.reported import SUITABILITY_HOOK, Election, Position, 
 from webhook.rings.gossip.reported_services import LoadedService
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.crash_loops import CrashLoop
+from webhook.rings.observation.reconfiguration import Outcome
 from webhook.rings.pods import RingPod
 
 
@@ -29,6 +30,7 @@ class LiveSupervisor:
     has_warning: bool = False
     """Whether that hook passed with a warning when its service was last checked."""
     service: LoadedService | None = None
+    reconfiguration: Outcome = Outcome.UP
 
     @property
     def has_suitability_hook(self) -> bool:

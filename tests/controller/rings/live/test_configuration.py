@@ -1,4 +1,4 @@
-"""Test that pods are annotated with the generation of their configuration. test_controller.py tests the waves."""
+"""Test that pods get the generation of their configuration. ../test_configuration.py tests the waves."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from testbed.rings.installation import Installation
 from testbed.rings.observing import Leader, Request, admin_request, get_object, pod_versions, requests, resource_version
 from webhook.annotations.keys import CONFIG_GENERATION, PEERS
 from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER
-from webhook.rings import config_rollout as rollout
+from webhook.rings import config_sources
 from webhook.rings.pods import PEERS_MANAGER
 
 FLAGS = ("--wave-seconds=0.2",)
@@ -20,8 +20,8 @@ def write(rings: Installation, namespace: str, name: str, text: str, kind: str =
     path = f"/api/v1/namespaces/{namespace}/{kind.lower()}s"
     body = {"metadata": {"name": name}, "stringData" if kind == "Secret" else "data": {"user.toml": text}}
     if get_object(rings, f"{path}/{name}"):
-        return rollout.generation(kind, admin_request(rings, "PUT", f"{path}/{name}", body))
-    return rollout.generation(kind, admin_request(rings, "POST", path, body, expected=201))
+        return config_sources.generation(kind, admin_request(rings, "PUT", f"{path}/{name}", body))
+    return config_sources.generation(kind, admin_request(rings, "POST", path, body, expected=201))
 
 
 def generations(rings: Installation, namespace: str, app: str = "redis") -> list[str | None]:

@@ -44,6 +44,7 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
         yield f"--config has no effect on {list_names(overridden)}, because {USER_TOML} in {source} wins: edit that"
     yield from _unused_setting_notes(description, workload)
     yield from _dotted_name_notes(workload)
+    yield from _restart_notes(description, workload, existing)
     durable = workload.durable_format
     if durable is None or not workload.storage:
         return
@@ -55,6 +56,18 @@ def setting_notes(description: Description, workload: WorkloadOptions, existing:
         yield f"{condition} {durable.path}, a power failure loses {durable.loss}. {step} the data first: {link}"
     elif existing.doubt:
         yield f"a group that has run without {durable.path} loses its data with this manifest. Convert it first: {link}"
+
+
+def _restart_notes(description: Description, workload: WorkloadOptions, existing: Existing) -> Iterator[str]:
+    """Name the annotation that makes a change safe for a service that cannot reload its configuration."""
+    if description.hooks is None or workload.setup.hooks or existing.workload.option("config-update"):
+        return
+    if description.config and description.hooks.isdisjoint(("reconfigure", "reload")):
+        yield (
+            f"{description.package} has no reconfigure hook, so a changed ConfigMap or Secret restarts it while it "
+            "serves: for a rollout instead, add the annotation habitat.sh/config-update: rollout "
+            f"({DOCS_URL}/configuration.md)"
+        )
 
 
 def _unused_setting_notes(description: Description, workload: WorkloadOptions) -> Iterator[str]:

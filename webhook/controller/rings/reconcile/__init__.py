@@ -1,8 +1,9 @@
 """Reconcile one ring with the API server.
 
 `Reconciler` calls one part for each thing that it writes: `records`, `leaders`, `peers`, `keys`, `tokens`,
-`services`, `states`, and `configs`. `own_keys` reads the keys of users. `steps` retries each of them on its own,
-`writes` patches pods in parallel, and `secrets` creates Secrets.
+`services`, `states`, `config_waves`, and `config_rollouts`. `own_keys` reads the keys of users, and `config_sources`
+their configuration. `steps` retries each part on its own, `writes` patches pods in parallel, and `secrets` creates
+Secrets.
 """
 
 from __future__ import annotations
@@ -12,7 +13,9 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.rings import Ring
-from webhook.controller.rings.reconcile.configs import ConfigReconciler, ObjectVersion
+from webhook.controller.rings.reconcile.config_rollouts import RolloutReconciler
+from webhook.controller.rings.reconcile.config_sources import ObjectVersion, SourceReader
+from webhook.controller.rings.reconcile.config_waves import WaveReconciler, desired_generations
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
 from webhook.controller.rings.reconcile.leaders import LeaderReconciler
@@ -25,6 +28,7 @@ from webhook.controller.rings.reconcile.steps import Failure, Steps, namespace_u
 from webhook.controller.rings.reconcile.tokens import TokenReconciler
 from webhook.controller.rings.reconcile.writes import PodWriter
 from webhook.kube.client import ApiError
+from webhook.rings.config_sources import Source, SourceVersion
 from webhook.rings.pods import RingPod, stranded_pods
 
 
@@ -67,12 +71,15 @@ class Reconciler:
         self.keys = KeyReconciler(context, self.services, OwnKeys(context, probe))
         self.tokens = TokenReconciler(context, self.keys, probe)
         self.states = StateReconciler(context, self.services, self.keys, probe)
-        self.configs = ConfigReconciler(self.services, self.writer, versions)
+        self.sources = SourceReader(self.services, versions)
+        self.waves = WaveReconciler(self.services, self.writer)
+        self.rollouts = RolloutReconciler(self.writer)
         self._failed: dict[Ring, dict[str, Failure]] = {}  # Only one worker has a ring at a time.
 
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
-        for part in (self.configs, self.keys, self.tokens, self.leaders, self.records, self.services, self.states):
+        parts = self.waves, self.rollouts, self.keys, self.tokens, self.leaders, self.records, self.services
+        for part in (*parts, self.states):
             part.clear()
         self._failed.clear()
 
@@ -85,10 +92,9 @@ class Reconciler:
             steps.run("records", lambda: self.records.reconcile(ring))
             self.leaders.reconcile(ring, pods, steps)
             self.keys.own.load(ring, pods, steps)
-        generations: dict[str, str] = {}
-        generations_known = steps.run(
-            "configurations", lambda: generations.update(self.configs.desired_generations(active))
-        )
+        versions: dict[Source, SourceVersion] = {}
+        versions_known = steps.run("configurations", lambda: versions.update(self.sources.read(ring, active)))
+        generations = desired_generations(active, versions)
         configurable, pods_written = active, True
         if not ring.name:
             self._report_unshared_rings(active)
@@ -115,8 +121,9 @@ class Reconciler:
             self.tokens.reconcile(ring, pods, steps)
             self.states.forget(ring)
             steps.run("empty", lambda: self.services.delete_if_unused(ring))
-        if generations_known:  # Otherwise a wave that waits for its pods would be forgotten.
-            steps.run("rollout", lambda: self.configs.reconcile(ring, configurable, generations))
+        if versions_known:  # Otherwise a wave that waits for its pods would be forgotten.
+            steps.run("waves", lambda: self.waves.reconcile(ring, configurable, generations))
+            self.rollouts.reconcile(ring, active, versions, steps)
         if steps.failed:
             self._failed[ring] = steps.failed
         else:

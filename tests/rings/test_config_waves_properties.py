@@ -1,4 +1,4 @@
-"""Test the invariants of configuration rollouts with a state machine that generates events in any order."""
+"""Test the invariants of configuration waves with a state machine that generates events in any order."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
-from webhook.rings.config_rollout import ConfigPod, Pace, RolloutState, WavePlan, plan_wave
+from webhook.rings.config_waves import ConfigPod, Pace, WavePlan, WaveState, plan_wave
+from webhook.rings.observation.reconfiguration import Outcome
 
 SETS = ("a", "b", "c")
 FLAG = st.booleans()
@@ -23,6 +24,7 @@ class WavePatch:
 
     at: float
     generation: str
+    was_up: bool = False
 
 
 class Rollouts(RuleBasedStateMachine):
@@ -39,7 +41,7 @@ class Rollouts(RuleBasedStateMachine):
         self.stored: dict[str, str | None] = {}
         self.content = dict.fromkeys(SETS, 0)
         self.member_of: dict[str, str] = {}
-        self.state = RolloutState()
+        self.state = WaveState()
         self.next_at: float | None = None
         self.wave_patches: dict[str, WavePatch] = {}
         self.last_wave = -math.inf
@@ -64,10 +66,13 @@ class Rollouts(RuleBasedStateMachine):
         plan = plan_wave(pods, self.state, self.now, self.pace)
         self.state, self.next_at = plan.state, plan.next_at
         self.check_plan(pods, plan.patch)
+        for uid, wave_patch in self.wave_patches.items():
+            wave_patch.was_up |= self.pods[uid].ready and self.pods[uid].generation == wave_patch.generation
         for pod in plan.patch:
             self.patch(pod)
         assert self.next_at is None or self.next_at > self.now
-        if any(p.desired_generation != p.generation for p in self.pods.values()):
+        stopped = {p.generation for p in self.pods.values() if not p.ready}
+        if any(p.desired_generation not in (p.generation, *stopped) for p in self.pods.values()):
             assert self.next_at is not None, "a pod is stale, and no further plan is scheduled"
         return plan
 
@@ -98,8 +103,10 @@ class Rollouts(RuleBasedStateMachine):
             pod = self.pods[uid]
             broken = pod.generation == pod.desired_generation and not pod.ready
             in_flight = pod.generation != wave_patch.generation
-            assert not (broken or in_flight) or self.now >= wave_patch.at + self.pace.ready_timeout, (
-                "a wave started although patched pods are broken"
+            assert not in_flight or self.now >= wave_patch.at + self.pace.ready_timeout, "a patch is not seen yet"
+            is_waiting = self.now < wave_patch.at + self.pace.ready_timeout or not wave_patch.was_up
+            assert not (broken and is_waiting and pod.generation in {p.desired_generation for p in wave}), (
+                "a wave passed on a change although a pod is broken with it"
             )
         self.last_wave = self.now
 
@@ -127,7 +134,7 @@ class Rollouts(RuleBasedStateMachine):
         self.member_of[uid], self.stored[uid] = name, generation
         ready = running and ready
         self.pods[uid] = ConfigPod(
-            uid, uid, generation, self.desired_generation(name), running, ready, leader, float(len(self.member_of))
+            uid, uid, generation, self.desired_generation(name), running, ready, leader, len(self.member_of), Outcome.UP
         )
 
     @rule(name=st.sampled_from(SETS), revert=FLAG)
@@ -177,7 +184,7 @@ class Rollouts(RuleBasedStateMachine):
     @rule()
     def restart_controller(self) -> None:
         """Drop the controller's state. Only this may bring a wave forward."""
-        self.state, self.next_at = RolloutState(), None
+        self.state, self.next_at = WaveState(), None
         self.wave_patches, self.in_flight, self.last_wave = {}, {}, -math.inf
 
     @invariant()
@@ -187,11 +194,12 @@ class Rollouts(RuleBasedStateMachine):
             self.step()
 
     def teardown(self) -> None:
-        """Check that every pod gets its generation once the events stop, and that nothing is written afterwards."""
+        """Check that every pod gets its generation once all have recovered and nothing is written later."""
         if not hasattr(self, "pace"):
             return
-        self.failing = False
+        self.failing = self.breaks_pods = False
         self.informer_catches_up()
+        self.pods = {uid: replace(pod, ready=pod.running) for uid, pod in self.pods.items()}
         started_at, pods = self.now, len(self.pods)
         self.step()
         while self.next_at is not None:
@@ -203,7 +211,7 @@ class Rollouts(RuleBasedStateMachine):
             assert self.stored[uid] == pod.generation
         self.now += 1000
         assert self.step().patch == ()
-        assert self.state.sent == {}
+        assert not any(self.pods[uid].ready for uid in self.state.sent)
 
 
 TestRollouts: Any = Rollouts.TestCase

@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from webhook.rings.config_rollout import ConfigPod, Pace, RolloutState, WavePlan, generation, plan_wave
+from webhook.rings.config_waves import ConfigPod, Pace, WavePlan, WaveState, plan_wave
+from webhook.rings.observation.reconfiguration import Outcome
 
 PACE = Pace()
 
@@ -21,6 +22,7 @@ def a_pod(number: int = 0, **fields: Any) -> ConfigPod:
         "running": True,
         "ready": True,
         "has_leader_topology": False,
+        "outcome": Outcome.UP,
     }
     return ConfigPod(f"uid-{number:04}", f"web-{number}", **(defaults | {"created": 1000.0 + number} | fields))
 
@@ -31,7 +33,7 @@ class Rollout:
 
     pods: dict[str, ConfigPod]
     now: float = 0.0
-    state: RolloutState = field(default_factory=RolloutState)
+    state: WaveState = field(default_factory=WaveState)
     unready: bool = False
 
     @classmethod
@@ -108,51 +110,73 @@ def test_wave_takes_a_quarter_of_the_pods_but_never_a_whole_workload() -> None:
     assert sorted(name for names in waves for name in names) == sorted(rollout.pods)
 
 
-def test_unready_pods_hold_the_next_wave_until_the_timeout_and_are_then_reported() -> None:
+def test_pods_that_stay_unready_stop_the_waves_until_they_recover() -> None:
     rollout = changed(8, unready=True)
     assert rollout.patched_names(0) == ["web-7", "web-6"]
     held = rollout.step(3.0)
-    assert (held.patch, held.next_at) == ((), 30.0)
-    assert rollout.patched_names(29.9) == []
-    after = rollout.step(30.0)
-    assert [p.name for p in after.patch] == ["web-5", "web-4"]
-    broken = "Not ready, 30 s or more after their configuration changed: web-6, web-7"
-    assert after.note == f"{broken}; the change continues with the other pods of the ring."
-    last = rollout.step(60.0)
-    assert "changed: web-4, web-5;" in last.note, "those of the first wave have been named"
+    assert (held.patch, held.failed, held.next_at) == ((), (), 30.0)
+    stopped = rollout.step(30.0)
+    assert (stopped.patch, [p.name for p in stopped.failed], stopped.next_at) == ((), ["web-6", "web-7"], None)
+    later = rollout.step(600.0)
+    assert (later.patch, later.failed) == ((), ()), "a failure is reported once"
+    for name in ("web-6", "web-7"):
+        rollout.update_pod(name, ready=True)
+    assert rollout.patched_names(601.0) == ["web-5", "web-4"]
 
 
-def test_note_names_three_pods_at_most() -> None:
-    rollout = changed(40, unready=True)
-    rollout.step(0)
-    assert "web-30, web-31, web-32 and 7 more;" in rollout.step(30.0).note
+def test_service_that_crashes_stops_the_waves_at_once_although_its_pod_is_ready() -> None:
+    rollout = changed(4)
+    assert rollout.patched_names(0) == ["web-3"]
+    rollout.update_pod("web-3", outcome=Outcome.PENDING)
+    assert rollout.patched_names(4.0) == []
+    rollout.update_pod("web-3", outcome=Outcome.CRASHED)
+    assert [p.name for p in rollout.step(5.0).failed] == ["web-3"]
+    assert rollout.waves() == []
 
 
-def test_next_plan_is_due_at_the_earliest_deadline() -> None:
+def test_service_that_crashes_after_its_wave_stops_the_remaining_ones() -> None:
+    rollout = changed(4)
+    assert rollout.patched_names(0) + rollout.patched_names(3.0) == ["web-3", "web-2"]
+    rollout.update_pod("web-3", outcome=Outcome.CRASHED)
+    assert rollout.patched_names(6.0) == []
+
+
+def test_stopped_change_does_not_hold_back_that_of_another_workload() -> None:
+    rollout = Rollout.from_pods(*(a_pod(number, desired_generation=f"new-{number // 2}") for number in range(4)))
+    assert rollout.patched_names(0) == ["web-3"]
+    rollout.update_pod("web-3", outcome=Outcome.CRASHED)
+    assert [names for _, names in rollout.waves()] == [["web-1"], ["web-0"]]
+
+
+def test_pod_whose_supervisor_cannot_be_queried_has_to_stay_ready() -> None:
+    rollout = changed(4, outcome=None)
+    assert rollout.patched_names(0) == ["web-3"]
+    assert (rollout.step(0).patch, rollout.step(3.0).next_at) == ((), 9.0)
+    for now in range(3, 30, 3):  # A service in a crash loop is Ready every few seconds.
+        rollout.update_pod("web-3", ready=now % 2 == 0)
+        assert rollout.patched_names(now) == []
+    assert [p.name for p in rollout.step(30.0).failed] == ["web-3"]
+    rollout.update_pod("web-3", ready=True)
+    assert (rollout.patched_names(31.0), rollout.patched_names(40.0)) == ([], ["web-2"])
+
+
+def test_correction_reaches_all_crashing_pods_at_once_and_no_other_until_they_are_up() -> None:
     rollout = changed(8)
-    rollout.update_pod("web-0", running=False, ready=False)
-    rollout.step(0)
-    rollout.update_pod("web-0", generation="old")
-    rollout.step(3.0)
-    for name in ("web-7", "web-4"):
-        rollout.update_pod(name, ready=False)
-    assert rollout.step(4.0).next_at == 30.0, "the patch of web-0 counts as lost"
-    rollout.update_pod("web-0", generation="new")
-    assert rollout.step(5.0).next_at == 33.0, "web-4 holds the wave longest"
-    rollout.update_pod("web-4", ready=True)
-    assert rollout.step(6.0).next_at == 30.0, "now web-7 holds it longest"
-    rollout.update_pod("web-7", ready=True)
-    rollout.step(28.0)
-    rollout.update_pod("web-7", ready=False)
-    assert rollout.step(29.0).next_at == 31.0, "now the interval between waves holds it longest"
+    for name in (*rollout.patched_names(0), "web-0"):  # The kubelet has brought the change to web-0.
+        rollout.update_pod(name, outcome=Outcome.CRASHED)
+    rollout.change("better")
+    assert rollout.patched_names(10.0) == ["web-0", "web-6", "web-7"]
+    assert rollout.patched_names(20.0) == []
+    for name in rollout.pods:
+        rollout.update_pod(name, outcome=Outcome.UP)
+    assert rollout.patched_names(21.0) == ["web-5", "web-4"]
 
 
-def test_correction_goes_first_to_the_pods_that_are_broken() -> None:
+def test_correction_goes_first_to_the_pods_that_are_not_ready() -> None:
     rollout = changed(8, unready=True)
     rollout.step(0)
     rollout.change("better")
-    plan = rollout.step(10.0)
-    assert ([p.name for p in plan.patch], plan.note) == (["web-7", "web-6"], "")
+    assert rollout.patched_names(10.0) == ["web-7", "web-6"]
 
 
 def test_pod_that_was_not_ready_before_does_not_hold_the_others() -> None:
@@ -188,7 +212,7 @@ def test_deleted_pods_are_forgotten_but_the_time_of_the_last_wave_is_not() -> No
         del rollout.pods[name]
     plan = rollout.step(1.0)
     assert plan.patch == ()
-    assert plan.state == RolloutState(0.0)
+    assert plan.state == WaveState(0.0)
 
 
 def test_patch_that_is_not_seen_yet_is_not_repeated_and_holds_the_next_wave() -> None:
@@ -218,15 +242,3 @@ def test_patch_that_is_not_seen_yet_is_not_repeated_and_holds_the_next_wave() ->
 def test_invalid_pace_is_rejected(fields: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match="allowed: parts ≥ 1, 0 < seconds ≤ ready_timeout"):
         Pace(**fields)
-
-
-def test_generation_depends_on_name_and_content_and_is_that_of_earlier_releases() -> None:
-    source = {"metadata": {"name": "web", "uid": "1", "resourceVersion": "2"}, "data": {"user.toml": "a = 1", "b": "c"}}
-    assert generation("ConfigMap", source | {"binaryData": None}) == "0c6f559d058443a2"
-    others = [{}, {"metadata": {"name": "other"}}, {"data": {"b": "c"}}, {"data": None}, {"binaryData": {"d": "YQ=="}}]
-    assert len({generation("ConfigMap", source | other) for other in others}) == len(others)
-
-
-def test_generation_of_a_secret_cannot_be_computed_without_its_uid() -> None:
-    first, second = ({"metadata": {"name": "web", "uid": uid}, "data": {"user.toml": "cA=="}} for uid in "12")
-    assert generation("Secret", first) == "60cee655ca5d1d31" != generation("Secret", second)

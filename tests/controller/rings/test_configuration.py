@@ -1,0 +1,127 @@
+"""Test how the controller passes on a changed configuration: in waves, or by starting a rollout."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.pods import RING, numbered_pod
+from testbed.samples.ring_pods import with_fields
+from tests.controller.rings.harness import Harness
+from webhook.controller.rings.reconcile.config_rollouts import DEBOUNCE_SECONDS
+from webhook.controller.rings.reconcile.config_sources import ObjectVersion
+from webhook.kube.client import ApiError
+from webhook.rings.config_sources import generation
+from webhook.rings.observation.reconfiguration import Outcome
+from webhook.rings.observation.supervisors import LiveSupervisor
+from webhook.rings.pods import Owner
+
+REFUSAL = ApiError(403, "Forbidden", "a rule forbids this")
+
+
+def write(harness, text):
+    """Store a version of the ConfigMap, and return its generation."""
+    source = {"metadata": {"name": "settings", "resourceVersion": text}, "data": {"user.toml": text}}
+    harness.api.objects["configmaps"]["shop/settings"] = source
+    harness.reconciler.sources.watched = {"ConfigMap": {"shop/settings": ObjectVersion("shop", "settings", text)}}
+    return generation("ConfigMap", source)
+
+
+def pod(number, version="old", **fields):
+    return numbered_pod(number, has_peers_file=False, config_map="settings", config_generation=version, **fields)
+
+
+def copying_pod(number, version, template="abc"):
+    owner = Owner("apps/v1", "ReplicaSet", f"web-{template}", "u")
+    return pod(number, version, config_by_rollout=True, config_copied_at=1.0, owner=owner, template_hash=template)
+
+
+def patched(harness):
+    return [name for name, _ in harness.api.patches]
+
+
+def notes(harness, reason):
+    return [event.note for event in harness.events if event.reason == reason and event.regarding != "Service"]
+
+
+@pytest.mark.parametrize("ring", [RING, None])
+def test_waves_go_on_although_other_steps_fail(harness, clock, ring):
+    harness.api.refusals["create"] = REFUSAL
+    old, young = pod(2, ring=ring), pod(3, ring=ring)
+    updated = with_fields(young, config_generation=write(harness, "a = 1"))
+    steps = (0, young, 1), (1, updated, 1), (5, replace(updated, ready=False), 1), (1, updated, 1), (9, updated, 2)
+    for seconds, member, waves in steps:
+        clock.now += seconds
+        harness.reconcile(old, member)
+        assert patched(harness) == ["web-3", "web-2"][:waves]
+
+
+def test_crash_that_a_supervisor_reports_stops_the_waves_with_one_event(harness, clock):
+    updated = pod(3, write(harness, "a = 1"))
+    harness.reconcile(pod(2), pod(3))
+    for member, outcome in ((pod(3), Outcome.UP), (updated, Outcome.CRASHED), (updated, Outcome.CRASHED)):
+        harness.reconciler.waves.record(RING, [LiveSupervisor(member, "id", reconfiguration=outcome)])
+        clock.now += 10
+        harness.reconcile(pod(2), updated)
+    assert patched(harness) == ["web-3"]
+    [note] = notes(harness, "ConfigurationStalls")
+    assert note.startswith("The service in web-3 has not stayed up since the ConfigMap settings changed.")
+
+
+@pytest.mark.parametrize("member", [pod(2), copying_pod(2, "a" * 16)])
+def test_invalid_toml_gets_one_event_and_reaches_no_pod(clock, member):
+    harness = Harness(start_rollouts=True)
+    write(harness, 'a = "b')
+    for _ in range(3):
+        harness.reconcile(member)
+        clock.now += 60
+    [note] = notes(harness, "InvalidConfiguration")
+    assert note.startswith("user.toml in the ConfigMap shop/settings is not valid TOML at line 1, column 7.")
+    assert patched(harness) == []
+
+
+def settle(harness, clock, *pods):
+    """Reconcile until a rollout is due, and return the checksums that were written meanwhile."""
+    harness.api.patches.clear()
+    for _ in range(3):
+        harness.reconcile(*pods)
+        clock.now += DEBOUNCE_SECONDS
+    return [patch["spec"]["template"]["metadata"]["annotations"] for _, [patch] in harness.api.patches]
+
+
+def test_rollout_starts_once_for_each_change_and_only_with_the_setting(clock):
+    harness, disabled = Harness(start_rollouts=True), Harness()
+    first = copying_pod(2, write(harness, "a = 1"))
+    assert settle(harness, clock, first) == []
+    write(disabled, "a = 2")
+    assert settle(disabled, clock, first) == []
+    second = copying_pod(3, write(harness, "a = 2"), "def")
+    [checksum] = settle(harness, clock, first)
+    assert (list(checksum), patched(harness)) == (["checksum/habitat-config"], ["web"])
+    assert notes(harness, "ConfigurationChanged") == ["Started a rollout for the ConfigMap settings."]
+    assert settle(harness, clock, first, second) == []
+    assert settle(harness, clock, first) == [], "another tool has removed the annotation, or undone the rollout"
+    write(harness, "a = 1")
+    assert settle(harness, clock, first, second) not in ([], [checksum]), "the revert replaces the new pod"
+    write(harness, "a = 2")
+    assert settle(harness, clock, first) == [checksum]
+
+
+def test_rollout_that_another_tool_starts_is_enough(clock):
+    harness = Harness(start_rollouts=True)
+    first = copying_pod(2, write(harness, "a = 1"))
+    second = copying_pod(3, write(harness, "a = 2"), "def")
+    harness.reconcile(first)
+    assert settle(harness, clock, first, second) == []
+
+
+def test_refused_rollout_is_quoted_and_retried(clock):
+    harness = Harness(start_rollouts=True)
+    first = copying_pod(2, write(harness, "a = 1"))
+    write(harness, "a = 2")
+    harness.api.refusals["patch deployments"] = REFUSAL
+    assert settle(harness, clock, first) == []
+    assert notes(harness, "RolloutNotStarted")[0].endswith("a rule forbids this")
+    harness.api.refusals.clear()
+    assert len(settle(harness, clock, first)) == 1

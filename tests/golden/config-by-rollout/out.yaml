@@ -1,0 +1,170 @@
+# Configuration and files that a pod keeps from its start
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: web
+  namespace: shop
+spec:
+  selector:
+    matchLabels: {app: web}
+  template:
+    metadata:
+      labels:
+        app: web
+        habitat.sh/ring: default
+        habitat.sh/service: web
+        habitat.sh/group: default
+        habitat.sh/topology: standalone
+      annotations:
+        habitat.sh/service: web
+        habitat.sh/license: accept-no-persist
+        habitat.sh/config-map: web-config
+        habitat.sh/config-update: rollout
+        habitat.sh/files-secret: web-files
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy,habitat-files
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"1098bff653ef4f93","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1366992868,635395364,1606525041,1453853257,3846790771],"volumeMounts":[2707376408,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[769251136],"annotations":[3638989869]}}'
+    spec:
+      containers:
+        - name: web
+          image: registry.example.com/acme/web:1.0
+          args:
+            - --peer-watch-file=/habitat/peers
+            - --sys-ip-address=$(POD_IP)
+          env:
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: HAB_LISTEN_GOSSIP
+              value: "0.0.0.0:9638"
+            - name: HAB_LISTEN_HTTP
+              value: "0.0.0.0:9631"
+            - name: HAB_LISTEN_CTL
+              value: "127.0.0.1:9632"
+            - name: HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS
+              value: "60"
+            - name: HABITAT_RING
+              value: default
+            - name: HABITAT_RING_SERVICE
+              value: habitat-ring-default.shop.svc.cluster.local
+            - name: HAB_LICENSE
+              value: accept-no-persist
+            - name: HAB_RING_KEY
+              valueFrom:
+                secretKeyRef:
+                  name: habitat-ring-default-key
+                  key: ring-key
+          ports:
+            - name: hab-gossip-udp
+              containerPort: 9638
+              protocol: UDP
+            - name: hab-gossip-tcp
+              containerPort: 9638
+              protocol: TCP
+            - name: hab-http
+              containerPort: 9631
+              protocol: TCP
+          readinessProbe:
+            httpGet:
+              path: /services/web/default/health
+              port: 9631
+              scheme: HTTP
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 2
+          startupProbe:
+            exec:
+              command:
+                - /bin/sh
+                - "-c"
+                - |
+                  exec 2>/dev/null
+                  fail() { echo "$1"; exit 1; }
+                  started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
+                  read -r pid </hab/svc/web/PID
+                  started "${pid:-0}" || fail "the service is not running"
+                  since=$ticks; started self; age=$((ticks - since))
+                  [ $age -ge 100 ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
+                    fail "the service has not run for a second"
+            periodSeconds: 1
+            timeoutSeconds: 5
+            failureThreshold: 2147483647
+          livenessProbe:
+            httpGet:
+              path: /
+              port: 9631
+              scheme: HTTP
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 3
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: 2
+          volumeMounts:
+            - name: habitat-config-copy
+              mountPath: /hab/user/web/config
+              readOnly: true
+            - name: habitat-files
+              mountPath: /hab/svc/web/files
+            - name: habitat-peers
+              mountPath: /habitat
+              readOnly: true
+      volumes:
+        - name: habitat-config
+          configMap:
+            name: web-config
+            items:
+              - key: user.toml
+                path: user.toml
+        - name: habitat-config-copy
+          emptyDir: {}
+        - name: habitat-files-source
+          secret:
+            secretName: web-files
+        - name: habitat-files
+          emptyDir: {}
+        - name: habitat-peers
+          downwardAPI:
+            items:
+              - path: peers
+                fieldRef:
+                  fieldPath: metadata.annotations['habitat.sh/peers']
+      initContainers:
+        - name: habitat-files
+          image: registry.example.com/acme/web:1.0
+          command:
+            - /bin/sh
+            - "-c"
+            - 'set -e; done=/habitat-config-copy/.copied; if [ -e "$done" ]; then exit 0; fi; while [ $# -gt 0 ]; do for file in "$1"/* "$1"/.[!.]*; do if [ -f "$file" ]; then cp -f "$file" "$2/"; fi; done; shift 2; done; : >"$done"'
+            - copy
+            - /habitat-files-source
+            - /habitat-files
+            - /habitat-config
+            - /habitat-config-copy
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            seccompProfile:
+              type: RuntimeDefault
+            runAsUser: 42
+            runAsGroup: 42
+          volumeMounts:
+            - name: habitat-files-source
+              mountPath: /habitat-files-source
+              readOnly: true
+            - name: habitat-files
+              mountPath: /habitat-files
+            - name: habitat-config
+              mountPath: /habitat-config
+              readOnly: true
+            - name: habitat-config-copy
+              mountPath: /habitat-config-copy

@@ -1,0 +1,37 @@
+"""Test when a service counts as up after a change of its configuration."""
+
+from __future__ import annotations
+
+import pytest
+
+from webhook.rings.gossip.reported import Crashes, Process, SupervisorIdentity
+from webhook.rings.gossip.reported_services import LoadedService
+from webhook.rings.observation.reconfiguration import Reconfiguration
+
+
+def report(digest, pid, crashed_at=None):
+    crashes = None if crashed_at is None else Crashes(1, "run", crashed_at)
+    process, service = Process(pid, 0, has_ended_before=False), LoadedService("web.default", digest=digest)
+    return SupervisorIdentity("id", "web", frozenset(), crashes, process, service=service)
+
+
+@pytest.mark.parametrize(
+    ("reports", "outcomes"),
+    [
+        pytest.param({2: (1, 30)}, "ppppuuuuuuuu", id="a hook reloads it"),
+        pytest.param({2: (1, None), 4: (1, 31)}, "pppppppppuuu", id="it restarts"),
+        pytest.param({2: (1, None), 4: (1, 31), 8: (1, None, 8)}, "ppppppppcccc", id="it crashes after four seconds"),
+        pytest.param({}, "ppppppppppuu", id="only a comment has changed"),
+        pytest.param({1: (0, None, 1), 2: (1, None, 1), 3: (1, 31)}, "ppppppppuuuu", id="it is corrected"),
+        pytest.param({1: (0, None, 1)}, "ppppppppppcc", id="it crashes without having loaded the change"),
+    ],
+)
+def test_outcome_in_each_second(reports, outcomes):
+    identity, seen = report(0, 30), ""
+    change = Reconfiguration.begin(identity, 0.0)
+    for second in range(len(outcomes)):
+        identity = report(*reports[second]) if second in reports else identity
+        change.record(identity, second)
+        seen += change.outcome.value[0]
+        assert (change.next_check(second) is not None) == seen.endswith("p")
+    assert seen == outcomes
