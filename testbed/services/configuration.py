@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 
 from testbed.node.pods import Pods
 from testbed.services import consumers, containers
-from testbed.services.clients import FAILURES, Traffic, client, http_get
+from testbed.services.clients import FAILURES, Redis, Traffic, client, http_get
 from testbed.services.databases import lost_writes
 from testbed.services.group import Group, Setup
 from testbed.services.packages import GREETER, HTTP_PORT, RECONFIGURING_GREETER, REDIS
@@ -22,6 +22,8 @@ from webhook.annotations.keys import CONFIG_GENERATION
 
 PODS, PER_SECOND, CHANGES = 4, 20, 5
 BROKEN_SECONDS, EVENT_SECONDS, RELOAD_SECONDS = 300, 30, 30
+ENDPOINT_SECONDS = 5
+"""Any Service sends requests to a killed container until Kubernetes has removed its endpoint."""
 REFUSED, INVALID = 'timeout = "soon"', 'greeting = "hello'
 _ANNOTATIONS = {"configmap": "config-map", "secret": "config-secret", "file": "files-secret"}
 
@@ -47,6 +49,7 @@ def _start(run: Run, source: str, mode: str, package: str = GREETER) -> Workload
     workload = run.new(package, "--restricted", f"--replicas={PODS}")
     workload.annotations.update({f"habitat.sh/{_ANNOTATIONS[source]}": source, "habitat.sh/config-update": mode})
     workload.container["resources"] = {"requests": {"cpu": "100m"}}
+    workload.spec["minReadySeconds"] = 0
     _write(workload, source, _text(source, "first"))
     workload.start()
     until("the first greeting", lambda: _all_greet(workload, "first"), 60)
@@ -121,8 +124,9 @@ def _broken_change(run: Run, name: str) -> None:
         run.save_status(name, killed_at)
         _roll_out(workload, source, _text(source, "first"))
         until("the revert", lambda: _is_rolled_out(workload, "first"), poll=1)
-    result = Result(name, traffic=traffic)
-    result.require_no_failed_request()
+    result = Result(name, traffic=traffic, note="failed only as the container was killed" if traffic.failed else "")
+    others = [at for at, _ in traffic.failed if not killed_at - 1 < at < killed_at + ENDPOINT_SECONDS]
+    result.require(traffic.succeeded and not others, "requests failed")
     result.require(status.returncode == 1 and cause in status.stdout, "status does not name the cause")
     result.require(run.status().returncode == 0, "status reports an error after the revert")
     run.record(result)
@@ -176,7 +180,7 @@ def _reloaded_live(run: Run, name: str) -> None:
 def _leader_group(run: Run, name: str) -> None:
     group = Group.create(run, Setup(REDIS))
     workload = group.workload
-    _write(workload, "configmap", "snapshots = true")
+    _write(workload, "configmap", "maxclients = 100")
     workload.annotations.update({"habitat.sh/config-map": "configmap", "habitat.sh/config-update": "rollout"})
     workload.start()
     group.settle()
@@ -189,7 +193,7 @@ def _leader_group(run: Run, name: str) -> None:
         return old.isdisjoint(pod.uid for pod in pods) and workload.rolled_out()
 
     with group.writes(PER_SECOND) as traffic:
-        _write(workload, "configmap", "snapshots = false")
+        _write(workload, "configmap", "maxclients = 200")
         until("the rollout", is_replaced)
         group.settle()
     (key,) = group.clients
@@ -198,6 +202,8 @@ def _leader_group(run: Run, name: str) -> None:
     group.judge_recovery(result)
     result.lost = (result.lost or (0,))[0], len(lost)
     result.require(not lost, "acknowledged writes were lost")
+    with contextlib.closing(Redis(workload.leader().address)) as leader:
+        result.require("200" in str(leader("CONFIG", "GET", "maxclients")), "the leader has the old setting")
     result.require(len(leaders) == 2, f"{len(leaders) - 1} handovers")
     run.record(result)
 

@@ -147,6 +147,9 @@ repl-diskless-sync yes
 repl-diskless-sync-delay 0
 repl-diskless-load swapdb
 {{/if}}
+{{#if cfg.maxclients}}
+maxclients {{cfg.maxclients}}
+{{/if}}
 {{#if cfg.fenced}}
 min-replicas-to-write 99
 {{/if}}
