@@ -150,7 +150,7 @@ class Runner:
         exit_code, output, messages = self._driver.send(run)
         result = {
             EXIT_CODE: str(exit_code),
-            **self._checker.describe(output, self._version),
+            **self._checker.describe(output, self._version, arguments),
             **describe_pushed(registry),
         }
         for archive in Path(run.directory).glob("*.tar"):

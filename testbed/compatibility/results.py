@@ -67,8 +67,11 @@ class ManifestChecker:
         self._cluster, self._namespace = cluster, namespace
         self._refusals: dict[str, str] = {}
 
-    def describe(self, text: str, version: str) -> Result:
-        """Return an empty result if the text is not a manifest. The tag `version` is left out of image names."""
+    def describe(self, text: str, version: str, arguments: Sequence[str] = ()) -> Result:
+        """Return an empty result if the text is not a manifest.
+
+        The tag `version` is left out of image names, unless the command's `arguments` name the image with that tag.
+        """
         try:
             documents = parse(text)
         except yaml.YAMLError:
@@ -77,7 +80,8 @@ class ManifestChecker:
             return {}
         result = {VALIDITY: next(filter(None, map(self._refusal, documents)), ACCEPTED)}
         for document in documents:
-            if images := " ".join(image.removesuffix(f":{version}") for image in _images(document)):
+            names = (image if image in arguments else image.removesuffix(f":{version}") for image in _images(document))
+            if images := " ".join(names):
                 result[f"the images of {document['kind']} {document['metadata']['name']}"] = images
         return result
 

@@ -13,7 +13,6 @@ from testbed.processes.command_line import error_message, parse_yaml_stream, run
 from testbed.servers.apiserver import FakeApiServer
 from tests.policy.helpers import text_of
 from webhook import __version__
-from webhook.runtime import build
 
 IMAGE = "registry.example.com:5000/platform/habitat-webhook"
 TAG = __version__.replace(".dev0", "-dev")
@@ -45,18 +44,10 @@ def test_invalid_image_is_refused(image: str) -> None:
     assert "is not the name of an image; allowed: " in error_message(run("install", "--image", image))
 
 
-def test_development_version_says_how_to_get_an_image(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("webhook.cli.commands.install.__version__", "9.0.0.dev0")
+def test_build_from_source_says_how_to_get_an_image() -> None:
     message = error_message(run("install"))
     assert "make image PUSH=" in message
     assert "install --image registry.example.com/habitat-webhook | kubectl apply -f -" in message
-
-
-def test_release_that_was_built_from_its_tag_knows_its_image(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("webhook.cli.commands.install.__version__", "9.0.0")
-    monkeypatch.setattr("webhook.cli.commands.install.REPOSITORY", "https://github.com/Acme/webhook")
-    assert set(images(installed_objects())) == {"ghcr.io/acme/habitat-webhook:9.0.0"}
-    assert not build.IMAGE_FILE.exists(), "only wheels have it"
 
 
 @pytest.mark.parametrize("namespace", ["123", "no", "1e3"])

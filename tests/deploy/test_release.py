@@ -23,6 +23,7 @@ from webhook import REPOSITORY, __version__
 IMAGE = "ghcr.io/acme/habitat-webhook@sha256:" + "0123456789abcdef" * 4
 SOURCE = "https://github.com/acme/habitat-webhook"
 VERSION = to_semver(__version__)
+FILES = f"{SOURCE}/blob/{'main' if 'dev' in VERSION else f'v{VERSION}'}"
 
 
 @pytest.fixture
@@ -33,7 +34,7 @@ def checkout(tmp_path: Path) -> Path:
         shutil.copy(ROOT / name, tmp_path / name)
     replace_in(tmp_path / DECLARING_FILE, __version__, "9.9.9")
     sync_version(tmp_path)
-    replace_in(tmp_path / "CHANGELOG.md", "## [Unreleased]", "## [9.9.9] - 2027-01-15")
+    replace_in(tmp_path / "CHANGELOG.md", "## [Unreleased]", "## [9.9.9] - 2027-01-15\n\n- A change.")
     return tmp_path
 
 
@@ -48,6 +49,10 @@ def test_every_file_has_the_declared_version() -> None:
     for name, pattern in VERSION_PATTERNS.items():
         versions = set(re.findall(pattern, texts[name], re.MULTILINE))
         assert versions == {__version__ if name == DECLARING_FILE else to_semver(__version__)}, name
+
+
+def test_changelog_has_the_declared_version() -> None:
+    check_version(VERSION, REPOSITORY)
 
 
 @pytest.mark.parametrize("file", [*VERSION_PATTERNS, "CHANGELOG.md"])
@@ -142,7 +147,7 @@ def test_released_chart_has_a_readme_that_works_outside_of_the_repository(releas
     readme = helm("show", "readme", str(released / f"habitat-webhook-{VERSION}.tgz"))
     assert f"oci://ghcr.io/acme/charts/habitat-webhook --version {VERSION} " in readme
     assert '| `image.repository` | `"ghcr.io/acme/habitat-webhook"` |' in readme
-    assert f"({SOURCE}/blob/main/docs/install.md)" in readme
+    assert f"({FILES}/docs/install.md)" in readme
     assert relative_links(readme) == []
 
 
@@ -150,7 +155,7 @@ def test_notes_suit_new_and_existing_installations(released: Path) -> None:
     notes = (released / "notes.md").read_text()
     assert f"helm install habitat-webhook oci://ghcr.io/acme/charts/habitat-webhook --version {VERSION} " in notes
     assert "kubectl apply" not in notes
-    page = f"{SOURCE}/blob/main/docs/upgrade-uninstall.md"
+    page = f"{FILES}/docs/upgrade-uninstall.md"
     assert f"To upgrade, follow [Upgrade, roll back, or uninstall]({page})" in notes
     assert "[cosign](https://docs.sigstore.dev/) 3 or newer" in notes
     [wheel] = released.glob("*.whl")
@@ -162,7 +167,7 @@ def test_notes_have_no_line_breaks_in_sentences(released: Path) -> None:
     notes = (released / "notes.md").read_text()
     changes = notes.partition("### Fixed\n\n")[2]
     assert changes.splitlines() == [
-        f"- A sentence that goes on in the next line, see [annotations]({SOURCE}/blob/main/docs/annotations.md).",
+        f"- A sentence that goes on in the next line, see [annotations]({FILES}/docs/annotations.md).",
         "- Another one.",
     ]
     prose = re.sub(r"```.*?```", "", notes, flags=re.DOTALL)

@@ -103,8 +103,10 @@ class Options:
     )
     stateless: bool | None = option(
         kinds.BOOLEAN,
-        "true: the leader group keeps no data, which turns off the warning that a rollout can lose data.",
-        becomes="whether the cluster autoscaler may discard the emptyDir with the service's data",
+        "true: the leader group keeps no data. This turns off the protection of its data, and the warnings about it: "
+        "an empty member can become the leader, and the others then copy it. Set it only if you can lose all data.",
+        becomes="whether the group waits for a member that has the data, and whether the cluster autoscaler may "
+        "discard the emptyDir with that data",
         example="true",
         scope=("pod",),
         since="0.2",

@@ -42,15 +42,12 @@ def is_same_build(other: str) -> bool:
     return other == commit() != "" and not other.endswith(_DIRTY)
 
 
-def released_image(version: str, repository: str) -> str:
-    """Return the published image of a version, or "" for a development version.
+def released_image() -> str:
+    """Return the published image that belongs to this build, or "" if it was built from source.
 
-    A release that was built from source does not know the digest, so it uses the tag that release.yaml pushes.
+    The version does not tell: a checkout has the number of a release before any image of it is published.
     """
-    if IMAGE_FILE.exists() and (image := IMAGE_FILE.read_text()):
-        return image
-    owner = repository.split("/")[-2].lower()
-    return "" if "dev" in version else f"ghcr.io/{owner}/habitat-webhook:{version}"
+    return IMAGE_FILE.read_text() if IMAGE_FILE.exists() else ""
 
 
 def version_text(version: str, revision: str) -> str:

@@ -126,7 +126,7 @@ def install(
             f"namespace {namespace} belongs to Kubernetes, and has other pods; "
             f"choose a namespace of its own, such as {DEFAULT_NAMESPACE}"
         )
-    image = image or released_image(__version__, REPOSITORY)
+    image = image or released_image()
     if not image:
         raise CommandError(_no_image_message())
     policy_yaml = _read_policy(policy) if policy else None
@@ -188,7 +188,7 @@ def _no_image_message() -> str:
     checkout = f"git clone {REPOSITORY} && cd {REPOSITORY.rpartition('/')[2]}"
     commit_checkout = f" && git checkout {revision}" if revision else ""
     return (
-        f"version {__version__} is not released, so it has no published image. Build one, push it to a registry "
+        "this command line was built from source, so it has no published image. Build one, push it to a registry "
         "that your nodes can pull from, and name it:\n"
         f"  {checkout}{commit_checkout}\n"
         "  make image PUSH=registry.example.com/habitat-webhook\n"

@@ -363,8 +363,8 @@ inject manifests/ -o report:
 install --image habitat-webhook:0.2.0-dev:
   the exit code: '0'
   the API server: accepts them
-  the images of Deployment habitat-webhook-controller: habitat-webhook
-  the images of Deployment habitat-webhook: habitat-webhook
+  the images of Deployment habitat-webhook-controller: habitat-webhook:0.2.0-dev
+  the images of Deployment habitat-webhook: habitat-webhook:0.2.0-dev
 install --image registry.example.com/habitat-webhook:
   the exit code: '0'
   the API server: accepts them
