@@ -10,6 +10,7 @@ from difflib import get_close_matches
 
 MAX_VALUE_LENGTH = 60
 _MAX_LISTED_NAMES = 10
+_MAX_JOINED = 3
 
 
 def quote_value(value: object) -> str:
@@ -43,3 +44,22 @@ def escaped_lines(text: str) -> list[str]:
 def closest_match(name: str, known: Iterable[str]) -> str:
     """Return the known name that was most likely meant, or "" if none is similar."""
     return next(iter(get_close_matches(name[:MAX_VALUE_LENGTH], list(known), n=1)), "")
+
+
+def join_names(names: Sequence[str]) -> str:
+    """Return "a", "a and b", "a, b and c", or "a, b, c and 4 more"."""
+    if len(names) > _MAX_JOINED:
+        return f"{', '.join(names[:_MAX_JOINED])} and {len(names) - _MAX_JOINED} more"
+    *leading, last = names
+    return f"{', '.join(leading)} and {last}" if leading else last
+
+
+def join_clauses(sentences: Sequence[str]) -> str:
+    """Return "a; b; c; and 4 more", for texts that contain commas."""
+    more = [f"and {len(sentences) - _MAX_JOINED} more"] if len(sentences) > _MAX_JOINED else []
+    return "; ".join([*sentences[:_MAX_JOINED], *more])
+
+
+def pluralize(count: int, noun: str) -> str:
+    """Return "1 pod", or "2 pods"."""
+    return f"{count} {noun}{'s'[: count != 1]}"

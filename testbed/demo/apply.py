@@ -20,8 +20,8 @@ from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.demo.snapshot import POD_ERRORS, Snapshot, Workload
 from testbed.demo.task import Task, TaskError
 from testbed.installation.rights import NAMESPACE
-from webhook.admission.workloads import NOT_INJECTABLE, WARNING_OUTLINES
 from webhook.diagnosis.restarts import RESTARTED_AT
+from webhook.findings.apply_warnings import ApplyWarning
 from webhook.objects.workloads import KubeObject, iter_objects
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError
@@ -33,7 +33,7 @@ _QUOTED_PATCH = re.compile(
 )
 """kubectl and the API server both repeat the whole patch before they say what is wrong with it."""
 
-_PODS_REFUSED = re.compile(re.escape(WARNING_OUTLINES[NOT_INJECTABLE]).replace("…", "(.+)"))
+_PODS_REFUSED = re.compile(re.escape(ApplyWarning.NOT_INJECTABLE.outline).replace("…", "(.+)"))
 _RESTART = json.dumps({"spec": {"template": {"metadata": {"annotations": {RESTARTED_AT: "now"}}}}})
 
 

@@ -10,8 +10,8 @@ from testbed.demo.client import WRITES
 from testbed.demo.pauses import Pause
 from testbed.demo.snapshot import PodView, Snapshot
 from testbed.demo.state import Source
-from webhook.diagnosis.rings.causes import Cause
-from webhook.rings.finding_codes import RingCode
+from webhook.findings.pod_causes import Cause
+from webhook.findings.ring_codes import RingCode
 
 Sentence = tuple[Source, str]
 

@@ -7,10 +7,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from testbed.samples.ring_pods import NOW, a_ring_pod
-from webhook.diagnosis.rings.causes import Cause, UnreadyReason
+from webhook.diagnosis.rings.causes import UnreadyReason
 from webhook.diagnosis.rings.examine import build_report
 from webhook.diagnosis.rings.report import Scope
 from webhook.diagnosis.rings.services import Evidence
+from webhook.findings.pod_causes import Cause
 from webhook.playground.events import ControllerEvent
 from webhook.playground.picture import PageContext, build_picture
 from webhook.rings import service

@@ -7,10 +7,11 @@ from typing import Any
 import pytest
 
 from testbed.samples.reviews import SERVICE, encode_json, pod, review
-from webhook.admission.events import INJECTION_WARNING, REASONS, OwnerEvents
+from webhook.admission.events import OwnerEvents
 from webhook.admission.pods import mutate_pod
 from webhook.admission.request import parse_pod_review
 from webhook.annotations.context import InjectionContext
+from webhook.findings.model import FindingKind
 from webhook.inject.reasons import Reason
 
 OWNER = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-5d8f", "uid": "u-1", "controller": True}
@@ -21,8 +22,8 @@ class FakeRecorder:
     def __init__(self) -> None:
         self.events: list[tuple[dict[str, str], str, str, str]] = []
 
-    def event(self, regarding: Any, kind: str, reason: str, note: str) -> None:
-        self.events.append((dict(regarding), kind, reason, note))
+    def event(self, regarding: Any, kind: FindingKind, note: str) -> None:
+        self.events.append((dict(regarding), kind.event_type, kind.code, note))
 
 
 def events_of(
@@ -42,7 +43,7 @@ def test_warnings_of_a_pod_become_an_event_on_its_owner() -> None:
     [(regarding, kind, reason, note)] = events_of(obj)
     assert "args[0] is not a flag of Supervisor" in note
     assert regarding == {key: OWNER[key] for key in ("apiVersion", "kind", "name", "uid")} | {"namespace": "shop"}
-    assert (kind, reason) == ("Warning", INJECTION_WARNING)
+    assert (kind, reason) == ("Warning", "InjectionWarning")
     assert '"…" is unknown and has no effect; did you mean habitat.sh/topology?' in note
 
 
@@ -51,7 +52,7 @@ def test_event_of_a_skipped_pod_has_the_reason() -> None:
     obj["spec"]["containers"][0]["command"] = ["hab", "sup", "run"]
     [(_, _, reason, note)] = events_of(obj)
     assert reason == Reason.HAND_WRITTEN_SUPERVISOR.code
-    assert note.startswith(REASONS[reason])
+    assert note.startswith("The pod was not injected, because its own command starts a Supervisor.")
     assert "habitat.sh/entrypoint" in note
 
 

@@ -20,8 +20,8 @@ from testbed.installation.webhook_config import VALIDATING, registration
 from testbed.processes.server import WebhookServer
 from tests.admission.workloads import CASES, EDITS, INVALID, LEADER, ORIGINALS, SERVICE, stateful_set, workload
 from webhook.admission.workloads import ALL_CHECKS
-from webhook.annotations.context import DOCS_URL
 from webhook.annotations.problems import MAX_WARNING_LENGTH
+from webhook.findings.links import DOCS_URL
 
 TEXTS = Path(__file__).parent / "texts"
 NOT_LABELED, DISABLED = "not labeled", "disabled"
@@ -257,7 +257,7 @@ def test_no_golden_file_is_stale() -> None:
 def test_golden_files_cover_every_declared_warning() -> None:
     output = "\n".join(path.read_text() for path in TEXTS.iterdir())
     for check in ALL_CHECKS:
-        pattern = re.sub(r"\\\{\w+\\\}", ".*", re.escape(check.message))
+        pattern = re.sub(r"\\\{\w+\\\}", ".*", re.escape(check.meaning))
         assert re.search(f"^Warning: {pattern}$", output, re.MULTILINE), check.code
 
 

@@ -8,10 +8,10 @@ import pytest
 
 from testbed.samples.pods import a_pod, problems, with_redis
 from tests.support.annotation_sets import BAD
-from webhook.annotations.context import DOCS_URL
 from webhook.annotations.declaration import Option
 from webhook.annotations.options import REGISTRY
 from webhook.annotations.workload import workload_settings
+from webhook.findings.links import DOCS_URL
 from webhook.inject import inject
 
 MALFORMED = (" ", "\n", "a\nb", "\0", "-x", "--group=x", "a b", "💥", "x" * 5000, "../..", "$(HOME)", "a\tb")

@@ -19,8 +19,8 @@ from webhook.controller.follow.workload import FollowRecord
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.rings.examine import Secrets, build_report
 from webhook.diagnosis.rings.report import RingReport, Scope
+from webhook.findings.ring_codes import RingCode
 from webhook.rings import service
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import NameSample, RingHealth, to_text
 from webhook.rings.pods import RingPod, ring_pod
 

@@ -21,9 +21,9 @@ from webhook.cli.cluster import pod_logs
 from webhook.cli.cluster.installation import connect
 from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.rings import startup
-from webhook.diagnosis.rings.causes import Cause
 from webhook.diagnosis.rings.reported import FlaggedPods
 from webhook.diagnosis.rings.safeguards import read_safeguards
+from webhook.findings.pod_causes import Cause
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.rings.pods import ring_pod
 

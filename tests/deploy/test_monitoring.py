@@ -18,7 +18,7 @@ from testbed.manual.page import anchors, passage
 from tests.support.promql import Selector, selectors
 from tools.docs.dashboard import dashboard
 from tools.docs.metrics_page import RULES, roles, rules
-from webhook.annotations.context import DOCS_URL
+from webhook.findings.links import DOCS_URL
 from webhook.runtime.metrics import PREFIX, Metric
 
 DASHBOARDS = DEPLOY / "dashboards"

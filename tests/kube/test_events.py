@@ -11,6 +11,8 @@ import pytest
 
 from testbed.controlplane.client import Cluster, wait_for
 from tests.kube.conftest import CapturedLog
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.ring_codes import RingCode
 from webhook.kube.client import ApiError, Client
 from webhook.kube.events import Recorder
 
@@ -45,7 +47,7 @@ def test_event_is_shown_by_kubectl(client: Client, cluster: Cluster, namespace: 
     created = client.create(f"/api/v1/namespaces/{namespace}/services", body)
     regarding = service(namespace, "web", created["metadata"]["uid"])
     with recording(client, log) as (recorder, dropped):
-        recorder.event(regarding, "Warning", "ForeignService", "it is not ours")
+        recorder.event(regarding, RingCode.SERVICE_FOREIGN, "it is not ours")
     described = cluster.kubectl("describe", "service", "web", "-n", namespace)
     assert re.search(rf"Warning +ForeignService .* {CONTROLLER} +it is not ours\n", described)
     assert "service/web" in cluster.kubectl("get", "events", "-n", namespace)
@@ -57,22 +59,24 @@ def test_event_is_shown_by_kubectl(client: Client, cluster: Cluster, namespace: 
 def test_event_counts_up_for_each_object(client: Client, cluster: Cluster, namespace: str, log: CapturedLog) -> None:
     with recording(client, log, repeat_seconds=0.2) as (recorder, _):
         for _ in range(3):
-            recorder.event(service(namespace), "Normal", "Repaired", "the Service had drifted")
-        recorder.event(service(namespace, "other"), "Normal", "Repaired", "the Service had drifted")
+            recorder.event(service(namespace), EventReason.RING_HEALED, "the Service had drifted")
+        recorder.event(service(namespace, "other"), EventReason.RING_HEALED, "the Service had drifted")
         wait_for("both events", lambda: len(events(client, namespace)) == 2)
         for _ in range(4):
-            recorder.event(service(namespace), "Normal", "Repaired", "the Service had drifted")
+            recorder.event(service(namespace), EventReason.RING_HEALED, "the Service had drifted")
         wait_for("the count", lambda: counts(client, namespace) == [0, 7])
         assert "x7 over" in cluster.kubectl("events", "-n", namespace)
         client.delete(path(namespace))  # as the API server does after an hour
-        recorder.event(service(namespace), "Normal", "Repaired", "the Service had drifted")
+        recorder.event(service(namespace), EventReason.RING_HEALED, "the Service had drifted")
     assert counts(client, namespace) == [8]
 
 
 def test_event_may_have_long_texts_and_no_namespace(client: Client, namespace: str, log: CapturedLog) -> None:
     name = namespace.ljust(253, "n")
     with recording(client, log) as (recorder, _):
-        recorder.event({"apiVersion": "v1", "kind": "Node", "name": name, "uid": "u"}, "Normal", "Seen", "é" * 2000)
+        recorder.event(
+            {"apiVersion": "v1", "kind": "Node", "name": name, "uid": "u"}, EventReason.RING_HEALED, "é" * 2000
+        )
     assert [e["note"] for e in events(client, "default") if e["regarding"]["name"] == name] == ["é" * 512]
 
 
@@ -81,8 +85,8 @@ def test_event_in_a_terminating_namespace_is_dropped_quietly(client: Client, nam
     client.create(maps, {"metadata": {"name": "stays", "finalizers": ["test/stay"]}})
     client.delete(f"/api/v1/namespaces/{namespace}")
     with recording(client, log) as (recorder, dropped):
-        recorder.event(service(namespace), "Normal", "Repaired", "too late")
-        recorder.event(service("never-was"), "Normal", "Repaired", "nowhere")
+        recorder.event(service(namespace), EventReason.RING_HEALED, "too late")
+        recorder.event(service("never-was"), EventReason.RING_HEALED, "nowhere")
         wait_for("both to be dropped", lambda: sum(dropped) == 2)
     client.patch(f"{maps}/stays", {"metadata": {"finalizers": None}})
     assert [line["level"] for line in log.with_message("event dropped")] == ["debug"] * 2
@@ -131,14 +135,14 @@ class FakeEventApi:
 def test_recorder_delays_repeats_during_and_after_a_write(log: CapturedLog) -> None:
     api = FakeEventApi(hangs=True)
     with recording(api, log) as (recorder, dropped):
-        recorder.event(service("shop"), "Normal", "Repaired", "during")
+        recorder.event(service("shop"), EventReason.RING_HEALED, "during")
         wait_for("the write that hangs", lambda: not recorder._heap)
         for note in ("during", "after", "last"):
-            recorder.event(service("shop"), "Normal", "Repaired", note)
+            recorder.event(service("shop"), EventReason.RING_HEALED, note)
         api.hold.set()
         wait_for("the events", lambda: len(api.created) == 3)
         for note in ["after"] * 2000 + ["overtakes the repeats"]:
-            recorder.event(service("shop"), "Normal", "Repaired", note)
+            recorder.event(service("shop"), EventReason.RING_HEALED, note)
         wait_for("the new event", lambda: len(api.created) == 4)
         assert api.patched == []
     assert (api.patched, dropped) == ([2, 2001], [])  # written when it was stopped
@@ -147,17 +151,17 @@ def test_recorder_delays_repeats_during_and_after_a_write(log: CapturedLog) -> N
 def test_recorder_never_blocks_and_drops_events_beyond_the_limit(log: CapturedLog) -> None:
     api = FakeEventApi(hangs=True)
     with recording(api, log, max_waiting=10) as (recorder, dropped):
-        recorder.event(service("shop"), "Normal", "Repaired", "under way")
+        recorder.event(service("shop"), EventReason.RING_HEALED, "under way")
         wait_for("the write that hangs", lambda: not recorder._heap)
         for number in range(25):
-            recorder.event(service("shop"), "Normal", "Repaired", f"number {number}")
+            recorder.event(service("shop"), EventReason.RING_HEALED, f"number {number}")
         assert sum(dropped) == 15
-        recorder.event(service("shop"), "Normal", "Repaired", "number 3")
+        recorder.event(service("shop"), EventReason.RING_HEALED, "number 3")
         assert sum(dropped) == 15
         api.hold.set()
     assert len(api.created) == 11
     assert [body["series"]["count"] for body in api.created if "series" in body] == [2]
-    recorder.event(service("shop"), "Normal", "Repaired", "after the end")
+    recorder.event(service("shop"), EventReason.RING_HEALED, "after the end")
     assert sum(dropped) == 16
 
 
@@ -165,12 +169,12 @@ def test_namespace_with_many_events_leaves_room_for_those_of_others(log: Capture
     api = FakeEventApi(hangs=True)
     with recording(api, log, writes_per_second=1e6) as (recorder, _):
         for number in range(1200):
-            recorder.event(service("evil"), "Warning", "RingNotShared", f"number {number}")
-        recorder.event(service("bank"), "Normal", "RingFormed", "new")
+            recorder.event(service("evil"), RingCode.NOT_SHARED, f"number {number}")
+        recorder.event(service("bank"), EventReason.RING_FORMED, "new")
         api.hold.set()
         wait_for("the other's", lambda: [body for body in api.created if body["metadata"]["namespace"] == "bank"])
         assert len(api.created) < 110
-        recorder.event(service("evil"), "Warning", "RingNotShared", "there is room again")
+        recorder.event(service("evil"), RingCode.NOT_SHARED, "there is room again")
         wait_for("that", lambda: api.created[-1]["note"] == "there is room again")
 
 
@@ -181,9 +185,9 @@ UNREACHABLE = ApiError(0, "NewConnectionError", "refused")
 def test_recorder_drops_after_lasting_failures_and_retries_others(log: CapturedLog, failures: list[Exception]) -> None:
     api = FakeEventApi(*failures, UNREACHABLE, ApiError(503, "ServiceUnavailable", "starting"))
     with recording(api, log, initial_retry_seconds=0.001) as (recorder, dropped):
-        recorder.event(service("shop"), "Normal", "Repaired", "again")
+        recorder.event(service("shop"), EventReason.RING_HEALED, "again")
         [line] = wait_for("it to be dropped", lambda: log.with_message("event dropped"))
-        recorder.event(service("shop"), "Normal", "Repaired", "again")
+        recorder.event(service("shop"), EventReason.RING_HEALED, "again")
         wait_for("the event", lambda: api.created)
     assert (sum(dropped), line["level"]) == (1, "warning")
     assert str(failures[0]) in line["error"]
@@ -194,7 +198,7 @@ def test_recorder_limits_the_rate_of_writes(log: CapturedLog) -> None:
     api = FakeEventApi()
     with recording(api, log, writes_per_second=0.001) as (recorder, _):
         for number in range(200):
-            recorder.event(service("shop"), "Normal", "Repaired", f"number {number}")
+            recorder.event(service("shop"), EventReason.RING_HEALED, f"number {number}")
         wait_for("the first ones", lambda: len(api.created) == 50)
         threading.Event().wait(0.2)
         assert len(api.created) == 50
@@ -204,7 +208,7 @@ def test_old_events_are_forgotten(log: CapturedLog) -> None:
     api = FakeEventApi()
     with recording(api, log, window_seconds=0.01, max_waiting=5) as (recorder, _):
         for number in range(3):
-            recorder.event(service("shop"), "Normal", "Repaired", "again")
+            recorder.event(service("shop"), EventReason.RING_HEALED, "again")
             wait_for("the event", lambda number=number: len(api.created) == number + 1)
             threading.Event().wait(0.02)
     assert len(recorder._entries) == 1
@@ -218,7 +222,7 @@ def test_pending_events_are_written_at_the_end_after_a_fork(log: CapturedLog) ->
     child = os.fork()
     if not child:
         recorder.start()
-        recorder.event(service("shop"), "Warning", "InjectionWarning", "something will surprise")
+        recorder.event(service("shop"), EventReason.INJECTION_WARNING, "something will surprise")
         threading.Timer(0.3, api.hold.set).start()
         recorder.stop(SECONDS)
         os._exit(len(api.created))

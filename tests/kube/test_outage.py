@@ -12,6 +12,7 @@ from tests.kube.conftest import CapturedLog, assert_api_error
 from tests.kube.test_election import Candidate
 from tests.kube.test_events import recording, service
 from tests.kube.test_informer import running, values
+from webhook.findings.event_reasons import EventReason
 from webhook.kube.client import ApiError, Client
 
 MAPS = "/api/v1/namespaces/default/configmaps"
@@ -32,7 +33,7 @@ def test_informer_election_and_events_survive_an_outage(log: CapturedLog) -> Non
 
         cluster.stop_apiserver()
         wait_for("the end of the term", lambda: terms == ["started", "stopped"])
-        recorder.event(service("default"), "Normal", "Seen", "during the outage")
+        recorder.event(service("default"), EventReason.RING_HEALED, "during the outage")
         wait_for("the informer's warning", lambda: log.with_message("informer interrupted"))
         assert assert_api_error(client.get, MAPS).status == 0
         cluster.start_apiserver()

@@ -20,7 +20,7 @@ from testbed.node.pods import Pods, temporary_namespace
 from testbed.processes.command_line import run
 from testbed.servers.registry import docker_registry
 from webhook import __version__
-from webhook.controller.missing_shell import CAUSE, NOTE, REASON
+from webhook.controller.missing_shell import CAUSE, NOTE
 from webhook.images.oci.push import push
 from webhook.images.oci.tarball import FILE, Tarball
 
@@ -110,5 +110,5 @@ def test_pod_without_a_shell_is_explained_by_status_doctor_and_an_event(
         assert CAUSE in run("doctor", *options).stdout
         # A new leader checks at once, instead of in five minutes.
         installation.kubectl("delete", "pods", "--selector=app.kubernetes.io/component=controller")
-        selector = f"--field-selector=reason={REASON}"
+        selector = "--field-selector=reason=StartupProbeFails"
         cluster.wait("the Event", lambda: NOTE in pods.kubectl("get", "events", selector), seconds=SECONDS)

@@ -20,13 +20,13 @@ from testbed.samples.clusters import busy_cluster, healthy_rings, picture_of, sa
 from tests.playground.marks import needs_browser
 from webhook.admission.watchdog import CpuWatchdog
 from webhook.diagnosis.formatting import finding_json
+from webhook.findings.model import Finding, LogExcerpt
+from webhook.findings.ring_codes import RingCode
 from webhook.playground.feed import Feed
 from webhook.playground.page import create_dashboard_app
 from webhook.playground.review import SendReview
 from webhook.playground.server import listening
 from webhook.playground.web import create_base_app
-from webhook.rings.finding_codes import RingCode
-from webhook.runtime.findings import Finding, LogExcerpt
 
 pytestmark = needs_browser
 WIDTHS = (334, 600)

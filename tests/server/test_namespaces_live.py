@@ -24,7 +24,6 @@ from testbed.rings.installation import deployment
 from testbed.samples.pods import a_pod
 from testbed.samples.reviews import SERVICE, encode_json, pod, review
 from tests.server.audited import USER, Audited
-from webhook.admission.events import INJECTION_WARNING, POLICY_REFUSED
 from webhook.inject import apply
 from webhook.objects import keyless
 
@@ -213,8 +212,8 @@ def events(env: Environment, namespace: str, reason: str) -> list[dict[str, Any]
 def test_warnings_about_pods_are_an_event_on_their_owner(env: Environment) -> None:
     namespace = env.namespace("events")
     env.cluster.apply(json.dumps(deployment(namespace, "web", 3, topologie="leader")))
-    env.cluster.wait("the event", lambda: events(env, namespace, INJECTION_WARNING))
-    [event] = events(env, namespace, INJECTION_WARNING)
+    env.cluster.wait("the event", lambda: events(env, namespace, "InjectionWarning"))
+    [event] = events(env, namespace, "InjectionWarning")
     owners = env.cluster.get("replicasets", "-n", namespace)["items"]
     assert [o["metadata"]["uid"] for o in owners] == [event["regarding"]["uid"]]
     assert (event["type"], event["reportingController"]) == ("Warning", "habitat.sh/webhook")
@@ -229,7 +228,7 @@ def test_repeated_event_counts_up_and_is_written_at_the_end_of_serve(env: Enviro
     with env.second_server("again") as server:
         server.wait_ready()
         server.review(body, namespace=namespace)
-        env.cluster.wait("the event", lambda: events(env, namespace, INJECTION_WARNING))
+        env.cluster.wait("the event", lambda: events(env, namespace, "InjectionWarning"))
         for _ in range(4):
             server.review(body, namespace=namespace)
         assert server.post(encode_json(review(body, namespace=namespace, dryRun=True)))[0] == 200, (
@@ -237,7 +236,7 @@ def test_repeated_event_counts_up_and_is_written_at_the_end_of_serve(env: Enviro
         )
         assert server.metric("events_dropped_total") == 0
         assert server.stop() == 0
-    [event] = events(env, namespace, INJECTION_WARNING)
+    [event] = events(env, namespace, "InjectionWarning")
     assert event.get("series", {}).get("count") == 5, [event, *(e for e in server.lines() if "dropped" in e["message"])]
 
 
@@ -246,9 +245,9 @@ def test_policy_that_cannot_be_used_is_an_event_on_its_config_map(env: Environme
     policy.write_text("apiVersion: policy.habitat.sh/v1\nkind: Policy\nrules: 7\n")
     flags = (f"--policy={policy}", "--policy-config-map=ours", f"--own-namespace={namespace}", "--keyless-rings=")
     with env.second_server("refused", *flags) as server:
-        env.cluster.wait("the event", lambda: events(env, namespace, POLICY_REFUSED))
+        env.cluster.wait("the event", lambda: events(env, namespace, "PolicyRefused"))
         assert server.metric("policy_last_error") == 1
-    [event] = events(env, namespace, POLICY_REFUSED)
+    [event] = events(env, namespace, "PolicyRefused")
     assert (event["regarding"]["kind"], event["regarding"]["name"]) == ("ConfigMap", "ours")
     assert f"{policy}:3:" in event["note"]
 

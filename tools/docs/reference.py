@@ -13,32 +13,30 @@ from pathlib import Path
 
 import click
 
-from webhook.admission.workloads import ALL_CHECKS, NOT_INJECTABLE, WARNING_OUTLINES
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.main import cli
 from webhook.cli.output import policy_reference
 from webhook.cli.output.formats import markdown_cell, markdown_table
-from webhook.diagnosis.certificates import CertificateCode
 from webhook.diagnosis.check import checks, preinstall
 from webhook.diagnosis.check.framework import Check
-from webhook.diagnosis.doctor.codes import DoctorCode
-from webhook.diagnosis.rings.causes import Cause
+from webhook.findings.apply_warnings import ApplyWarning
+from webhook.findings.catalog import same_condition
+from webhook.findings.certificate_codes import CertificateCode
+from webhook.findings.doctor_codes import DoctorCode
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.links import DOCS_URL, reference_link
+from webhook.findings.model import FindingKind
+from webhook.findings.pod_causes import Cause
+from webhook.findings.ring_codes import RingCode
 from webhook.inject import decide
 from webhook.inject.reasons import Reason
 from webhook.manifests.json_stream import dump_json
 from webhook.policy.schema import schema
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.leadership.switchover import Refusal
-from webhook.runtime.findings import FindingKind
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 
 _NO_ACTION = "No action is needed."
-_NOT_INJECTABLE = (
-    "The workload already had these problems, so your change is accepted, but its new pods are refused. "
-    "`habitat-webhook inject -f FILE -o report` lists the problems."
-)
 _ROLES = ("serve", "controller", "image-builder")
 """The chart sets the options of these commands, so the page omits them."""
 
@@ -60,9 +58,16 @@ def _anchored(code: str) -> str:
     return f'<a id="{code.lower()}"></a>`{code}`'
 
 
+def _see_also(kind: FindingKind) -> str:
+    return "".join(f" Also reported as [`{other.code}`]({reference_link(other)})." for other in same_condition(kind))
+
+
+def _row(kind: FindingKind, level: str) -> tuple[str, ...]:
+    return _anchored(kind.code), level, _cell(kind.meaning) + _see_also(kind), _cell(kind.advice or _NO_ACTION)
+
+
 def _findings(kinds: Iterable[FindingKind]) -> str:
-    rows = ((f"`{k.code}`", k.severity.value, _cell(k.meaning), _cell(k.advice or _NO_ACTION)) for k in kinds)
-    return _table(("code", "severity", "meaning", "what to do"), rows)
+    return _table(("code", "severity", "meaning", "what to do"), (_row(kind, kind.severity.value) for kind in kinds))
 
 
 def _reasons() -> str:
@@ -89,13 +94,16 @@ def _troubleshooting() -> str:
         _table(("code", "meaning"), ((f"`{refusal.code}`", _cell(refusal.explanation)) for refusal in Refusal)),
         "## Certificates",
         _findings(CertificateCode),
+        "## Events",
+        "All other [Events](diagnose.md#events) have the code of a finding.",
+        _table(("reason", "type", "meaning", "what to do"), (_row(kind, kind.event_type) for kind in EventReason)),
     )
 
 
 def _doctor() -> str:
     return _page(
         "Findings of doctor",
-        "`webhook/diagnosis/doctor/codes.py`",
+        "`webhook/findings/doctor_codes.py`",
         "[`doctor`](diagnose.md#which-pods-need-attention) also shows the [findings of `status`](troubleshooting.md).",
         _findings(DoctorCode),
     )
@@ -105,11 +113,11 @@ def _checks() -> str:
     def row(check: Check) -> tuple[str, ...]:
         runs = (("before", preinstall.CHECKS), ("after", checks.CHECKS))
         when = " and ".join(word for word, selected in runs if check in selected)
-        return _anchored(check.name), when, _cell(check.question), _cell(check.advice)
+        return _anchored(check.kind.code), when, _cell(check.kind.meaning), _cell(check.kind.advice)
 
     return _page(
         "Checks of an installation",
-        "`webhook/diagnosis/check`",
+        "`webhook/findings/check_codes.py`",
         "[`check`](diagnose.md#does-the-installation-work) runs these after an installation, and `check --pre` before.",
         _table(
             ("check", "runs", "question", "if it fails"), map(row, dict.fromkeys(preinstall.CHECKS + checks.CHECKS))
@@ -118,11 +126,10 @@ def _checks() -> str:
 
 
 def _warnings() -> str:
-    explanations = {check.code: check.explanation for check in ALL_CHECKS} | {NOT_INJECTABLE: _NOT_INJECTABLE}
-    rows = ((_anchored(code), f"`{text}`", explanations[code]) for code, text in WARNING_OUTLINES.items())
+    rows = ((_anchored(kind.code), f"`{kind.outline}`", kind.advice + _see_also(kind)) for kind in ApplyWarning)
     return _page(
         "Warnings of kubectl apply",
-        "`webhook/admission`",
+        "`webhook/findings/apply_warnings.py`",
         "A workload with [warnings](diagnose.md#warnings) is still applied.",
         "## Warnings",
         _table(("code", "warning", "what to do"), rows),

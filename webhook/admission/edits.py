@@ -6,7 +6,7 @@ count, and another spelling of the same setting does not. Only old pods with evi
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -18,10 +18,11 @@ from webhook.admission.storage import (
     first_ordinal,
     recreates_pods,
 )
-from webhook.admission.warnings import ReviewedWorkload, WorkloadCheck
+from webhook.admission.warnings import Detector, ReviewedWorkload
 from webhook.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.annotations.keys import INJECTED, PREFIX
 from webhook.annotations.spec import SupervisorSpec
+from webhook.findings.apply_warnings import ApplyWarning
 from webhook.objects.raw import annotations_of, mapping, sequence
 
 _BACK_UP = "back it up, or undo the edit"
@@ -168,42 +169,10 @@ def _check_injection(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
             yield {"reason": outcome.reason.code}
 
 
-EDIT_CHECKS: tuple[WorkloadCheck, ...] = (
-    WorkloadCheck(
-        "EditSplitsGroup",
-        "{setting} changes, so new pods cannot join the group that has the data: {advice}",
-        "The new pods of a leader group get another ring, ring key, discovery, service, group or organization. "
-        "`kubectl rollout undo` takes the edit back. If the data is on claims, scale to 0 and back. "
-        f'To start empty, set `{PREFIX}stateless: "true"`. '
-        "See [Move a group to another ring](rings.md#move-a-group-to-another-ring).",
-        _check_group,
-    ),
-    WorkloadCheck(
-        "EditChangesTopology",
-        f"{PREFIX}topology changes, so {{risk}}: {{advice}}",
-        "Standalone pods do not copy each other's data. A single pod keeps its data if that is on a volume, and can "
-        "become a leader group of any size in one edit.",
-        _check_topology,
-    ),
-    WorkloadCheck(
-        "EditStallsRollout",
-        f"{PREFIX}topology changes, so the rollout stalls until you {{step}}",
-        "The new members wait for the data of the standalone pod, which serves until you take that step. Its "
-        "replacement then leads with the data on the volume. `habitat-webhook status` prints the command.",
-        _check_stalled_rollout,
-    ),
-    WorkloadCheck(
-        "EditLeavesVolume",
-        "{setting} changes, so new pods do not get the data on the old volume: {advice}",
-        "The data folder moves to another volume, another path in it, or no persistent volume. The old volume keeps "
-        "its files. Stop the pods, and copy them.",
-        _check_volume,
-    ),
-    WorkloadCheck(
-        "EditEndsInjection",
-        f"new pods are not injected ({{reason}}), so they do not get the data: {_BACK_UP}",
-        "Without the injection, pods do not join their group, and their data volume is not mounted. "
-        "[Which pods are injected?](what-is-injected.md#which-pods-are-injected)",
-        _check_injection,
-    ),
-)
+EDIT_CHECKS: Mapping[ApplyWarning, Detector] = {
+    ApplyWarning.EDIT_SPLITS_GROUP: _check_group,
+    ApplyWarning.EDIT_CHANGES_TOPOLOGY: _check_topology,
+    ApplyWarning.EDIT_STALLS_ROLLOUT: _check_stalled_rollout,
+    ApplyWarning.EDIT_LEAVES_VOLUME: _check_volume,
+    ApplyWarning.EDIT_ENDS_INJECTION: _check_injection,
+}

@@ -9,28 +9,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Literal, Protocol
+from typing import Protocol
 
 from webhook.admission.decision import Decision
 from webhook.admission.request import ReviewRequest
 from webhook.annotations.consistency import STRICT_ENV
 from webhook.annotations.keys import DEFAULT_PREFIX, PREFIX, WRITTEN
 from webhook.annotations.options import REGISTRY, SECRET_OPTIONS, WORKLOAD_OPTIONS
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.model import FindingKind
 from webhook.inject.reasons import Reason
 from webhook.objects.raw import controller_of
-
-INJECTION_WARNING = "InjectionWarning"
-"""The reason of Events that list warnings."""
-
-REASONS: Mapping[str, str] = {
-    INJECTION_WARNING: "The pod was injected with warnings, which the note lists.",
-    Reason.HAND_WRITTEN_SUPERVISOR.code: "The pod was not injected, because its own command starts a Supervisor.",
-}
-"""The meaning of each reason."""
-
-POLICY_REFUSED = "PolicyRefused"
-"""The reason of Events on the policy's ConfigMap."""
-
 
 _UNTRUSTED_TEXT = re.compile(r'"[^"]*"?|\[(?!\d+])[^]]*]?|[\w.-]*[/_][\w./-]*\w', re.ASCII)
 """Matches the parts of a warning that may come from the pod: quoted text, containers, annotations, variables and paths.
@@ -58,9 +47,7 @@ _OBJECT_NAME = re.compile(r"[A-Za-z0-9][\w.-]{0,252}", re.ASCII)
 class EventSink(Protocol):
     """Writes Events, like `webhook.kube.events.Recorder`. A protocol avoids importing the API client."""
 
-    def event(
-        self, regarding: Mapping[str, str], kind: Literal["Normal", "Warning"], reason: str, note: str
-    ) -> None: ...
+    def event(self, regarding: Mapping[str, str], kind: FindingKind, note: str) -> None: ...
 
 
 class OwnerEvents:
@@ -80,9 +67,12 @@ class OwnerEvents:
         owner = _owner_reference(request)
         if not owner or not (decision.container == "" or _OBJECT_NAME.fullmatch(decision.container)):
             return
-        reason = decision.reason if decision.reason in REASONS else INJECTION_WARNING
         note = "; ".join(map(_redact, decision.warnings))
-        self._sink.event(owner, "Warning", reason, note if reason == INJECTION_WARNING else f"{REASONS[reason]} {note}")
+        kind = EventReason.INJECTION_WARNING
+        if decision.reason == Reason.HAND_WRITTEN_SUPERVISOR.code:
+            kind = EventReason.HAND_WRITTEN_SUPERVISOR
+            note = f"{kind.meaning} {note}"
+        self._sink.event(owner, kind, note)
 
 
 def _redact(warning: str) -> str:

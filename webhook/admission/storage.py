@@ -7,8 +7,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from webhook.admission.warnings import ReviewedWorkload, WorkloadCheck, max_unavailable
-from webhook.annotations.keys import PREFIX
+from webhook.admission.warnings import Detector, ReviewedWorkload, max_unavailable
+from webhook.findings.apply_warnings import ApplyWarning
 from webhook.objects.raw import mapping, sequence, string
 from webhook.objects.volumes import mount_containing
 
@@ -97,26 +97,8 @@ def _check_copies_survive_rollout(reviewed: ReviewedWorkload) -> Iterator[dict[s
         yield {"advice": "run more pods" if reviewed.replicas == 1 else "lower maxUnavailable"}
 
 
-STORAGE_CHECKS: tuple[WorkloadCheck, ...] = (
-    WorkloadCheck(
-        "SharedDataFolder",
-        "two pods can use one data folder: run one replica with the strategy Recreate, or use volumeClaimTemplates",
-        "All pods mount the same claim, and a rolling update starts the new pod before the old one has stopped. "
-        "`ReadWriteOnce` does not prevent that on one node. Most databases then fail to start, or damage their files.",
-        _check_shared_claim,
-    ),
-    WorkloadCheck(
-        "ScalingDeletesData",
-        "whenScaled: Delete erases all data when this StatefulSet is scaled to 0: set it to Retain",
-        "You scale to 0 to rotate a key, or to move a group, and `kubectl scale` cannot warn you. Change "
-        f'`persistentVolumeClaimRetentionPolicy`, or set `{PREFIX}stateless: "true"`.',
-        _check_claim_retention,
-    ),
-    WorkloadCheck(
-        "RolloutStopsAllCopies",
-        "every rollout stops all pods at once, so the data is lost: {advice}, or add a volume",
-        "Without a persistent volume, a new member of a leader group can copy the data only from an old one that "
-        f'still runs. If the group keeps no data, set `{PREFIX}stateless: "true"`.',
-        _check_copies_survive_rollout,
-    ),
-)
+STORAGE_CHECKS: Mapping[ApplyWarning, Detector] = {
+    ApplyWarning.SHARED_DATA_FOLDER: _check_shared_claim,
+    ApplyWarning.SCALING_DELETES_DATA: _check_claim_retention,
+    ApplyWarning.ROLLOUT_STOPS_ALL_COPIES: _check_copies_survive_rollout,
+}

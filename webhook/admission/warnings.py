@@ -1,15 +1,12 @@
-"""Declare the warnings for authors of workloads, each with the function that detects it.
+"""Detect the warnings for authors of workloads, which webhook/findings/apply_warnings.py declares.
 
 The pods of a Deployment are created by a controller, so no person sees the webhook's warnings about them
 (testbed/admission.md#warnings). The warnings in this module appear when the workload itself is applied, followed by
 the engine's own.
-
-To add one, write a `_check_` function, list it in CHECKS, and run `pytest tests/admission --update`.
 """
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
@@ -22,6 +19,7 @@ from webhook.annotations.keys import PREFIX, WRITTEN
 from webhook.annotations.options import BY_NAME, Options
 from webhook.annotations.problems import truncate_warning
 from webhook.annotations.spec import SupervisorSpec
+from webhook.findings.apply_warnings import ApplyWarning
 from webhook.inject import Outcome
 from webhook.inject.decide import INJECTION_LABEL, has_habitat_annotations
 from webhook.inject.patch import dry_run_patch
@@ -30,7 +28,7 @@ from webhook.inject.reasons import Reason
 from webhook.objects.image_reference import ImageReference, release_number
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
-from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication, read_protection
+from webhook.plans.protection import Protection, Replication, read_protection
 from webhook.text import closest_match, escape_controls
 
 _MIN_FAULT_TOLERANT_REPLICAS = 3
@@ -94,23 +92,8 @@ class ReviewedWorkload:
         return read_protection(self.injected, self.outcome.record) if self.outcome.record else None
 
 
-@dataclass(frozen=True, slots=True)
-class WorkloadCheck:
-    """One kind of warning about a workload."""
-
-    code: str
-    """A stable code, which is an anchor in docs/at-apply.md and the label of a metric."""
-    message: str
-    """The text of the warning, as a format string."""
-    explanation: str
-    """What the documentation says about it."""
-    detect: Callable[[ReviewedWorkload], Iterable[dict[str, Any]]]
-    """Yields the values for `message`, once for each warning."""
-
-    @property
-    def outline(self) -> str:
-        """The message with an ellipsis in place of each value."""
-        return re.sub(r"\{\w+\}", "…", self.message)
+Detector = Callable[[ReviewedWorkload], Iterable[dict[str, Any]]]
+"""Yields the values for the message of a warning, once for each time that it applies."""
 
 
 def _check_namespace_label(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -276,114 +259,27 @@ def _check_grace_period(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
         yield {"seconds": seconds, "stop": STOP_SECONDS}
 
 
-CHECKS: tuple[WorkloadCheck, ...] = (
-    WorkloadCheck(
-        "NamespaceNotEnabled",
-        "namespace {namespace} is not labeled {label}: these pods are not injected",
-        'Label the namespace, or set `habitat.sh/inject: "true"` on the pod template. '
-        "[Which pods are injected?](what-is-injected.md#which-pods-are-injected)",
-        _check_namespace_label,
-    ),
-    WorkloadCheck(
-        "MisplacedAnnotation",
-        "{name} has no effect on the {kind} itself: move it to the pod template{correction}",
-        "The annotations of pods belong in `spec.template.metadata.annotations`, or for a CronJob in "
-        "`spec.jobTemplate.spec.template.metadata.annotations`.",
-        _check_misplaced_annotations,
-    ),
-    WorkloadCheck(
-        "NotAnnotated",
-        f"without {PREFIX}service or /package these pods are not injected",
-        "Set `habitat.sh/service` or `habitat.sh/package` on the pod template to the package that the image runs.",
-        _check_service_named,
-    ),
-    WorkloadCheck(
-        "LeaderLosesQuorum",
-        "topology leader: an update stops {down} of {count} pods at once, so the group loses its majority",
-        "Set `maxUnavailable: 1` in the strategy's `rollingUpdate`. For a Deployment, you can also use the type "
-        "`Recreate`, which restarts all members. "
-        "A group without volumes then loses its data.",
-        _check_update_keeps_quorum,
-    ),
-    WorkloadCheck(
-        "FirstPodWaits",
-        "topology leader: a single pod cannot become the leader here: {advice}",
-        "Kubernetes creates the second pod of a StatefulSet when the first is ready. The controller therefore appoints "
-        "a single pod as the leader. It cannot do so with your own gateway token, peers, or a ring key that it "
-        "[may not read](rings.md#use-your-own-key). Change that, or follow the advice. "
-        "Kubernetes does not allow changes to `podManagementPolicy`, so delete an "
-        "existing StatefulSet with `kubectl delete --cascade=orphan`, which keeps its pods, and apply it again. "
-        "`Parallel` [changes rollouts, too](what-is-injected.md#leader-groups-in-a-statefulset).",
-        _check_first_pod_can_lead,
-    ),
-    WorkloadCheck(
-        "LeaderCanLoseData",
-        f"topology leader: rollouts can lose all data: add a readiness command, or set {CHECKS_REPLICATION} or "
-        "/stateless",
-        "A new pod may be Ready before it has copied the data, even if it has a volume. Add a readiness probe whose "
-        "[command checks replication](leaders.md#run-a-group-that-keeps-data). If the package's `health-check` hook or "
-        f'your HTTP probe already does, set `{CHECKS_REPLICATION}: "true"`. If the group keeps no data, set '
-        '`habitat.sh/stateless: "true"`.',
-        _check_replication,
-    ),
-    WorkloadCheck(
-        "LeaderPlanFails",
-        "topology leader: {package} does not survive a change of leader: habitat-webhook status says why",
-        "The hooks of this public plan [are known to fail](leaders.md#what-is-known-about-replication) in a leader "
-        "group.",
-        _check_plan,
-    ),
-    WorkloadCheck(
-        "DataNotOnClaim",
-        f"no claim is mounted at {{folder}}, so data there is lost with the pod: set {PREFIX}data-volume",
-        "The pods have a claim, but not at or above the data folder of their service. Name the volume in "
-        "`habitat.sh/data-volume`. That does no harm if you have configured the service to use another folder.",
-        _check_data_on_claim,
-    ),
-    WorkloadCheck(
-        "LeaderWithGatewayToken",
-        "topology leader: with a gateway token, no pod gets the leader label, and a split ring is not healed",
-        "The controller does not have the token of `habitat.sh/gateway-auth-secret`, so it cannot query the "
-        "Supervisors. A Service that selects the leader has no endpoint, and there are no planned handovers. If you "
-        "need these, replace it with [`habitat.sh/gateway-auth: managed`](security.md#close-the-gateway).",
-        _check_gateway_token,
-    ),
-    WorkloadCheck(
-        "LeaderWithOwnKey",
-        "own ring key: no healing, held elections, failover by data or switchover unless the controller may read it",
-        "The controller needs the key to send messages to the Supervisors. Without it, the members elect at random, "
-        "and may choose one that has no data. [Let the controller read the Secret](rings.md#use-your-own-key): "
-        "`habitat-webhook status` prints the commands. The webhook cannot see permissions, so the warning also appears "
-        "after you have done that.",
-        _check_own_key,
-    ),
-    WorkloadCheck(
-        "JobNeverCompletes",
-        "this {kind} never completes: the Supervisor keeps running when its service has ended",
-        "Give the container a `command` that runs the program itself, and remove the `habitat.sh/` annotations.",
-        _check_job,
-    ),
-    WorkloadCheck(
-        "OtherPackage",
-        f"the image seems to have the package {{package}}, but {PREFIX}service is {{service}}",
-        "Probes, configuration and files use paths with the package's name. Set `habitat.sh/service` to the package "
-        "that the image runs. If the image is just named differently, set `habitat.sh/package: origin/name`.",
-        _check_image_package,
-    ),
-    WorkloadCheck(
-        "GraceTooShort",
-        "terminationGracePeriodSeconds {seconds} is too short: a service gets {stop} seconds to stop",
-        "After this time, the kubelet kills all processes, even if the service's stop hook is still running. The "
-        "default of 30 seconds suits most services.",
-        _check_grace_period,
-    ),
-)
+CHECKS: Mapping[ApplyWarning, Detector] = {
+    ApplyWarning.NAMESPACE_NOT_ENABLED: _check_namespace_label,
+    ApplyWarning.MISPLACED_ANNOTATION: _check_misplaced_annotations,
+    ApplyWarning.NOT_ANNOTATED: _check_service_named,
+    ApplyWarning.LEADER_LOSES_QUORUM: _check_update_keeps_quorum,
+    ApplyWarning.FIRST_POD_WAITS: _check_first_pod_can_lead,
+    ApplyWarning.LEADER_CAN_LOSE_DATA: _check_replication,
+    ApplyWarning.LEADER_PLAN_FAILS: _check_plan,
+    ApplyWarning.DATA_NOT_ON_CLAIM: _check_data_on_claim,
+    ApplyWarning.LEADER_WITH_GATEWAY_TOKEN: _check_gateway_token,
+    ApplyWarning.LEADER_WITH_OWN_KEY: _check_own_key,
+    ApplyWarning.JOB_NEVER_COMPLETES: _check_job,
+    ApplyWarning.OTHER_PACKAGE: _check_image_package,
+    ApplyWarning.GRACE_TOO_SHORT: _check_grace_period,
+}
 
 
-def check_workload(reviewed: ReviewedWorkload, checks: Iterable[WorkloadCheck]) -> list[tuple[str, str]]:
+def check_workload(reviewed: ReviewedWorkload, checks: Mapping[ApplyWarning, Detector]) -> list[tuple[str, str]]:
     """Return the code and the message of each warning, in the order of the checks."""
     return [
-        (check.code, truncate_warning(escape_controls(check.message.format(**values))))
-        for check in checks
-        for values in check.detect(reviewed)
+        (warning.code, truncate_warning(escape_controls(warning.meaning.format(**values))))
+        for warning, detect in checks.items()
+        for values in detect(reviewed)
     ]

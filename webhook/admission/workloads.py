@@ -20,21 +20,14 @@ from webhook.annotations.context import InjectionContext, Rules
 from webhook.annotations.options import WORKLOAD_OPTIONS
 from webhook.annotations.problems import Problem, truncate_warning
 from webhook.annotations.workload import workload_settings
+from webhook.findings.apply_warnings import ApplyWarning
 from webhook.inject import Outcome, inject
 from webhook.inject.pod_fields import restart_policy_warning
 from webhook.objects.raw import annotations_of, mapping, string
 from webhook.policy.follow import check_follow, with_notes
 
-NOT_INJECTABLE = "NotInjectable"
-"""The code of the warning about problems that the workload already had."""
-
-ALL_CHECKS = (*EDIT_CHECKS, *STORAGE_CHECKS, *CHECKS)
+ALL_CHECKS = {**EDIT_CHECKS, **STORAGE_CHECKS, **CHECKS}
 """The warnings about data come first, because a response has room for only a few."""
-
-WARNING_OUTLINES = {NOT_INJECTABLE: "its pods are still refused: see …"} | {
-    check.code: check.outline for check in ALL_CHECKS
-}
-"""Maps the code of each warning that does not come from the engine to its message without values."""
 
 
 def validate_workload(request: WorkloadRequest, context: InjectionContext) -> ReviewResponse:
@@ -51,8 +44,9 @@ def validate_workload(request: WorkloadRequest, context: InjectionContext) -> Re
     if outcome.problems and not problems:
         first = outcome.problems[0]
         more = f" and {len(outcome.problems) - 1} more" if len(outcome.problems) > 1 else ""
-        text = f"its pods are still refused: see {first.where}{more}"  # Values are omitted, because this is logged.
-        coded_warnings.insert(0, (NOT_INJECTABLE, truncate_warning(text)))
+        # Values are omitted, because this is logged.
+        text = ApplyWarning.NOT_INJECTABLE.meaning.format(problems=f"{first.where}{more}")
+        coded_warnings.insert(0, (ApplyWarning.NOT_INJECTABLE.code, truncate_warning(text)))
     elif problems:
         coded_warnings = []
     engine_warnings = outcome.warnings

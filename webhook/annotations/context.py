@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from webhook import REPOSITORY, __version__
+from webhook import __version__
 from webhook.annotations.demands import Demand
-
-DOCS_URL = f"{REPOSITORY}/blob/main/docs"
+from webhook.findings.links import DOCS_URL
 
 POD, ARGS, ENV, BUILT_IN = "pod", "args", "env", "built-in"
 """The sources of a value, other than policy rules and namespaces.

@@ -19,7 +19,6 @@ from webhook.kube.paths import path_to
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.rings.pods import Owner, pod_owner
 
-REASON = "StartupProbeFails"
 CAUSE = "the image has no /bin/sh, which the injected startup probe needs"
 NOTE = f"Pods never become Ready: {CAUSE}. Set {PREFIX}ready-port to the service's port, or to none."
 

@@ -16,6 +16,8 @@ from webhook.annotations.context import EngineSettings, InjectionContext, Rules
 from webhook.annotations.keys import INJECTED
 from webhook.controller import missing_shell
 from webhook.controller.manager import ControllerContext
+from webhook.findings.doctor_codes import DoctorCode
+from webhook.findings.pod_causes import Cause
 from webhook.inject.decide import decide
 from webhook.inject.target import runs_supervisor
 from webhook.kube.errors import ApiError
@@ -26,7 +28,6 @@ from webhook.rings.pods import Owner, pod_owner
 from webhook.runtime.log import format_stack
 from webhook.runtime.metrics import MetricsRegistry
 
-REASON = "SlippedThrough"
 NOTE = (
     "Annotated pods were not injected, because the webhook was not available when they were created. "
     "New pods are injected. For a Deployment, kubectl rollout restart creates them."
@@ -166,7 +167,7 @@ class UninjectedPodChecker:
             waiting.add(page)
             page.clear()  # Otherwise two pages would be in memory.
             for namespace, workload in dict.fromkeys(owners):
-                self._events.event(workload.reference(namespace), "Warning", REASON, NOTE, action="Look")
+                self._events.event(workload.reference(namespace), DoctorCode.SLIPPED_THROUGH, NOTE, action="Look")
         self._metrics.pods.set(count)
         self._report_missing_shells(waiting)
 
@@ -176,6 +177,6 @@ class UninjectedPodChecker:
                 if self._stopping.is_set() or not self._is_leader():
                     return
                 regarding = workload.reference(namespace)
-                self._events.event(regarding, "Warning", missing_shell.REASON, missing_shell.NOTE, action="Look")
+                self._events.event(regarding, Cause.STARTUP_PROBE, missing_shell.NOTE, action="Look")
         except ApiError as error:
             self._log("warning", "failed startup probes not examined", error=str(error))

@@ -15,8 +15,8 @@ from collections import Counter, OrderedDict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Literal
 
+from webhook.findings.model import EventType, FindingKind
 from webhook.kube.client import Client
 from webhook.kube.errors import NO_RESPONSE, ApiError
 from webhook.kube.paths import path_to
@@ -24,7 +24,6 @@ from webhook.kube.times import micro_time
 from webhook.runtime.backoff import backoff
 from webhook.runtime.log import Log, format_stack
 
-EventType = Literal["Normal", "Warning"]
 Key = tuple[str, ...]
 
 # Limits of the API server's validation (pkg/apis/core/validation/events.go).
@@ -110,15 +109,14 @@ class Recorder:
         if self._thread is not None:
             self._thread.join(seconds)
 
-    def event(
-        self, regarding: Mapping[str, str], event_type: EventType, reason: str, note: str, *, action: str = "Reconcile"
-    ) -> None:
+    def event(self, regarding: Mapping[str, str], kind: FindingKind, note: str, *, action: str = "Reconcile") -> None:
         """Record an Event about an object. This never blocks and never raises.
 
-        `regarding` has the object's apiVersion, kind, name and uid, and its namespace if it has one. `reason` and
-        `action` are constants in CamelCase. `note` is a sentence that is cut off at MAX_NOTE_BYTES. It must not contain
-        secrets.
+        `regarding` has the object's apiVersion, kind, name and uid, and its namespace if it has one. `kind` gives
+        the type and the reason, and `action` is a constant in CamelCase. `note` is a sentence that is cut off at
+        MAX_NOTE_BYTES. It must not contain secrets.
         """
+        event_type, reason = kind.event_type, kind.code
         note = note.encode()[:MAX_NOTE_BYTES].decode(errors="ignore")
         parts = (regarding.get(name) or "" for name in ("apiVersion", "kind", "namespace", "name", "uid"))
         key = (*parts, event_type, reason, note)

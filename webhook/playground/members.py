@@ -9,9 +9,9 @@ from typing import Any
 
 from webhook.diagnosis.rings.report import PodState, PodStatus
 from webhook.diagnosis.rings.startup import UnreadyContainer
-from webhook.rings.finding_codes import BY_CONTROLLER
+from webhook.findings.model import Finding, Severity
+from webhook.findings.ring_codes import BY_CONTROLLER
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding, Severity
 
 _DESCRIPTIONS = {
     PodState.RUNNING: "The pod is Ready.",

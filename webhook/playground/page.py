@@ -10,8 +10,8 @@ import flask
 import orjson
 
 from webhook.admission.watchdog import CpuLimitError, CpuWatchdog
-from webhook.annotations.context import DOCS_URL
 from webhook.annotations.options import REGISTRY
+from webhook.findings.links import DOCS_URL
 from webhook.playground.feed import Feed
 from webhook.playground.preview import PreviewRequest, preview
 from webhook.playground.review import SendReview

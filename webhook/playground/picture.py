@@ -19,11 +19,12 @@ from webhook.diagnosis.rings.failover import describe_failovers
 from webhook.diagnosis.rings.leaders import describe_copies
 from webhook.diagnosis.rings.report import KeyStatus, PodState, PodStatus, Presence, RingReport, RingStatus
 from webhook.diagnosis.rings.startup import UnreadyContainer
+from webhook.findings.model import Finding, Severity
 from webhook.playground.events import ControllerEvent, newest_first
 from webhook.playground.members import member_json, next_command, short_labels, state_of
 from webhook.rings.leadership.record import Phase
 from webhook.rings.pods import LEADS, full_name, short_name
-from webhook.runtime.findings import Finding, Severity, pluralize
+from webhook.text import pluralize
 
 OVERVIEW = "overview"
 OUTSIDE = "outside"

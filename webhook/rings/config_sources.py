@@ -24,10 +24,10 @@ from typing import Any, NamedTuple
 
 import rtoml
 
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.objects.raw import mapping, sequence
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding
 
 GENERATION_LENGTH = 16
 _NO_GENERATION = "0" * GENERATION_LENGTH

@@ -24,8 +24,8 @@ from typing import Any
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-from webhook.annotations.context import DOCS_URL
 from webhook.annotations.rings import Ring
+from webhook.findings.links import DOCS_URL
 from webhook.inject.env import RING_KEY
 from webhook.objects.raw import mapping, sequence
 from webhook.rings.service import KEY_REVISION, MANAGED_BY, Object, managed_labels

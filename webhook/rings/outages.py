@@ -14,10 +14,11 @@ from enum import Enum
 from functools import cache
 
 from webhook.annotations.rings import Ring
-from webhook.rings.finding_codes import RingCode
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Record
 from webhook.rings.pods import RingPod, full_name, short_name
-from webhook.runtime.findings import Finding, join_names
+from webhook.text import join_names
 
 RECOVERY_SECONDS = 40.0
 """Pods that have been Ready get this long for a restart of their service, or for a failover."""

@@ -10,8 +10,9 @@ from prometheus_client import Counter, Gauge, Histogram
 
 from webhook.admission.decision import Decision
 from webhook.admission.lookups import LOOKUP_RESULTS, LookupResult
-from webhook.admission.workloads import WARNING_OUTLINES
 from webhook.annotations.demands import Action
+from webhook.findings.apply_warnings import ApplyWarning
+from webhook.findings.links import reference_link
 from webhook.inject.reasons import Reason
 from webhook.runtime.metrics import MetricsRegistry
 from webhook.server.errors import ErrorKind
@@ -73,9 +74,9 @@ class ServeMetrics:
         warnings = registry.counter(
             "workload_warnings",
             "Warnings about workloads, by code.",
-            code={code: f"`{text}`: [more](at-apply.md#{code.lower()})." for code, text in WARNING_OUTLINES.items()},
+            code={kind.code: f"`{kind.outline}`: [more]({reference_link(kind)})." for kind in ApplyWarning},
         )
-        self._warnings = {code: warnings.labels(code) for code in WARNING_OUTLINES}
+        self._warnings = {kind.code: warnings.labels(kind.code) for kind in ApplyWarning}
         kinds = {kind.label: kind.meaning for kind in ErrorKind}
         errors = registry.counter("errors", "Requests and connections that failed, by kind.", kind=kinds)
         self.errors = {kind: errors.labels(kind.label) for kind in ErrorKind}

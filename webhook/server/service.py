@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING
 
 from webhook import __version__
 from webhook.admission.context import ContextBuilder
-from webhook.admission.events import POLICY_REFUSED, OwnerEvents
+from webhook.admission.events import OwnerEvents
 from webhook.admission.keyless import KeylessRings
 from webhook.admission.namespaces import NamespaceCache
 from webhook.admission.watchdog import CpuWatchdog
+from webhook.findings.event_reasons import EventReason
 from webhook.kube.client import Client
 from webhook.kube.events import Recorder
 from webhook.kube.pages import SMALL_PAGE_BYTES
@@ -230,7 +231,9 @@ class WebhookService:
         if self.recorder is not None and settings.policy_config_map and settings.own_namespace:
             config_map = {"apiVersion": "v1", "kind": "ConfigMap"}
             config_map |= {"namespace": settings.own_namespace, "name": settings.policy_config_map}
-            self.recorder.event(config_map, "Warning", POLICY_REFUSED, f"The last good policy stays in force: {reason}")
+            self.recorder.event(
+                config_map, EventReason.POLICY_REFUSED, f"The last good policy stays in force: {reason}"
+            )
 
     def _check_certificate(self) -> str | None:
         if self.certificate.current() is not None:

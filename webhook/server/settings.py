@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from pathlib import Path
 
-from webhook.annotations.context import DOCS_URL, EngineSettings
+from webhook.annotations.context import EngineSettings
 from webhook.annotations.rings import shared_rings
+from webhook.findings.links import DOCS_URL
 from webhook.runtime.build import commit
 from webhook.runtime.process import cpu_limit
 from webhook.runtime.settings import (

@@ -19,6 +19,7 @@ from webhook.controller.manager import ControllerContext
 from webhook.controller.rings.controller import RingController, Runtime
 from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.settings import ControllerSettings
+from webhook.findings.model import FindingKind
 from webhook.kube.election import LeaseElection
 from webhook.rings.gossip.message import Rumor
 from webhook.rings.gossip.reported import NO_FOCUS, Focus, ReportedState
@@ -102,8 +103,8 @@ class _Recorder:
         self._link = link
         self._pending: dict[tuple[str, str, str], None] = {}
 
-    def event(self, regarding: Mapping[str, str], *fields: str) -> None:
-        self._pending[fields] = None
+    def event(self, regarding: Mapping[str, str], kind: FindingKind, note: str) -> None:
+        self._pending[kind.event_type, kind.code, note] = None
 
     def flush(self) -> None:
         if self._pending and self._link.reaches_api():

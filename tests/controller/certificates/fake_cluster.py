@@ -211,7 +211,7 @@ class ReconcilerHarness:
             now=lambda: fake_cluster.now,
             monotonic=lambda: fake_cluster.elapsed,
             is_leader=lambda: self.leading,
-            record_event=lambda regarding, _kind, reason, note: self.events.append((regarding["name"], reason, note)),
+            record_event=lambda regarding, kind, note: self.events.append((regarding["name"], kind.code, note)),
             metrics=CertificateMetrics(self.registry),
             log=self.log,
         )

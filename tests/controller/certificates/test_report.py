@@ -19,7 +19,7 @@ from webhook.diagnosis.certificates import (
     as_text,
     build_certificate_report,
 )
-from webhook.runtime.findings import Severity
+from webhook.findings.model import Severity
 
 
 @pytest.fixture

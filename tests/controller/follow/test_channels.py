@@ -14,13 +14,13 @@ from testbed.installation.tls import CertificateFiles
 from testbed.servers.builder import FakeBuilder, fake_builder
 from testbed.servers.scripted import Request, scripted
 from tests.controller.follow.clock import Clock
-from webhook.annotations.context import DOCS_URL
 from webhook.controller.follow import schedule
 from webhook.controller.follow.channels import ChannelCache
 from webhook.controller.follow.clients import ClientCache
 from webhook.controller.follow.metrics import FollowMetrics
 from webhook.controller.follow.planner import QueryFailure
 from webhook.controller.settings import ControllerSettings
+from webhook.findings.links import DOCS_URL
 from webhook.images.habitat.builder_client import BuilderError, NoReleaseError, ReleaseQuery
 from webhook.images.habitat.release import Package, Release
 from webhook.runtime.log import Log

@@ -124,7 +124,9 @@ class Harness:
         )
         self.controller = RingController(context, self.metrics)
         self.controller._queue = self.queue = WorkQueue(clock=time.monotonic)
-        self.controller._events.event = lambda regarding, *rest: self.events.append(Event(regarding["kind"], *rest))
+        self.controller._events.event = lambda regarding, kind, note: self.events.append(
+            Event(regarding["kind"], kind.event_type, kind.code, note)
+        )
         self.controller._leading.set()
         self.reconciler = self.controller._reconciler
 

@@ -10,6 +10,7 @@ from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
 from tests.rings.leadership.groups import state
 from webhook.controller.rings.staleness import claim_created
+from webhook.findings.ring_codes import RingCode
 from webhook.kube.errors import ApiError
 from webhook.rings import service
 from webhook.rings.leadership import record
@@ -49,7 +50,7 @@ def test_service_of_an_empty_ring_stays_while_claims_have_its_data(harness: Harn
 
 def test_notice_is_a_warning_on_the_service_and_the_workload(harness: Harness) -> None:
     harness.api.add_service(RING)
-    decided(harness, notices=[Notice("DataLost", "It starts empty.")])
+    decided(harness, notices=[Notice(RingCode.DATA_LOST, "It starts empty.")])
     assert [event[:3] for event in harness.events] == [
         (kind, "Warning", "DataLost") for kind in ("Service", "ReplicaSet")
     ]

@@ -64,7 +64,7 @@ def test_check_pre_accepts_an_empty_cluster_until_a_name_is_taken(empty_cluster:
     result = run("check", "--pre", "--kubeconfig", empty_cluster.kubeconfig)
     assert result.exit_code == 0, result.stdout
     lines = result.stdout.splitlines()
-    assert [line.split()[:2] for line in lines[:-2]] == [["ok", f"{check.name}:"] for check in preinstall.CHECKS]
+    assert [line.split()[:2] for line in lines[:-2]] == [["ok", f"{check.kind.code}:"] for check in preinstall.CHECKS]
     assert lines[-2] == "habitat-webhook can be installed: nothing is wrong"
     assert "After the installation, run `habitat-webhook check`" in lines[-1]
     empty_cluster.kubectl("create", "clusterrole", "habitat-webhook", "--verb=get", "--resource=pods")
@@ -79,7 +79,7 @@ def test_check_passes_on_the_shipped_installation(installation: Installed) -> No
     result = installation.check("--wait", "60")
     assert result.exit_code == 0, result.stdout + result.stderr
     lines = result.stdout.splitlines()
-    assert [line.split()[:2] for line in lines[: len(CHECKS)]] == [["ok", f"{c.name}:"] for c in CHECKS]
+    assert [line.split()[:2] for line in lines[: len(CHECKS)]] == [["ok", f"{c.kind.code}:"] for c in CHECKS]
     assert lines[len(CHECKS)] == "habitat-webhook works: nothing is wrong"
     assert [line.split()[1] for line in lines[-3:]] == ["doctor", "status", "explain"]
     assert "was injected (a dry run: it was not stored)" in result.stdout

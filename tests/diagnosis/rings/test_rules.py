@@ -10,12 +10,13 @@ from testbed.rings.model.pods import RING, SHARED
 from testbed.samples.ring_pods import a_ring_pod, injected_pod, labeled_pod, stored, with_fields
 from webhook.diagnosis.rings.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.rings.report import PeerListState, PodState, Presence, RingReport, RingStatus, Scope
+from webhook.findings.model import Severity
+from webhook.findings.ring_codes import RingCode
 from webhook.rings import service
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import NameSample, RingHealth, to_text
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod, ring_pod
-from webhook.runtime.findings import Severity, join_names
+from webhook.text import join_names
 
 HERE, EVERYWHERE = Scope("shop"), Scope()
 KEY = ("shop", "habitat-ring-default-key")

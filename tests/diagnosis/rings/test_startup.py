@@ -11,12 +11,13 @@ import pytest
 from testbed.samples.ring_pods import NOW, a_ring_pod, injected_pod, stored
 from tests.diagnosis.rings.test_rules import HERE, KEY, assert_findings, couple
 from webhook.diagnosis.rings import startup
-from webhook.diagnosis.rings.causes import Cause, UnreadyReason, reason_from_waiting_state
+from webhook.diagnosis.rings.causes import UnreadyReason, reason_from_waiting_state
 from webhook.diagnosis.rings.examine import build_report
 from webhook.diagnosis.rings.log_patterns import LOG_PATTERNS, reason_from_log
 from webhook.diagnosis.rings.service_log import parse_log
 from webhook.diagnosis.rings.services import Evidence
 from webhook.diagnosis.rings.startup import LogUnavailable, Stage, UnreadyContainer, explain_unready, unready_container
+from webhook.findings.pod_causes import Cause
 from webhook.rings.pods import ring_pod
 
 OBSERVED = sorted((Path(__file__).parent / "observed").glob("*.log"))

@@ -88,7 +88,7 @@ def test_group_waits_for_the_only_copy_and_says_where_it_is() -> None:
     decision = after_waiting(*members, before=state(1, behind=[2]))
     assert (phase(decision), sent(decision)) == ((Phase.WAITING, Obstacle.NO_DATA), ["2 is held", "3 is held"])
     [notice] = decision.notices
-    assert (notice.reason, "pod web-1 on node n1" in notice.note, "--to web-2 --force" in notice.note) == (
+    assert (notice.kind.code, "pod web-1 on node n1" in notice.note, "--to web-2 --force" in notice.note) == (
         "WaitingForData",
         True,
         True,
@@ -122,7 +122,7 @@ def test_new_pod_on_a_claim_of_the_same_name_has_the_data_only_if_it_is_the_same
 
 def test_claim_that_all_pods_share_is_not_the_data_of_one() -> None:
     members = [new(n, HELD, data_volume=DataVolume("data-1")) for n in (2, 3)]
-    assert [notice.reason for notice in decide(group(*members), state(1, claims=True)).notices] == ["DataLost"]
+    assert [notice.kind.code for notice in decide(group(*members), state(1, claims=True)).notices] == ["DataLost"]
 
 
 def test_restarted_group_waits_a_moment_for_the_volume_of_its_last_leader() -> None:
@@ -255,7 +255,10 @@ def test_forced_member_leads_without_the_data_and_without_a_majority() -> None:
 def test_crashed_leader_can_be_forced_to_lead_while_the_other_copies_are_unreachable() -> None:
     crashed = leading(1, view(1, dead=[2, 3]), crashed_at=NOW - 2, ready=False, switchover="force:web-1")
     decision = decide(group(crashed, silent(2, 20), silent(3, 20)), state())
-    assert (names(decision.state.record.in_sync), [notice.reason for notice in decision.notices]) == ([1], ["DataLost"])
+    assert (names(decision.state.record.in_sync), [notice.kind.code for notice in decision.notices]) == (
+        [1],
+        ["DataLost"],
+    )
 
 
 @pytest.mark.parametrize(("seconds", "refusals"), [(1, {}), (10, {pod(3).uid: Refusal.NO_SUCH_MEMBER})])

@@ -16,12 +16,13 @@ from webhook.diagnosis.doctor.report import DoctorReport
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
 from webhook.diagnosis.queries import list_objects, read_namespace
+from webhook.findings.model import Finding
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.paths import path_to
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject
-from webhook.runtime.findings import Finding, pluralize
+from webhook.text import pluralize
 
 
 def examine_cluster(client: Client, namespace: str) -> DoctorReport:

@@ -10,13 +10,13 @@ from pathlib import Path
 import click
 
 from webhook import __version__
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.errors import CommandError
 from webhook.diagnosis.check.dry_run import NOT_RUN, DryRunResult
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.explain.entries import LABEL, WebhookEntry
 from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION, InstallationContext
 from webhook.diagnosis.explain.installed import shipped_entries
+from webhook.findings.links import DOCS_URL
 from webhook.kube.client import Client
 from webhook.kube.errors import NO_RESPONSE, ApiError, ConfigError
 from webhook.policy.reader import PolicyError

@@ -10,7 +10,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from webhook.controller.missing_shell import pods_without_shell
-from webhook.diagnosis.rings.causes import Cause, UnreadyReason
+from webhook.diagnosis.rings.causes import UnreadyReason
 from webhook.diagnosis.rings.log_patterns import reason_from_log
 from webhook.diagnosis.rings.reported import FlaggedPods
 from webhook.diagnosis.rings.safeguards import Safeguards
@@ -24,6 +24,7 @@ from webhook.diagnosis.rings.startup import (
     explain_unready,
     may_lack_shell,
 )
+from webhook.findings.pod_causes import Cause
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
 from webhook.rings.observation.crash_loops import STABLE_SECONDS

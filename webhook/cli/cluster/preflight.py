@@ -24,8 +24,7 @@ from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject
 from webhook.policy.subject import NAME_LABEL
 from webhook.rings.pods import ring_pod
-from webhook.runtime.findings import join_names
-from webhook.text import escape_controls
+from webhook.text import escape_controls, join_names
 
 _NOT_ENABLED = (Reason.NAMESPACE_NOT_ENABLED.code, Reason.NAMESPACE_DISABLED.code)
 _POD_SECURITY = "pod-security.kubernetes.io/enforce"

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import click
 
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.installation import api_errors, connect
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.options.common import connection_options, namespace_option, wait_option
@@ -16,6 +15,7 @@ from webhook.cli.output.formats import EXIT_STATUS_HELP, output_option, print_re
 from webhook.diagnosis.check import checks, preinstall
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.formatting import has_errors
+from webhook.findings.links import DOCS_URL
 
 _POLL_SECONDS = 1.0
 _EPILOG = f"""\b

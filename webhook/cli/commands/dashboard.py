@@ -24,6 +24,7 @@ from webhook.cli.options.web_page import announce, page_options, serve_page
 from webhook.diagnosis.check.checks import replicas
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.diagnosis.rings.report import Presence, RingReport
+from webhook.findings.model import Finding, Severity
 from webhook.kube.errors import ApiError
 from webhook.kube.informer import Informer
 from webhook.playground.events import CONTROLLERS, ControllerEvent, parse_event
@@ -31,7 +32,6 @@ from webhook.playground.feed import Feed
 from webhook.playground.page import create_dashboard_app
 from webhook.playground.picture import Outage, PageContext, build_picture
 from webhook.playground.server import cpu_watchdog, serve_webhook
-from webhook.runtime.findings import Finding, Severity
 
 _PORT = 8633
 _EPILOG = f"""\b

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import click
 
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.doctor import examine_cluster
 from webhook.cli.cluster.installation import connect
 from webhook.cli.group import PROGRAM, Command
@@ -16,10 +15,11 @@ from webhook.cli.output.doctor_report import as_json, findings_text, restarts_te
 from webhook.cli.output.formats import output_option, print_result
 from webhook.diagnosis.doctor.report import DoctorReport
 from webhook.diagnosis.restarts import restart
+from webhook.findings.links import DOCS_URL
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
-from webhook.runtime.findings import pluralize
 from webhook.runtime.terminal import echo
+from webhook.text import pluralize
 
 _EPILOG = f"""\b
 Examples:

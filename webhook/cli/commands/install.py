@@ -17,13 +17,13 @@ from pathlib import Path
 import click
 
 from webhook import REPOSITORY, __version__
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_installation import ENFORCE_LABEL, ExistingInstallation, read_existing
 from webhook.cli.errors import CommandError
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.options.common import connection_arguments, connection_options, namespace_option, parsed_by
 from webhook.cli.options.manifests import policy_errors
 from webhook.cli.output.formats import note
+from webhook.findings.links import DOCS_URL
 from webhook.manifests.installation import POLICY_CONFIG_MAP, render
 from webhook.policy.policy import Policy
 from webhook.policy.reader import policy_text, read_bytes, source_of

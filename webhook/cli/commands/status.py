@@ -6,7 +6,6 @@ from typing import Any, NoReturn
 
 import click
 
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.rings import (
     CACHE_SECONDS,
     RingOptions,
@@ -19,6 +18,8 @@ from webhook.cli.group import PROGRAM, Command
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND, format_option
 from webhook.cli.output.status_printer import StatusPrinter
 from webhook.diagnosis.formatting import has_errors
+from webhook.findings.links import DOCS_URL
+from webhook.findings.model import FINDINGS_PAGE
 
 _EPILOG = f"""\b
 Examples:
@@ -29,7 +30,7 @@ Examples:
 
 \b
 The codes of the findings are explained at
-{DOCS_URL}/troubleshooting.md
+{DOCS_URL}/{FINDINGS_PAGE}
 
 \b
 Exit status:

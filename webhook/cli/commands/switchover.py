@@ -29,11 +29,11 @@ from webhook.diagnosis.switchover import (
     successor,
     withdraw_command,
 )
+from webhook.findings.ring_codes import RingCode
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.paths import path_to
 from webhook.rings import service
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.leadership.record import Record, from_text
 from webhook.rings.leadership.switchover import ANY, forced
 from webhook.rings.pods import RingPod, ring_pod

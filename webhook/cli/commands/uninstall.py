@@ -9,13 +9,13 @@ from typing import Any
 import click
 import yaml
 
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_installation import ExistingInstallation, read_existing
 from webhook.cli.commands.install import DEFAULT_NAMESPACE
 from webhook.cli.errors import CommandError
 from webhook.cli.group import PROGRAM, Command
 from webhook.cli.options.common import connection_options, namespace_option
 from webhook.controller.settings import ControllerSettings
+from webhook.findings.links import DOCS_URL
 from webhook.manifests.installation import render
 
 _DELETION_STEPS = (

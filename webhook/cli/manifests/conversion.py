@@ -9,15 +9,15 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.manifests.pipeline import DocumentResult
 from webhook.cli.output.report import ReportEntry, Status, not_an_object_entry
 from webhook.convert import Conversion, convert
 from webhook.convert.fields import FieldOutcome
 from webhook.convert.operator import GROUP, KIND, advice_for_other_kind, lost_selectors, owning_habitat
+from webhook.findings.links import DOCS_URL
 from webhook.manifests.documents import Document
 from webhook.objects.workloads import KubeObject, Path, iter_objects
-from webhook.runtime.findings import pluralize
+from webhook.text import pluralize
 
 _NEXT_STEPS = (
     "Label the namespace habitat.sh/injection=enabled, or the pods are not injected. "

@@ -20,7 +20,7 @@ from webhook.inject.uninject import PROBES
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject, value_at
 from webhook.policy.follow import with_follow_checked
-from webhook.runtime.findings import pluralize
+from webhook.text import pluralize
 
 _ASSUMED_NAMESPACE = InjectionContext().namespace
 _ASSUMED_NAMESPACE_NOTE = f"No namespace is named, so {_ASSUMED_NAMESPACE!r} is assumed. Use -n NAME for another one."

@@ -8,7 +8,7 @@ from typing import Any
 from webhook.cli.group import PROGRAM
 from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.check import checks
-from webhook.runtime.findings import Finding, Severity
+from webhook.findings.model import Finding, Severity
 
 _JSON_VERSION = 2
 
@@ -41,7 +41,9 @@ def _conclusion(results: Sequence[Finding]) -> str:
             f"habitat-webhook does not work: {counts}\n"
             f"When it works again, `{PROGRAM} doctor` finds pods that were not injected."
         )
-    was_called = any(result.kind.code == checks.call.name and result.kind.severity is Severity.OK for result in results)
+    was_called = any(
+        result.kind.code == checks.call.kind.code and result.kind.severity is Severity.OK for result in results
+    )
     return f"{'habitat-webhook works' if was_called else 'No test pod reached the webhook'}: {counts}\n{_NEXT_STEPS}"
 
 

@@ -10,8 +10,7 @@ import click
 from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.doctor.report import DoctorReport
 from webhook.diagnosis.restarts import RestartTarget
-from webhook.runtime.findings import pluralize
-from webhook.text import escape_controls
+from webhook.text import escape_controls, pluralize
 
 _JSON_VERSION = 2
 

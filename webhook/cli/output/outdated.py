@@ -8,12 +8,11 @@ from typing import Any
 
 import click
 
-from webhook.annotations.context import DOCS_URL
 from webhook.annotations.options import FOLLOW
 from webhook.cli.manifests.image_tags import Comparison, ImageStatus
+from webhook.findings.links import DOCS_URL
 from webhook.images.follow import Follower
-from webhook.runtime.findings import pluralize
-from webhook.text import escape_controls
+from webhook.text import escape_controls, pluralize
 
 JSON_VERSION = 1
 

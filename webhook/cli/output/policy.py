@@ -10,8 +10,7 @@ import click
 from webhook.diagnosis.formatting import align_columns, remark_lines
 from webhook.objects.workloads import KubeObject
 from webhook.policy.evaluation import PolicyEvaluation
-from webhook.runtime.findings import pluralize
-from webhook.text import escape_controls
+from webhook.text import escape_controls, pluralize
 
 FileResult = dict[str, Any]
 """The result of checking one policy file, as `policy check -o json` prints it."""

@@ -6,8 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from webhook.diagnosis.rings.report import PeerListState, RingStatus
 from webhook.rings.pods import full_name, short_name
-from webhook.runtime.findings import pluralize
-from webhook.text import escape_controls
+from webhook.text import escape_controls, pluralize
 
 _GREEN, _RED, _GRAY = "#2e7d32", "#c62828", "#9e9e9e"
 _NODE_STYLES = {

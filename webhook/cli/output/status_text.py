@@ -22,11 +22,11 @@ from webhook.diagnosis.rings.report import (
     RingReport,
     RingStatus,
 )
+from webhook.findings.model import Severity
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.healing.health_findings import format_names
 from webhook.rings.pods import RingPod, short_name
-from webhook.runtime.findings import Severity, join_names, pluralize
-from webhook.text import escape_controls
+from webhook.text import escape_controls, join_names, pluralize
 
 _BRANCH, _LAST_BRANCH, _STEM, _BLANK = "├─ ", "└─ ", "│  ", "   "
 _SHORT_GENERATION_LENGTH = 8

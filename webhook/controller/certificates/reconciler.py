@@ -21,9 +21,10 @@ from certs.rotation import LEAF_ACTIONS, RotationAction, RotationPolicy, Snapsho
 from certs.stores import ConflictError, SecretContent, SecretStore
 from webhook.controller.certificates.configurations import Configuration, WebhookConfigurations
 from webhook.controller.certificates.metrics import STEPS, CertificateMetrics
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.model import FindingKind
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import ApiError
-from webhook.kube.events import EventType
 from webhook.runtime.log import Log
 
 RELIST_SECONDS = 60.0
@@ -41,13 +42,13 @@ _ACTIONS_THAT_CLEAR_REQUESTS = {
 """The steps that remove a user's request from the Secret that they write."""
 
 _EVENT_REASONS = {
-    RotationAction.CREATE: "CaCreated",
-    RotationAction.KEEP: "CaKept",
-    RotationAction.RETIRE: "CaRetired",
-    RotationAction.WITHDRAW: "CaWithdrawn",
-    RotationAction.SIGN: "CaSigns",
-    RotationAction.PUBLISH: "CaPublished",
-    RotationAction.ISSUE: "LeafIssued",
+    RotationAction.CREATE: EventReason.CA_CREATED,
+    RotationAction.KEEP: EventReason.CA_KEPT,
+    RotationAction.RETIRE: EventReason.CA_RETIRED,
+    RotationAction.WITHDRAW: EventReason.CA_WITHDRAWN,
+    RotationAction.SIGN: EventReason.CA_SIGNS,
+    RotationAction.PUBLISH: EventReason.CA_PUBLISHED,
+    RotationAction.ISSUE: EventReason.LEAF_ISSUED,
 }
 
 
@@ -74,7 +75,7 @@ class CertificateReconciler:
     now: Callable[[], datetime]
     monotonic: Callable[[], float]
     is_leader: Callable[[], bool]
-    record_event: Callable[[Mapping[str, str], EventType, str, str], None]
+    record_event: Callable[[Mapping[str, str], FindingKind, str], None]
     metrics: CertificateMetrics
     log: Log
 
@@ -96,7 +97,7 @@ class CertificateReconciler:
             except _RefusedError as refused:
                 self.metrics.set_ca_state(None)
                 self._log_once("refused", "error", str(refused))
-                self.record_event(refused.secret.reference, "Warning", "CertificatesRefused", str(refused))
+                self.record_event(refused.secret.reference, EventReason.CERTIFICATES_REFUSED, str(refused))
                 return not self._repair_bundles_from_leaf(tls_content, configurations)
             self._logged.pop("refused", None)
             configurations, all_correct = self._repair_bundles(snapshot, configurations)
@@ -188,7 +189,7 @@ class CertificateReconciler:
         self.log("info", f"certificates: {step.action}", store=secret.name, why=step.reason)
         if step.action in _EVENT_REASONS:
             note = f"{STEPS[step.action].rstrip('.')}: {step.reason}."
-            self.record_event(secret.reference, "Normal", _EVENT_REASONS[step.action], note)
+            self.record_event(secret.reference, _EVENT_REASONS[step.action], note)
 
     def _repair_bundles(
         self, snapshot: Snapshot, configurations: Sequence[Configuration]
@@ -247,12 +248,12 @@ class CertificateReconciler:
             self.log("debug" if conflict else "warning", "caBundle not repaired", **log_fields, error=str(error))
             if not conflict:
                 note = f"The caBundle of {names} could not be updated: {error}"
-                self.record_event(configuration.reference, "Warning", "CaBundleNotRepaired", note)
+                self.record_event(configuration.reference, EventReason.CA_BUNDLE_NOT_REPAIRED, note)
             return configuration
         self.metrics.repairs["ok"].inc()
         self.log("info", "caBundle repaired", **log_fields)
         note = f"The caBundle of {names} did not match the CA and was corrected."
-        self.record_event(configuration.reference, "Normal", "CaBundleRepaired", note)
+        self.record_event(configuration.reference, EventReason.CA_BUNDLE_REPAIRED, note)
         return repaired
 
     def _log_once(self, topic: str, level: str, message: str) -> None:

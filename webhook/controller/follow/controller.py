@@ -29,6 +29,7 @@ from webhook.controller.follow.rollout import KINDS, RolloutStage
 from webhook.controller.follow.stalls import StallDetector
 from webhook.controller.follow.workload import Workload, parse_workload
 from webhook.controller.manager import ControllerContext
+from webhook.findings.event_reasons import EventReason
 from webhook.images.follow import Follower
 from webhook.images.habitat.builder_client import ReleaseQuery
 from webhook.images.habitat.release import Release
@@ -224,7 +225,7 @@ class FollowController:
         self._log("debug" if conflict else "warning", "workload not written", workload=key, error=str(error))
         if error.denied:
             note = f"The API server refused the change: {error.message}"
-            self._events.event(workload.reference, "Warning", "ChannelNotFollowed", note)
+            self._events.event(workload.reference, EventReason.CHANNEL_NOT_FOLLOWED, note)
 
     def _report_write(self, workload: Workload, decision: Decision) -> None:
         """Count a write, and record an Event if the image or the state has changed."""
@@ -233,9 +234,9 @@ class FollowController:
             self._metrics.writes["started" if record.before else "undone"].inc()
             note = f"The image was changed to {decision.image}, because {record.message}."
             if record.failed:
-                self._events.event(reference, "Warning", "RolloutUndone", f"{note} {resume_instructions(workload)}")
+                self._events.event(reference, EventReason.ROLLOUT_UNDONE, f"{note} {resume_instructions(workload)}")
             else:
-                self._events.event(reference, "Normal", "ReleaseRolledOut", note)
+                self._events.event(reference, EventReason.RELEASE_ROLLED_OUT, note)
             self._log(
                 "info",
                 "image changed",
@@ -249,9 +250,9 @@ class FollowController:
             return
         note = f"{decision.state.meaning} {record.message}"
         if decision.state is FollowState.BUILDING:
-            self._events.event(reference, "Normal", "ImageRequested", note)
+            self._events.event(reference, EventReason.IMAGE_REQUESTED, note)
         elif decision.state in _STATES_WITH_WARNING:
-            self._events.event(reference, "Warning", "ChannelNotFollowed", note)
+            self._events.event(reference, EventReason.CHANNEL_NOT_FOLLOWED, note)
 
 
 def _release_query(workload: Workload) -> ReleaseQuery | None:

@@ -44,4 +44,4 @@ class OutageReporter:
             if key not in recent:
                 finding = outage.describe(ring.namespace)
                 note = f"{finding.message}. To see why, run: habitat-webhook status -n {pod.namespace}"
-                self._services.event(ring, outage.pods, "Warning", finding.kind.code, note)
+                self._services.event(ring, outage.pods, finding.kind, note)

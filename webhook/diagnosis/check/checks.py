@@ -8,8 +8,6 @@ from typing import Any
 
 from certs import leaf
 from webhook import __version__
-from webhook.annotations.context import DOCS_URL
-from webhook.diagnosis.certificates import CertificateCode
 from webhook.diagnosis.check.dry_run import DryRunOutcome
 from webhook.diagnosis.check.framework import CheckResult, check, failed, note, passed
 from webhook.diagnosis.check.snapshot import ClusterSnapshot, Permission
@@ -19,13 +17,16 @@ from webhook.diagnosis.explain.matching import ApiRequest, rules_match
 from webhook.diagnosis.explain.resources import POD
 from webhook.diagnosis.formatting import truncate
 from webhook.diagnosis.queries import list_objects
+from webhook.findings.certificate_codes import CertificateCode
+from webhook.findings.check_codes import MIN_KUBERNETES_MINOR, CheckCode
+from webhook.findings.links import DOCS_URL
+from webhook.findings.model import Severity
 from webhook.objects.raw import mapping, sequence
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError
 from webhook.runtime.build import commit, version_text
-from webhook.runtime.findings import Severity, pluralize
+from webhook.text import pluralize
 
-MIN_KUBERNETES_MINOR = 30
 ADMISSION_GROUP = "admissionregistration.k8s.io"
 
 _NOTABLE_SKEW_SECONDS = 5.0
@@ -37,11 +38,7 @@ _POLICIES_PATH = f"/apis/{ADMISSION_GROUP}/v1/validatingadmissionpolicies"
 _BINDINGS_PATH = f"/apis/{ADMISSION_GROUP}/v1/validatingadmissionpolicybindings"
 
 
-@check(
-    "api-server",
-    "Is the version of Kubernetes supported?",
-    f"Upgrade Kubernetes to 1.{MIN_KUBERNETES_MINOR} or newer.",
-)
+@check(CheckCode.API_SERVER)
 def api_server(snapshot: ClusterSnapshot) -> CheckResult:
     version = str(snapshot.version.get("gitVersion"))
     match = re.fullmatch(r"v1\.(\d+)\..*", version)
@@ -50,7 +47,7 @@ def api_server(snapshot: ClusterSnapshot) -> CheckResult:
     return failed(f"{snapshot.client.url} is Kubernetes {version}; 1.{MIN_KUBERNETES_MINOR} or newer is required")
 
 
-@check("permissions", "Can you read everything that the checks need?", "Ask for the missing permissions.")
+@check(CheckCode.PERMISSIONS)
 def permissions(snapshot: ClusterSnapshot) -> CheckResult:
     required = [
         Permission("list", ADMISSION_GROUP, "mutatingwebhookconfigurations"),
@@ -68,7 +65,7 @@ def permissions(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"you have all {len(required)} permissions that the checks need")
 
 
-@check("clock", "Do the clocks agree?", "Synchronize the clocks with NTP, because certificates depend on them.")
+@check(CheckCode.CLOCK)
 def clock(snapshot: ClusterSnapshot) -> CheckResult:
     skew = snapshot.clock_skew
     if skew is None:
@@ -79,11 +76,7 @@ def clock(snapshot: ClusterSnapshot) -> CheckResult:
     return failed(message) if abs(skew) >= _MAX_SKEW_SECONDS else note(message)
 
 
-@check(
-    "webhooks",
-    "Is the webhook registered with the API server?",
-    f"Install the same version again. See {DOCS_URL}/install.md",
-)
+@check(CheckCode.WEBHOOKS)
 def webhooks(snapshot: ClusterSnapshot) -> CheckResult:
     create_pod = ApiRequest(POD, "default", {}, {})
     if not any(entry.mutating and rules_match(entry, create_pod) for entry in snapshot.entries):
@@ -92,12 +85,7 @@ def webhooks(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"{len(snapshot.entries)} entries: {names}")
 
 
-@check(
-    "replicas",
-    "Are the pods of the webhook and the controller ready?",
-    "List them with kubectl get pods -A -l app.kubernetes.io/name=habitat-webhook, and describe those that are not "
-    "ready.",
-)
+@check(CheckCode.REPLICAS)
 def replicas(snapshot: ClusterSnapshot) -> CheckResult:
     install = f"Install what is missing. See {DOCS_URL}/install.md"
     results = [
@@ -113,12 +101,7 @@ def replicas(snapshot: ClusterSnapshot) -> CheckResult:
     return CheckResult(worst, "; ".join(result.message for result in results), results[0].advice or results[1].advice)
 
 
-@check(
-    "failure-policy",
-    "What happens to pods while the webhook is down?",
-    "Set the Helm values admission.failurePolicy and serve.replicas. "
-    f"See {DOCS_URL}/runbook.md#while-the-webhook-is-down",
-)
+@check(CheckCode.FAILURE_POLICY)
 def failure_policy(snapshot: ClusterSnapshot) -> CheckResult:
     entries = [entry for entry in snapshot.entries if entry.mutating]
     desired = _desired_replicas(snapshot.admission) if snapshot.admission else None
@@ -131,11 +114,7 @@ def failure_policy(snapshot: ClusterSnapshot) -> CheckResult:
     return passed("failurePolicy Fail: annotated pods wait while the webhook is down, and others are not affected")
 
 
-@check(
-    "certificates",
-    "Are the CA and the certificate valid?",
-    "`habitat-webhook certs status` shows the details.",
-)
+@check(CheckCode.CERTIFICATES)
 def certificates(snapshot: ClusterSnapshot) -> CheckResult:
     report = snapshot.certificates
     observed = report.observed
@@ -158,11 +137,7 @@ def certificates(snapshot: ClusterSnapshot) -> CheckResult:
     )
 
 
-@check(
-    "ca-bundle",
-    "Does the API server accept the webhook's certificate?",
-    "The controller repairs caBundle within seconds. If it does not, `habitat-webhook certs status` says why.",
-)
+@check(CheckCode.CA_BUNDLE)
 def ca_bundle(snapshot: ClusterSnapshot) -> CheckResult:
     if not snapshot.entries:
         return note("not checked, because there is no webhook configuration")
@@ -176,11 +151,7 @@ def ca_bundle(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"the caBundle of all {len(managed)} entries accepts the certificate")
 
 
-@check(
-    "admission-policies",
-    "Do admission policies limit what the controller can write?",
-    f"Install the same version again: the policies limit the damage from a stolen token. See {DOCS_URL}/install.md",
-)
+@check(CheckCode.ADMISSION_POLICIES)
 def admission_policies(snapshot: ClusterSnapshot) -> CheckResult:
     controller = snapshot.controller
     if controller is None:
@@ -194,12 +165,7 @@ def admission_policies(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"{len(policies & bound)} admission policies are in force")
 
 
-@check(
-    "policy",
-    "Is the policy valid?",
-    "`habitat-webhook policy check FILE` lists every problem. Until the policy is corrected, the last valid one stays "
-    "in force.",
-)
+@check(CheckCode.POLICY)
 def policy(snapshot: ClusterSnapshot) -> CheckResult:
     if snapshot.admission is None:
         return note("unknown, because there is no Deployment of the webhook")
@@ -220,11 +186,7 @@ def policy(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"{location}: {rules}, generation {parsed.generation}")
 
 
-@check(
-    "call",
-    "Is an annotated pod injected?",
-    f"`habitat-webhook explain KIND/NAME` says why a pod is not selected. If calls fail, see {DOCS_URL}/runbook.md",
-)
+@check(CheckCode.CALL)
 def call(snapshot: ClusterSnapshot) -> CheckResult:
     dry_run = snapshot.dry_run
     pod, message = f"a test pod in namespace {dry_run.namespace}", _first_line(dry_run.message)
@@ -243,11 +205,7 @@ def call(snapshot: ClusterSnapshot) -> CheckResult:
             return failed(f"{pod} was not injected: no entry selected it, or the call failed and was ignored")
 
 
-@check(
-    "versions",
-    "Does the command line inject what the webhook injects?",
-    "Install the same version of the command line as the one that runs in the cluster.",
-)
+@check(CheckCode.VERSIONS)
 def versions(snapshot: ClusterSnapshot) -> CheckResult:
     parts = [f"command line {version_text(__version__, commit())}"]
     if snapshot.admission is not None:

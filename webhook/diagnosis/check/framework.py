@@ -1,4 +1,4 @@
-"""Declare a check, and turn its result into a finding."""
+"""Run a check, and turn its result into a finding."""
 
 from __future__ import annotations
 
@@ -6,8 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
+from webhook.findings.check_codes import CheckCode
+from webhook.findings.model import Finding, FindingKind, Severity
 from webhook.kube.errors import NO_RESPONSE, ApiError
-from webhook.runtime.findings import Finding, FindingKind, Severity
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,11 +37,9 @@ def failed(message: str, advice: str = "") -> CheckResult:
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One check. `make docs` lists all of them in docs/check.md."""
+    """The declaration of a check, with the function that answers its question."""
 
-    name: str
-    question: str
-    advice: str
+    kind: CheckCode
     evaluate: Callable[[ClusterSnapshot], CheckResult]
 
     def run(self, snapshot: ClusterSnapshot) -> Finding:
@@ -54,10 +53,10 @@ class Check:
                 result = note(f"not checked, because you lack permission: {error.message}", "Ask for the permission.")
             else:
                 result = failed(f"not checked: {error}")
-        advice = "" if result.severity is Severity.OK else result.advice or self.advice
-        return Finding(FindingKind(self.name, result.severity, self.question, advice), result.message)
+        advice = "" if result.severity is Severity.OK else result.advice or self.kind.advice
+        return Finding(FindingKind(self.kind.code, result.severity, self.kind.meaning, advice), result.message)
 
 
-def check(name: str, question: str, advice: str) -> Callable[[Callable[[ClusterSnapshot], CheckResult]], Check]:
+def check(kind: CheckCode) -> Callable[[Callable[[ClusterSnapshot], CheckResult]], Check]:
     """Return a decorator that turns a function into a check. The function may raise ApiError."""
-    return lambda evaluate: Check(name, question, advice, evaluate)
+    return lambda evaluate: Check(kind, evaluate)

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import orjson
 
-from webhook.annotations.context import DOCS_URL
 from webhook.diagnosis.check.checks import ADMISSION_GROUP, api_server, clock
 from webhook.diagnosis.check.framework import CheckResult, check, failed, note, passed
 from webhook.diagnosis.check.snapshot import ClusterSnapshot, Permission
 from webhook.diagnosis.explain.entries import KINDS
 from webhook.diagnosis.explain.installed import SHIPPED, version_of
 from webhook.diagnosis.queries import list_objects
+from webhook.findings.check_codes import CheckCode
+from webhook.findings.links import DOCS_URL
 from webhook.kube.errors import ApiError
 from webhook.objects.raw import mapping, sequence
 
@@ -39,11 +40,7 @@ CLUSTER_WIDE = (
 _NAME = "habitat-webhook"
 
 
-@check(
-    "install-permissions",
-    "Can you create everything that the installation contains?",
-    "Install as a cluster administrator.",
-)
+@check(CheckCode.INSTALL_PERMISSIONS)
 def install_permissions(snapshot: ClusterSnapshot) -> CheckResult:
     required = [Permission("create", "", "namespaces")]
     required += [Permission("create", group, resource, snapshot.namespace) for group, resource in NAMESPACED]
@@ -56,11 +53,7 @@ def install_permissions(snapshot: ClusterSnapshot) -> CheckResult:
     return passed(f"you can create all {len(required)} kinds of objects")
 
 
-@check(
-    "admission-api",
-    "Does the API server support the webhook configuration?",
-    "Enable matchConditions and ValidatingAdmissionPolicy. Both are part of Kubernetes 1.30 and newer.",
-)
+@check(CheckCode.ADMISSION_API)
 def admission_api(snapshot: ClusterSnapshot) -> CheckResult:
     resources = {raw["name"] for raw in sequence(snapshot.client.get(f"/apis/{ADMISSION_GROUP}/v1"), "resources")}
     if "validatingadmissionpolicies" not in resources:
@@ -79,11 +72,7 @@ def admission_api(snapshot: ClusterSnapshot) -> CheckResult:
     return passed("the API server accepts the webhook configurations (a dry run: they were not stored)")
 
 
-@check(
-    "existing",
-    "Is habitat-webhook already installed, or are its names taken?",
-    "Delete these objects if no other program uses them. The installation would overwrite them.",
-)
+@check(CheckCode.EXISTING)
 def existing(snapshot: ClusterSnapshot) -> CheckResult:
     taken = [
         f"{resource}/{name}"

@@ -10,7 +10,6 @@ from webhook.annotations.context import InjectionContext
 from webhook.annotations.keys import PREFIX, WRITTEN
 from webhook.annotations.options import BY_NAME
 from webhook.diagnosis.check.dry_run import DryRunResult
-from webhook.diagnosis.doctor.codes import FIXED_BY_RESTART, DoctorCode
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import Explanation, Result, Subject, compare_with_new_injection, explain
 from webhook.diagnosis.explain.installation_context import InstallationContext
@@ -18,17 +17,18 @@ from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
 from webhook.diagnosis.restarts import RestartTarget, Workload, restart_obstacle
 from webhook.diagnosis.rings.replication import replication_risk
+from webhook.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
+from webhook.findings.model import Finding, Severity
+from webhook.findings.ring_codes import RingCode
 from webhook.inject import Reason, record
 from webhook.inject.decide import decide
 from webhook.inject.record import Record
 from webhook.objects.namespaces import Namespace
 from webhook.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.pods import pod_owner
 from webhook.runtime.build import is_same_build, version_text
-from webhook.runtime.findings import Finding, Severity, join_names
-from webhook.text import closest_match, quote_value
+from webhook.text import closest_match, join_names, quote_value
 
 _FINISHED_PHASES = ("Succeeded", "Failed")
 _ADVISES_RESTART = (DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE)

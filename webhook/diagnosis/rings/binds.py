@@ -14,14 +14,14 @@ from webhook.annotations.binds import ServiceBind
 from webhook.diagnosis.rings.facts import RingFacts
 from webhook.diagnosis.rings.report import RingStatus
 from webhook.diagnosis.rings.reported import read_service_state
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.inject.membership import ROLE_LABELS
 from webhook.rings.bound_services import BoundService
 from webhook.rings.delivery.problems import BindCause, BindProblem
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import pod_names
 from webhook.rings.healing.health_findings import bind_findings, describe_bind_problem
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding
 
 
 def check_binds(facts: RingFacts) -> Iterator[Finding]:

@@ -6,11 +6,12 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterator, Sequence
 
 from webhook.diagnosis.rings.services import Evidence
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.rings import config_sources
 from webhook.rings.config_sources import Source, Versions, config_source, outdated_sources
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding, join_names
+from webhook.text import join_names
 
 _START_SECONDS = 60.0
 """A pod with a new configuration counts as failing if it is not Ready for this long."""

@@ -16,9 +16,10 @@ from webhook.diagnosis.rings.report import KeyStatus, Presence, Scope, ServiceSt
 from webhook.diagnosis.rings.reported import current_health, read_health, read_records
 from webhook.diagnosis.rings.services import Evidence
 from webhook.diagnosis.rings.serving import describe_outage, visible_outages
+from webhook.findings.model import Finding
 from webhook.rings import service
 from webhook.rings.pods import RingPod, leader_groups, short_name
-from webhook.runtime.findings import Finding, join_names
+from webhook.text import join_names
 
 Secrets = Mapping[tuple[str, str], bool | None]
 """Whether a Secret exists, by namespace and name. None means that this is unknown."""

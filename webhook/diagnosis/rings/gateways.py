@@ -9,9 +9,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
 from webhook.diagnosis.rings.services import Evidence, workload_names
-from webhook.rings.finding_codes import RingCode
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding, join_names
+from webhook.text import join_names
 
 _WITHOUT_RING = (
     "Unless a NetworkPolicy protects the gateway, name a Secret with a token in habitat.sh/gateway-auth-secret."

@@ -10,12 +10,12 @@ from typing import Any
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.rings.reported import RingService
 from webhook.diagnosis.rings.services import Evidence
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.inject.membership import LEADER_LABEL
 from webhook.objects.raw import mapping
 from webhook.rings import service
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.pods import LEADS, RingPod, full_name
-from webhook.runtime.findings import Finding
 
 MAX_SERVICES = 200
 """This many Services of each namespace are compared with its pods."""

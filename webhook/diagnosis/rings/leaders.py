@@ -10,8 +10,9 @@ from webhook.diagnosis.formatting import format_epoch
 from webhook.diagnosis.rings.facts import RingFacts
 from webhook.diagnosis.rings.report import PodState, RingStatus
 from webhook.diagnosis.rings.reported import read_records
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.plans.protection import Replication
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.effects.waiting import describe_wait
 from webhook.rings.leadership.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
@@ -19,7 +20,7 @@ from webhook.rings.observation.client import ProbeError
 from webhook.rings.placement import majority_node
 from webhook.rings.pods import LEADS, RingPod, full_name
 from webhook.rings.service import LEADER_RECORDS_LENGTH
-from webhook.runtime.findings import Finding, join_names
+from webhook.text import join_names
 
 DATA_LOST_SECONDS = 24 * 3600.0
 """A loss of data is shown for this long. Its Event expires after an hour."""

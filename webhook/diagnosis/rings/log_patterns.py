@@ -11,7 +11,8 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from webhook.diagnosis.rings.causes import MAX_LINE_LENGTH, Cause, UnreadyReason
+from webhook.diagnosis.rings.causes import MAX_LINE_LENGTH, UnreadyReason
+from webhook.findings.pod_causes import Cause
 
 _COLOR = re.compile(r"\x1b\[[\d;]*m")
 _JSON = re.compile(r'\{"preamble":"([^"]*)","logkey":"([^"]*)","content":"(.*)"\}')

@@ -9,7 +9,8 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from webhook.diagnosis.rings.causes import MAX_LINE_LENGTH, Cause, UnreadyReason, missing_reference
+from webhook.diagnosis.rings.causes import MAX_LINE_LENGTH, UnreadyReason, missing_reference
+from webhook.findings.pod_causes import Cause
 from webhook.objects.raw import mapping, sequence, string
 
 _KINDS = {"secret": "Secret", "configMap": "ConfigMap"}

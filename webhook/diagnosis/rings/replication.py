@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.inject import record
 from webhook.objects.raw import annotations_of
 from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication, read_protection
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.healing.service_state import ServiceState
 from webhook.rings.pods import ring_pod
-from webhook.runtime.findings import Finding
 
 
 def has_health_hook(state: ServiceState, group: str) -> bool | None:

@@ -12,12 +12,12 @@ from enum import Enum
 from webhook.annotations.rings import Ring
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.rings.graph import PeerGraph
+from webhook.findings.model import Finding
 from webhook.plans.protection import Replication
 from webhook.rings.healing.health import RingHealth
 from webhook.rings.leadership.effects.follower_label import FOLLOWS
 from webhook.rings.leadership.record import Record
 from webhook.rings.pods import LEADS, RingPod
-from webhook.runtime.findings import Finding
 
 
 class PodState(Enum):

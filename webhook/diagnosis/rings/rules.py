@@ -2,7 +2,7 @@
 
 To add a finding:
 
-1. Declare its code, meaning and advice in webhook/rings/finding_codes.py.
+1. Declare its code, meaning and advice in webhook/findings/ring_codes.py.
 2. Write a rule here, and add it to `_RULES`. A note about one service group belongs in services.py instead,
    and a finding about a leader group in leaders.py.
 3. Add a test to tests/diagnosis/rings/test_rules.py.
@@ -23,7 +23,6 @@ from dataclasses import replace
 
 from webhook.controller.rings.keyless import runs_without_key
 from webhook.diagnosis.rings.binds import check_binds
-from webhook.diagnosis.rings.causes import Cause
 from webhook.diagnosis.rings.configuration import configuration_findings, waves_in_progress
 from webhook.diagnosis.rings.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
 from webhook.diagnosis.rings.gateways import exposed_secrets
@@ -31,11 +30,13 @@ from webhook.diagnosis.rings.leaders import check_leaders, check_placement, open
 from webhook.diagnosis.rings.report import Presence
 from webhook.diagnosis.rings.reported import read_service_state
 from webhook.diagnosis.rings.services import ServiceExaminer
-from webhook.rings.finding_codes import RingCode
+from webhook.findings.model import Finding
+from webhook.findings.pod_causes import Cause
+from webhook.findings.ring_codes import RingCode
 from webhook.rings.healing.health_findings import closed_ports, health_findings
 from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.pods import RingPod, full_name, stranded_pods
-from webhook.runtime.findings import Finding, join_clauses, join_names
+from webhook.text import join_clauses, join_names
 
 _PEER_LIST_SECONDS = 5.0
 """The controller writes the peer list of a new pod within this time."""

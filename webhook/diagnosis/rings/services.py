@@ -6,21 +6,23 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from webhook.diagnosis.rings.causes import Cause, UnreadyReason
+from webhook.diagnosis.rings.causes import UnreadyReason
 from webhook.diagnosis.rings.replication import describe_risk, has_health_hook
 from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog
+from webhook.findings.model import Finding, FindingKind, LogExcerpt
+from webhook.findings.pod_causes import Cause
+from webhook.findings.ring_codes import RingCode
 from webhook.objects.selectors import Selector
 from webhook.objects.volumes import data_folder
 from webhook.rings.bound_services import BoundService
 from webhook.rings.config_sources import Versions
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.healing.health import NameSample
 from webhook.rings.healing.health_findings import describe_crash_loop, format_names
 from webhook.rings.healing.service_state import CrashingPods, ServiceState
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding, FindingKind, LogExcerpt, join_names
+from webhook.text import join_names
 
 Budgets = Mapping[str, Sequence[Selector]]
 """The selectors of the PodDisruptionBudgets of each namespace."""

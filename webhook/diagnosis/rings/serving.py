@@ -9,11 +9,11 @@ from webhook.diagnosis.rings.report import Scope
 from webhook.diagnosis.rings.reported import RingService, read_records
 from webhook.diagnosis.rings.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
 from webhook.diagnosis.rings.services import Evidence
+from webhook.findings.model import Finding, LogExcerpt
 from webhook.plans.protection import Readiness
 from webhook.rings import service
 from webhook.rings.outages import Outage, find_outages
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding, LogExcerpt
 
 _DETECTION_SECONDS = 60.0
 """A pod can stay Ready for this long after its service has failed. Earlier errors did no harm, and would mislead."""

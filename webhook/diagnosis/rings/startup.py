@@ -12,7 +12,6 @@ from typing import Any
 from webhook.controller import missing_shell
 from webhook.diagnosis.rings.causes import (
     MAX_LINE_LENGTH,
-    Cause,
     UnreadyReason,
     missing_reference,
     reason_from_exit_code,
@@ -23,11 +22,12 @@ from webhook.diagnosis.rings.log_patterns import reason_from_log
 from webhook.diagnosis.rings.mounts import Mount, required_mounts
 from webhook.diagnosis.rings.safeguards import Safeguards
 from webhook.diagnosis.rings.service_log import ServiceLog
+from webhook.findings.pod_causes import Cause
 from webhook.inject import record
 from webhook.inject.startup import OPTIONAL_PORT_SECONDS
 from webhook.objects.raw import annotations_of, mapping, sequence
 from webhook.rings.pods import RingPod
-from webhook.runtime.findings import join_names
+from webhook.text import join_names
 
 BLOCKED_GRACE_SECONDS = 20.0
 """How long after a pod's creation a missing Secret may still appear. The kubelet retries every 10 seconds."""

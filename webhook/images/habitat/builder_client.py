@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any
 from urllib.parse import quote
 
-from webhook.annotations.context import DOCS_URL
+from webhook.findings.links import DOCS_URL
 from webhook.images.habitat.defaults import TARGETS
 from webhook.images.habitat.release import Package, Release, TagError
 from webhook.images.http import HttpClient, HttpRequestError, Response

@@ -6,12 +6,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from webhook.annotations.rings import Ring
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import WITHOUT_KEY, RingCode
 from webhook.rings.delivery.problems import BindCause, BindProblem
-from webhook.rings.finding_codes import WITHOUT_KEY, RingCode
 from webhook.rings.healing.health import KeyProblem, NameSample, RingHealth, UnknownKey
 from webhook.rings.healing.service_state import ServiceState
 from webhook.rings.observation.client import ProbeError
-from webhook.runtime.findings import Finding, join_names
+from webhook.text import join_names
 
 MANY_FORMER_MEMBERS = 1000
 """The note about a ring's age begins here, far below the limits in docs/rings.md#old-rings."""

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from webhook.annotations.context import DOCS_URL
+from webhook.findings.links import DOCS_URL
+from webhook.findings.ring_codes import RingCode
 from webhook.rings.leadership import timings
 from webhook.rings.leadership.copies import replication
 from webhook.rings.leadership.copies.in_sync import copy_of, keeps_data
@@ -17,7 +18,7 @@ from webhook.rings.leadership.evidence.member import Member
 from webhook.rings.leadership.record import Phase, Record
 from webhook.rings.leadership.state import GroupState, Handover, Notice
 from webhook.rings.observation.census import Census
-from webhook.runtime.findings import join_names
+from webhook.text import join_names
 
 FAILURES_URL = f"{DOCS_URL}/leaders.md#failures"
 
@@ -190,8 +191,8 @@ def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> N
         outcome = f"continues with the data of {join_names(kept)}, which may lack writes or be empty"
     else:
         outcome = "starts empty"
-    note = f"{group.name} {outcome}.{lost} Check the data, and restore a backup if necessary."
-    return Notice("DataLost", f"{note} See {FAILURES_URL}")
+    note = f"{group.name} {outcome}.{lost} {RingCode.DATA_LOST.advice}"
+    return Notice(RingCode.DATA_LOST, f"{note} See {FAILURES_URL}")
 
 
 def data_belongs_to_the_workload(group: Group) -> bool:

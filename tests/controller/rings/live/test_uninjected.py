@@ -9,8 +9,7 @@ from pathlib import Path
 from testbed.rings.installation import Installation, bare_pod, deployment
 from testbed.rings.observing import events, leading, wait_for_event
 from tests.support.kubelet_events import NO_SHELL, NOT_RUNNING, probe_event
-from webhook.controller import missing_shell
-from webhook.controller.uninjected import NOTE, REASON
+from webhook.controller.uninjected import NOTE
 
 DISABLED = {"habitat.sh/injection": "disabled"}
 
@@ -41,7 +40,7 @@ def test_uninjected_pods_that_request_injection_are_counted_and_reported(rings: 
             rings.wait("all pods", lambda: len(rings.pods(namespace, "")) == 6)
             rings.cluster.kubectl("label", "namespace", namespace, "habitat.sh/injection=enabled", "--overwrite")
             rings.wait("three to be counted", lambda: process.metric("pods_not_injected") == others + 3)
-            event = wait_for_event(rings, namespace, REASON, "ReplicaSet")
+            event = wait_for_event(rings, namespace, "SlippedThrough", "ReplicaSet")
             assert (event["note"], event["type"]) == (NOTE, "Warning")
             assert event["regarding"]["name"].startswith("early-")
 
@@ -62,7 +61,7 @@ def test_pod_without_a_shell_gets_an_event_that_names_the_annotation(rings: Inst
         kubectl("patch", "pod", name, "--subresource=status", "--type=merge", f"--patch={status}")
         rings.cluster.apply(json.dumps(probe_event(rings.cluster.get("pod", name, "-n", namespace), message)))
     with leading(rings, "--injection-check=0.5"):
-        wait_for_event(rings, namespace, missing_shell.REASON, "Pod", note="habitat.sh/ready-port")
-    assert {event["regarding"]["name"] for event in events(rings, namespace, missing_shell.REASON, "Pod")} == {
+        wait_for_event(rings, namespace, "StartupProbeFails", "Pod", note="habitat.sh/ready-port")
+    assert {event["regarding"]["name"] for event in events(rings, namespace, "StartupProbeFails", "Pod")} == {
         "b-no-shell"
     }

@@ -157,4 +157,7 @@ def test_forced_handover_from_a_running_leader_takes_the_same_steps_and_reports_
     handover.decision = decide(group(member(1), *followers), state(1, 3))
     assert handover.at(1, member(1), followers=followers) == ["1 follows 2"]
     handover.at(2, member(1, STEPPED_DOWN.report), followers=followers)
-    assert (leader_of(handover.decision), [notice.reason for notice in handover.decision.notices]) == (2, ["DataLost"])
+    assert (leader_of(handover.decision), [notice.kind.code for notice in handover.decision.notices]) == (
+        2,
+        ["DataLost"],
+    )

@@ -97,12 +97,12 @@ def test_old_group_does_not_wait_for_the_pods_that_wait_for_it() -> None:
 
 def test_forced_pod_leads_and_the_loss_is_reported() -> None:
     decision = decided(moved(3, switchover="force:web-3"), before=decided(moved(3)).state)
-    assert (leader_of(decision), [notice.reason for notice in decision.notices]) == (3, ["DataLost"])
+    assert (leader_of(decision), [notice.kind.code for notice in decision.notices]) == (3, ["DataLost"])
 
 
 def test_loss_is_reported_if_old_pods_without_claims_are_gone_before_the_new_ones_start() -> None:
     decision = decided(moved(1, HELD, data_volume=None), others=[], records={(OLD_RING, GROUP): state(1).record})
-    assert [notice.reason for notice in decision.notices] == ["DataLost"]
+    assert [notice.kind.code for notice in decision.notices] == ["DataLost"]
 
 
 @pytest.mark.parametrize("fields", [{"stateless": True, "keeps_data": False}, {"keeps_data": False}])
@@ -154,4 +154,4 @@ def test_earlier_loss_is_not_reported_again_when_a_group_inherits_a_record() -> 
     before = state(4, leader=4, data_lost_at=NOW - 100)
     labeled = [replace(old, leader_label="true") for old in OLD_PODS[:1]]
     decision = decided(moved(3), others=labeled, before=before)
-    assert [notice.reason for notice in decision.notices] == ["DataInAnotherGroup"]
+    assert [notice.kind.code for notice in decision.notices] == ["DataInAnotherGroup"]

@@ -71,7 +71,7 @@ def test_synchronous_group_waits_for_a_follower_that_may_have_the_last_write() -
     members = ended(1), silent(2, 30, **on_claim(2)), at(3, 6), at(4, 6), at(5, 6)
     decision = later(*members, before=state(1, 2, 3, 4, 5, synchronous=True), seconds=15)
     [notice] = decision.notices
-    assert (decision.state.record.obstacle, notice.reason) == (Obstacle.LAST_WRITE_UNKNOWN, "WaitingForData")
+    assert (decision.state.record.obstacle, notice.kind.code) == (Obstacle.LAST_WRITE_UNKNOWN, "WaitingForData")
     assert "pod web-2 on node n1" in notice.note
     assert "--force" in notice.note
 
@@ -96,12 +96,12 @@ def test_synchronous_group_reports_a_loss_instead_of_waiting_if_its_leader_has_c
     elected = view(2, 3, 4, dead=[1], leader=4, term=11)
     members = (member(number, elected, position=Position(17, synchronous=True)) for number in (2, 3, 4))
     decision = decide(group(silent(1, 20), *members), state(leader=2, synchronous=True, min_position=18))
-    assert (decision.state.record.min_position, [notice.reason for notice in decision.notices]) == (0, ["DataLost"])
+    assert (decision.state.record.min_position, [notice.kind.code for notice in decision.notices]) == (0, ["DataLost"])
 
 
 def test_forced_member_that_may_lack_the_last_write_is_reported() -> None:
     members = ended(1), silent(2, 30, **on_claim(2)), at(3, 6, switchover="force:web-3")
-    assert [notice.reason for notice in decide(group(*members), state(synchronous=True)).notices] == ["DataLost"]
+    assert [notice.kind.code for notice in decide(group(*members), state(synchronous=True)).notices] == ["DataLost"]
 
 
 def test_follower_below_the_position_of_an_appointment_does_not_lead() -> None:
@@ -112,7 +112,7 @@ def test_follower_below_the_position_of_an_appointment_does_not_lead() -> None:
 @pytest.mark.parametrize("survivor", [at(3, 5), new(3, HELD)], ids=["one copy is left", "none is left"])
 def test_synchronous_group_continues_with_a_warning_if_its_last_write_may_be_gone(survivor) -> None:
     first = decide(observed := group(ended(1), ended(2), survivor), state(synchronous=True, min_position=6))
-    assert [notice.reason for notice in first.notices] == ["DataLost"]
+    assert [notice.kind.code for notice in first.notices] == ["DataLost"]
     assert leader_of(decide(replace(observed, now=observed.now + 2), first.state)) == 3
 
 

@@ -35,9 +35,8 @@ from webhook.images.naming import image_name, validate_image_name
 from webhook.images.oci.archive import write_archive
 from webhook.images.oci.image import Image
 from webhook.objects.image_reference import ImageReference, is_registry
-from webhook.runtime.findings import pluralize
 from webhook.runtime.terminal import echo
-from webhook.text import escape_controls, list_names, quote_value
+from webhook.text import escape_controls, list_names, pluralize, quote_value
 
 _DESTINATION = re.compile(r"[A-Za-z0-9.:[\]_-]+(?:(?:/[A-Za-z0-9._-]+)+(?::[A-Za-z0-9_.-]+)?)?/?")
 

@@ -26,8 +26,8 @@ from webhook.images.oci.push import (
 from webhook.images.oci.repository import Repository
 from webhook.images.oci.tags import read_image
 from webhook.objects.image_reference import ImageReference
-from webhook.runtime.findings import pluralize
 from webhook.runtime.terminal import echo
+from webhook.text import pluralize
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from webhook.annotations.binds import EXPORTS_TABLE, ServiceBind
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.commands.new.model import WorkloadOptions, bind_placeholders, default_name, leader_service_name
+from webhook.findings.links import DOCS_URL
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.reloading import BindUse
 from webhook.plans.catalog import PLANS

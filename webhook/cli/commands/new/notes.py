@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_workload import USER_TOML, Existing
 from webhook.cli.commands.new.bind_notes import bind_notes
 from webhook.cli.commands.new.model import WorkloadOptions, has_unknown_port_setting
 from webhook.cli.commands.new.setting_notes import setting_notes
 from webhook.cli.commands.new.setting_paths import config_flag, flatten, split_path
 from webhook.cli.commands.new.supervisor import RESTART_DELAY_VERSION
+from webhook.findings.links import DOCS_URL
 from webhook.images.habitat.description import Description
 from webhook.images.habitat.ports import loopback_settings
 from webhook.text import list_names

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from webhook.annotations.binds import EXPORTS_TABLE, service_binds
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_workload import USER_TOML, Existing
 from webhook.cli.commands.new.model import WorkloadOptions
 from webhook.cli.commands.new.setting_paths import (
@@ -17,6 +16,7 @@ from webhook.cli.commands.new.setting_paths import (
     toml_key,
 )
 from webhook.cli.commands.new.settings import has_setting
+from webhook.findings.links import DOCS_URL
 from webhook.images.habitat.description import Description
 from webhook.text import closest_match, list_names
 

@@ -7,11 +7,11 @@ from dataclasses import replace
 
 import rtoml
 
-from webhook.annotations.context import DOCS_URL
 from webhook.cli.cluster.existing_workload import USER_TOML, Existing, StoredWorkload
 from webhook.cli.commands.new.model import WorkloadOptions
 from webhook.cli.commands.new.setting_paths import Settings, is_valid, nest, parse_settings, split_path, toml_line
 from webhook.cli.errors import CommandError
+from webhook.findings.links import DOCS_URL
 from webhook.objects.raw import annotations_of
 from webhook.plans.catalog import LeaderSetup, Setting
 

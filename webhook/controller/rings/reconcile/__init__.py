@@ -27,6 +27,7 @@ from webhook.controller.rings.reconcile.states import StateReconciler
 from webhook.controller.rings.reconcile.steps import Failure, Steps, namespace_unavailable
 from webhook.controller.rings.reconcile.tokens import TokenReconciler
 from webhook.controller.rings.reconcile.writes import PodWriter
+from webhook.findings.ring_codes import RingCode
 from webhook.kube.client import ApiError
 from webhook.rings.config_sources import Source, SourceVersion
 from webhook.rings.pods import RingPod, stranded_pods
@@ -141,7 +142,7 @@ class Reconciler:
             "These pods have discovery dns, and cannot start because there is no ring to join. They start when the "
             f"ring {ring} has a ready pod with discovery managed in namespace {ring.namespace}."
         )
-        self.context.event_on_owners(stranded_pods(ring, pods), "Warning", "NothingToJoin", note)
+        self.context.event_on_owners(stranded_pods(ring, pods), RingCode.NOTHING_TO_JOIN, note)
 
     def _report_unshared_rings(self, pods: Sequence[RingPod]) -> None:
         """Write an Event on the owners of pods that name a ring of another namespace that is not shared."""
@@ -154,6 +155,4 @@ class Reconciler:
                 "Name a ring of this namespace, or ask the platform team to add the ring to rings.shared in the Helm "
                 "values."
             )
-            self.context.event_on_owners(
-                [pod for pod in guests if pod.ring_label == label], "Warning", "RingNotShared", note
-            )
+            self.context.event_on_owners([pod for pod in guests if pod.ring_label == label], RingCode.NOT_SHARED, note)

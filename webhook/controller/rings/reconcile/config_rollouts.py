@@ -19,12 +19,13 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings.reconcile.context import patch_result
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER, AnnotationChange, PodWriter
+from webhook.findings.event_reasons import EventReason
 from webhook.kube.client import ApiError
 from webhook.kube.paths import path_to
 from webhook.rings import config_sources
 from webhook.rings.config_sources import GENERATION_LENGTH, Versions
 from webhook.rings.pods import Owner, RingPod
-from webhook.runtime.findings import join_names
+from webhook.text import join_names
 
 CHECKSUM = "checksum/habitat-config"
 """The annotation of the pod template. Helm's documentation gives such annotations the same prefix."""
@@ -99,11 +100,11 @@ class RolloutReconciler:
                 change.is_started = True
                 return None
             note = f"The controller cannot start a rollout for {changed}, and tries again: {error.message}"
-            self.context.event_on_owners([pod], "Warning", "RolloutNotStarted", note)
+            self.context.event_on_owners([pod], EventReason.ROLLOUT_NOT_STARTED, note)
             raise
         change.is_started = True
         workload = Owner("apps/v1", pod.rollout_kind, name, raw["metadata"]["uid"]).reference(namespace)
-        self.context.events.event(workload, "Normal", "ConfigurationChanged", f"Started a rollout for {changed}.")
+        self.context.events.event(workload, EventReason.CONFIGURATION_CHANGED, f"Started a rollout for {changed}.")
         return None
 
 

@@ -47,7 +47,7 @@ class SourceReader:
                 self._reported[source], names = versions[source].generation, set(finding.pods)
                 users = [pod for pod in pods if full_name(pod) in names]
                 note = f"{finding.message}. {finding.kind.meaning} {finding.advice}"
-                self.services.event(ring, users, "Warning", finding.kind.code, note)
+                self.services.event(ring, users, finding.kind, note)
         return versions
 
     def _read(self, source: Source) -> SourceVersion | None:

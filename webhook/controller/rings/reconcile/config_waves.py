@@ -8,13 +8,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from webhook.annotations.rings import Ring
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.writes import DONE, AnnotationChange, PodWriter
+from webhook.findings.ring_codes import RingCode
 from webhook.rings.config_sources import Versions, config_source
 from webhook.rings.config_waves import ConfigPod, WaveState, plan_wave
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.observation.reconfiguration import Outcome
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
-from webhook.runtime.findings import join_names
+from webhook.text import join_names
 
 _RETRY_SECONDS = 1.0
 _WAVE_SECONDS = 1.0
@@ -98,4 +98,4 @@ class WaveReconciler:
             f"{config_source(pods[0])} changed. The controller passes the change on to no further pod. Revert it now, "
             "because the kubelets deliver it to all pods after about a minute."
         )
-        self.services.event(ring, pods, "Warning", RingCode.CONFIGURATION_STALLS.code, note)
+        self.services.event(ring, pods, RingCode.CONFIGURATION_STALLS, note)

@@ -9,9 +9,11 @@ from typing import Any, TypeVar
 from webhook.controller.rings.index import PodIndex
 from webhook.controller.rings.metrics import ControllerMetrics, Kind, Result
 from webhook.controller.settings import ControllerSettings
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.model import FindingKind
 from webhook.kube.client import ApiError, Client
 from webhook.kube.election import NotLeadingError
-from webhook.kube.events import EventType, Recorder
+from webhook.kube.events import Recorder
 from webhook.rings.pods import RingPod
 from webhook.runtime.log import Log
 
@@ -59,12 +61,12 @@ class RingContext:
                 f"The API server refuses the controller's update of pod {pod.name} ({kind}). Make the pod pass this "
                 f"check, or exempt the controller from it: {error.message}"
             )
-            self.event_on_owners([pod], "Warning", "PodUpdateDenied", note)
+            self.event_on_owners([pod], EventReason.POD_UPDATE_DENIED, note)
 
-    def event_on_owners(self, pods: Iterable[RingPod], kind: EventType, reason: str, note: str) -> None:
+    def event_on_owners(self, pods: Iterable[RingPod], reason: FindingKind, note: str) -> None:
         owners = {(pod.namespace, pod.owner) for pod in pods}
         for namespace, owner in sorted(owners, key=lambda pair: (pair[0], pair[1].kind, pair[1].name)):
-            self.events.event(owner.reference(namespace), kind, reason, note)
+            self.events.event(owner.reference(namespace), reason, note)
 
 
 def patch_result(error: ApiError) -> Result:

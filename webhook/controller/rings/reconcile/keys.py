@@ -23,6 +23,8 @@ from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.own_keys import OwnKeys
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.steps import Steps
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.ring_codes import RingCode
 from webhook.kube.client import ApiError
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import NO_RESPONSE, none_on_status
@@ -118,7 +120,7 @@ class KeyReconciler:
         with_key = [pod for pod in pods if pod.key.secret == ring.key_secret_in(pod.namespace)]
         without_key = [pod for pod in pods if pod.has_started and not pod.key.present]
         if without_key and with_key:
-            self.services.event(ring, without_key + with_key, "Warning", "KeysDiffer", keys.mixed_keys_note(ring))
+            self.services.event(ring, without_key + with_key, RingCode.KEYS_DIFFER, keys.mixed_keys_note(ring))
         recorded, cached = self.services.key_revision(ring), self._rings.get(ring)
         attempt = _Attempt(recorded or (cached.revision if cached else None))
         # Pods of other namespaces must not prevent the creation of its key.
@@ -144,7 +146,7 @@ class KeyReconciler:
         secrets.run_due("key", checks, state.checked, secrets.interval(self.context, len(self._rings)), steps)
         if attempt.secret_created:
             note = f"The ring {ring} has its key, {state.revision}."
-            self.services.event(ring, with_key, "Normal", "RingKeyCreated", note)
+            self.services.event(ring, with_key, EventReason.RING_KEY_CREATED, note)
 
     def _record_revision(self, ring: Ring, pods: Sequence[RingPod], revision: str | None, steps: Steps) -> bool:
         """Reconcile the Service, and return whether it names the key, or cannot do so."""
@@ -174,12 +176,12 @@ class KeyReconciler:
         key = state.key = self._key(ring, state)  # This works even if a full quota hides whether the Secret exists.
         if exists := self._exists(ring, namespace):
             if key and attempt.chosen and namespace != ring.namespace:
-                self.services.event(ring, pods, "Warning", "KeysDiffer", keys.foreign_secret_note(ring, namespace))
+                self.services.event(ring, pods, RingCode.KEYS_DIFFER, keys.foreign_secret_note(ring, namespace))
         elif key:
             attempt.secret_created |= secrets.create(self.context, keys.secret(ring, namespace, key))
         else:
             self.services.event(
-                ring, pods, "Warning", "RingKeyMissing", keys.missing_key_note(ring, namespace, state.revision)
+                ring, pods, EventReason.RING_KEY_MISSING, keys.missing_key_note(ring, namespace, state.revision)
             )
         (state.missing.discard if exists or key else state.missing.add)(namespace)
 

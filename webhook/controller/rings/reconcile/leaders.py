@@ -14,6 +14,7 @@ from webhook.controller.rings.reconcile.context import RingContext, patch_result
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import BatchResult, PodPatch, PodWriter
+from webhook.findings.event_reasons import EventReason
 from webhook.kube.errors import ApiError
 from webhook.rings import service
 from webhook.rings.leadership.effects.follower_label import (
@@ -120,7 +121,7 @@ class LeaderReconciler:
         for uid, response in due.items():
             if response.refusal and batch.results.get(uid) == "ok":
                 note = f"The switchover requested on {response.pod.name} is refused. {response.refusal.explanation}"
-                self.services.event(ring, [response.pod], "Warning", "SwitchoverRefused", note)
+                self.services.event(ring, [response.pod], EventReason.SWITCHOVER_REFUSED, note)
         return replace(batch, remaining=batch.remaining + len(responses) - len(due))
 
     def _leadership_of(self, ring: Ring, group: str) -> Leadership:
@@ -182,7 +183,7 @@ class LeaderReconciler:
         ):
             if vacancy and vacancy.former and vacancy.former.uid == leader.uid:  # A handover may have failed.
                 note += f" again. No pod had the leader label for {time.monotonic() - vacancy.since:.1f} seconds"
-            self.services.event(ring, [leader], "Normal", "LeaderElected", f"{note}.")
+            self.services.event(ring, [leader], EventReason.LEADER_ELECTED, f"{note}.")
             return
         former = (
             change.former.pod
@@ -199,7 +200,10 @@ class LeaderReconciler:
             seconds = time.time() - change.unreachable_since
             note += f"That pod, on node {change.former.node}, last answered {seconds:.0f} seconds ago."
         self.services.event(
-            ring, [leader], "Normal", "LeaderElected" if change.reason in _FAILURES else "LeaderHandedOver", note
+            ring,
+            [leader],
+            EventReason.LEADER_ELECTED if change.reason in _FAILURES else EventReason.LEADER_HANDED_OVER,
+            note,
         )
 
     def _with_current_version(self, pod: RingPod) -> RingPod:

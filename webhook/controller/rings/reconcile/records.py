@@ -41,7 +41,7 @@ class RecordReconciler:
         for name, group in leadership.items():
             for notice in group.notices:
                 pods = [pod for pod in self.context.index.pods(ring) if pod.service_group == name]
-                self.services.event(ring, pods, "Warning", notice.reason, notice.note)
+                self.services.event(ring, pods, notice.kind, notice.note)
                 self.context.log("warning", notice.note, ring=str(ring), group=name)
         records = {name: group.record for name, group in leadership.items()}
         changed = records != self._records.get(ring, {})

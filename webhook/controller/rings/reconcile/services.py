@@ -10,12 +10,14 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings.metrics import Result
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.steps import namespace_unavailable
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.model import FindingKind
+from webhook.findings.ring_codes import RingCode
 from webhook.kube.client import ApiError
-from webhook.kube.events import EventType
 from webhook.rings import service
 from webhook.rings.leadership import record
 from webhook.rings.pods import RingPod
-from webhook.runtime.findings import join_clauses
+from webhook.text import join_clauses
 
 MANAGER = "habitat-webhook-controller"
 FOREIGN_RETRY_SECONDS = 60.0
@@ -88,7 +90,7 @@ class ServiceReconciler:
             self._write(lambda: self.client.delete(_path(ring), uid=current["metadata"]["uid"]))
             created = self._write(lambda: self.client.create(_collection(ring), service.replacement(current)))
             note = f"Deleted and created again, because {join_clauses(reasons)}."
-            self._event_on(created, "Warning", "ServiceRecreated", note)
+            self._event_on(created, EventReason.SERVICE_RECREATED, note)
             return None
         repaired = service.repair(current)
         if revision and service.key_revision(current) is None:
@@ -96,7 +98,7 @@ class ServiceReconciler:
         if repaired is not None and not self.replace(ring, repaired):
             return WATCH_LAG_SECONDS
         if reasons:
-            self._event_on(current, "Warning", "ServiceRepaired", f"Repaired, because {join_clauses(reasons)}.")
+            self._event_on(current, EventReason.SERVICE_REPAIRED, f"Repaired, because {join_clauses(reasons)}.")
         return None
 
     def delete_if_unused(self, ring: Ring) -> float | None:
@@ -135,7 +137,7 @@ class ServiceReconciler:
             return self._report_name_taken(ring, pods)
         self._foreign.pop(ring, None)
         self._just_created[ring] = (time.monotonic(), created)
-        self._event_on(created, "Normal", "RingFormed", f"The ring {ring} has its Service.")
+        self._event_on(created, EventReason.RING_FORMED, f"The ring {ring} has its Service.")
         return None
 
     def _report_name_taken(self, ring: Ring, pods: Iterable[RingPod]) -> float:
@@ -150,9 +152,9 @@ class ServiceReconciler:
             f"the label {label}. Rename or delete it, or give the ring another name. Until then, pods with discovery "
             "dns cannot join, and no leader gets its label."
         )
-        self._event_on(current, "Warning", "ForeignService", note)
+        self._event_on(current, RingCode.SERVICE_FOREIGN, note)
         own = [pod for pod in pods if pod.namespace == ring.namespace]
-        self.context.event_on_owners(own, "Warning", "ForeignService", note)
+        self.context.event_on_owners(own, RingCode.SERVICE_FOREIGN, note)
         return FOREIGN_RETRY_SECONDS
 
     def read(self, ring: Ring) -> dict[str, Any] | None:
@@ -160,16 +162,16 @@ class ServiceReconciler:
         pages = self.client.list(_collection(ring), fields=f"metadata.name={ring.service}")
         return next((current for page, _ in pages for current in page), None)
 
-    def _event_on(self, current: Mapping[str, Any] | None, kind: EventType, reason: str, note: str) -> None:
+    def _event_on(self, current: Mapping[str, Any] | None, reason: FindingKind, note: str) -> None:
         if current:
             metadata = current["metadata"]
             reference = {"apiVersion": "v1", "kind": "Service"} | {k: metadata[k] for k in ("namespace", "name", "uid")}
-            self.context.events.event(reference, kind, reason, note)
+            self.context.events.event(reference, reason, note)
 
-    def event(self, ring: Ring, pods: Iterable[RingPod], kind: EventType, reason: str, note: str) -> None:
+    def event(self, ring: Ring, pods: Iterable[RingPod], reason: FindingKind, note: str) -> None:
         """Write an Event where people look for it: on the ring's Service, and on the owners of these pods."""
-        self._event_on(self.cached(ring), kind, reason, note)
-        self.context.event_on_owners(pods, kind, reason, note)
+        self._event_on(self.cached(ring), reason, note)
+        self.context.event_on_owners(pods, reason, note)
 
     def _write(self, call: Callable[[], Any]) -> Any:
         """Return the response, or None if the Service has changed or was deleted. The watch then reports that."""

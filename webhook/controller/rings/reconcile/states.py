@@ -14,9 +14,10 @@ from webhook.annotations.rings import Ring
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
 from webhook.controller.rings.reconcile.services import ServiceReconciler
-from webhook.kube.events import EventType
+from webhook.findings.event_reasons import EventReason
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.rings import service
-from webhook.rings.finding_codes import RingCode
 from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.healing.health import (
@@ -34,7 +35,6 @@ from webhook.rings.healing.node_findings import describe_node
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding, Severity
 
 DEBOUNCE_SECONDS = 5.0
 """A state is stored only if it has differed for this long, because rollouts and elections cause many changes."""
@@ -203,7 +203,7 @@ class StateReconciler:
         seconds = whole_since - split.since
         self.metrics.heal_seconds.observe(seconds)
         note = f"The ring {ring} is whole again. It was split for about {seconds + _NOTICE_SECONDS:.0f} seconds."
-        self.services.event(ring, pods, "Normal", "RingHealed", note)
+        self.services.event(ring, pods, EventReason.RING_HEALED, note)
         return None
 
     def reconcile(self, ring: Ring, pods: Sequence[RingPod]) -> float | None:
@@ -289,9 +289,8 @@ class StateReconciler:
                 self._event(ring, [pod for pod in pods if full_name(pod) in finding.pods], finding)
 
     def _event(self, ring: Ring, pods: Sequence[RingPod], finding: Finding) -> None:
-        kind: EventType = "Warning" if finding.kind.severity is Severity.ERROR else "Normal"
         note = f"Ring {ring}: {finding.message}. {finding.kind.meaning} {finding.advice}"
-        self.services.event(ring, pods, kind, finding.kind.code, note)
+        self.services.event(ring, pods, finding.kind, note)
 
 
 def _has_annotations(ring_service: Mapping[str, Any], desired: Mapping[str, str]) -> bool:

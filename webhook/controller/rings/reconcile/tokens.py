@@ -15,6 +15,7 @@ from webhook.controller.rings.reconcile import secrets
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
 from webhook.controller.rings.reconcile.steps import Steps, namespace_unavailable
+from webhook.findings.event_reasons import EventReason
 from webhook.kube.client import ApiError
 from webhook.rings import tokens
 from webhook.rings.pods import RingPod
@@ -106,7 +107,7 @@ class TokenReconciler:
             is_refused = (error.denied or error.status == 403) and not namespace_unavailable(error)
             if is_refused and not any(pod.has_started for pod in pods):
                 note = tokens.missing_token_note(ring, namespace, message)
-                self.keys.services.event(ring, pods, "Warning", "GatewayTokenMissing", note)
+                self.keys.services.event(ring, pods, EventReason.GATEWAY_TOKEN_MISSING, note)
             if message != error.message:
                 raise ApiError(error.status, error.reason, message) from None
             raise

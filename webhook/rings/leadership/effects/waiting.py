@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from webhook.rings.finding_codes import RingCode
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
 from webhook.rings.leadership.evidence import status
 from webhook.rings.leadership.evidence.group import Group
 from webhook.rings.leadership.record import Obstacle, Origin, Phase, Record
 from webhook.rings.leadership.state import Notice
 from webhook.rings.pods import RingPod, full_name
-from webhook.runtime.findings import Finding, join_names
+from webhook.text import join_names
 
 
 def notice(group: Group, before: Record, after: Record) -> Notice | None:
@@ -18,7 +19,7 @@ def notice(group: Group, before: Record, after: Record) -> Notice | None:
     if after.phase is not Phase.WAITING or (before.phase, before.obstacle) == (after.phase, after.obstacle):
         return None
     wait = describe_wait(group.name, after, [m.pod for m in group.members], [m.pod for m in group.candidates])
-    return Notice(wait.kind.code, f"{wait.message}. {wait.advice}")
+    return Notice(wait.kind, f"{wait.message}. {wait.advice}")
 
 
 def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod]) -> Finding:

@@ -1,14 +1,11 @@
-"""Declare the findings about rings. `status` shows all of them, and the controller reports some as Events.
-
-The rules that detect them are in webhook/diagnosis/rings/rules.py, which also lists the steps for adding one.
-"""
+"""Declare the findings about rings. `status` shows all of them, and the controller reports some as Events."""
 
 from __future__ import annotations
 
 from enum import Enum
 
-from webhook.annotations.context import DOCS_URL
-from webhook.runtime.findings import STATUS_ONLY, FindingKind, Severity
+from webhook.findings.links import DOCS_URL
+from webhook.findings.model import FindingKind, Severity, Trait
 
 BY_CONTROLLER = "The controller repairs this within seconds: check that it runs."
 WITHOUT_KEY = (
@@ -175,6 +172,7 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "Within the last 24 hours, a leader group continued without its latest data.",
         "Check the data, and restore a backup if necessary.",
+        Trait.WARNING_EVENT,
     )
     MAJORITY_ON_ONE_NODE = (
         "MajorityOnOneNode",
@@ -292,7 +290,7 @@ class RingCode(FindingKind, Enum):
             "That is right while you move a group to another workload. For separate services, delete the later "
             "workload, and create it again with another habitat.sh/group."
         ),
-        STATUS_ONLY,
+        Trait.STATUS_ONLY,
     )
     NO_BUDGET = (
         "NoDisruptionBudget",
@@ -344,7 +342,7 @@ class RingCode(FindingKind, Enum):
             "With the token, the controller cannot heal the ring, label or hand over leaders, or detect crash loops. "
             "If you need these, replace habitat.sh/gateway-auth-secret with habitat.sh/gateway-auth: managed."
         ),
-        STATUS_ONLY,
+        Trait.STATUS_ONLY,
     )
     TOKEN_REFUSED = (
         "GatewayTokenRefused",
@@ -374,7 +372,7 @@ class RingCode(FindingKind, Enum):
             "key, name its Secret in habitat.sh/ring-key, and let the controller read it. See "
             f"{DOCS_URL}/rings.md#use-your-own-key"
         ),
-        STATUS_ONLY,
+        Trait.STATUS_ONLY,
     )
     NOTHING_TO_JOIN = (
         "NothingToJoin",
@@ -490,26 +488,26 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "A changed configuration is being rolled out: some pods of the ring still have the old version.",
         "",
-        STATUS_ONLY,
+        Trait.STATUS_ONLY,
     )
     CHANGING = (
         "RingChanging",
         Severity.NOTE,
         "Pods are starting or terminating, or a leader is handing over, and the ring has not caught up yet.",
         "",
-        STATUS_ONLY,
+        Trait.STATUS_ONLY,
     )
     PARTIAL_VIEW = (
         "SeenInPart",
         Severity.NOTE,
         "The ring may have pods in other namespaces. Without them, dead addresses and groups are not reported.",
         "Run the command with -A. This requires permission to list pods in all namespaces.",
-        STATUS_ONLY,
+        Trait.STATUS_ONLY,
     )
     RING_EMPTY = (
         "RingEmpty",
         Severity.NOTE,
         "A ring has a Service, but no pods. The controller removes the Service after a while.",
         "",
-        STATUS_ONLY,
+        Trait.STATUS_ONLY,
     )

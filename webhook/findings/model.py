@@ -1,10 +1,14 @@
-"""Describe what is wrong in a cluster, in one format for all commands and for the controller's Events."""
+"""Define the one form of a declaration (`FindingKind`), and of an occurrence in a cluster (`Finding`)."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import dataclass
-from enum import Enum
+from enum import Enum, Flag, auto
+from typing import Literal
+
+EventType = Literal["Normal", "Warning"]
+
+FINDINGS_PAGE = "troubleshooting.md"
 
 
 class Severity(Enum):
@@ -15,9 +19,19 @@ class Severity(Enum):
     OK = "ok"
 
 
+class Trait(Flag):
+    """An exception to how a kind of finding is shown."""
+
+    NONE = 0
+    STATUS_ONLY = auto()
+    """`doctor` omits the finding, because it describes a passing state or a choice that the user has made."""
+    WARNING_EVENT = auto()
+    """Its Event is a Warning, although the finding is only a note."""
+
+
 @dataclass(frozen=True)
 class FindingKind:
-    """A kind of finding.
+    """A kind of finding, warning, or Event.
 
     Kinds are declared as enums: `class Code(FindingKind, Enum)`. `make docs` generates a table for each enum.
     """
@@ -27,12 +41,21 @@ class FindingKind:
     meaning: str
     advice: str
     """What the user should do, or "" if no action is needed."""
-    status_only: bool = False
-    """Whether `doctor` omits the finding, because it describes a passing state or a choice that the user has made."""
+    traits: Trait = Trait.NONE
 
+    @property
+    def page(self) -> str:
+        """The generated page of the manual that lists this kind."""
+        return FINDINGS_PAGE
 
-STATUS_ONLY = True
-"""The last value in the declaration of a finding that `doctor` omits."""
+    @property
+    def status_only(self) -> bool:
+        return Trait.STATUS_ONLY in self.traits
+
+    @property
+    def event_type(self) -> EventType:
+        """The type of an Event that has this code as its reason."""
+        return "Warning" if self.severity is Severity.ERROR or Trait.WARNING_EVENT in self.traits else "Normal"
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,25 +92,3 @@ class Finding:
         """The message, prefixed with the affected object."""
         location = f" in namespace {self.namespace}" if self.namespace else ""
         return f"{self.subject}{location}: {self.message}" if self.subject else self.message
-
-
-_MAX_LISTED = 3
-
-
-def join_names(names: Sequence[str]) -> str:
-    """Return "a", "a and b", "a, b and c", or "a, b, c and 4 more"."""
-    if len(names) > _MAX_LISTED:
-        return f"{', '.join(names[:_MAX_LISTED])} and {len(names) - _MAX_LISTED} more"
-    *leading, last = names
-    return f"{', '.join(leading)} and {last}" if leading else last
-
-
-def join_clauses(sentences: Sequence[str]) -> str:
-    """Return "a; b; c; and 4 more", for texts that contain commas."""
-    more = [f"and {len(sentences) - _MAX_LISTED} more"] if len(sentences) > _MAX_LISTED else []
-    return "; ".join([*sentences[:_MAX_LISTED], *more])
-
-
-def pluralize(count: int, noun: str) -> str:
-    """Return "1 pod", or "2 pods"."""
-    return f"{count} {noun}{'s'[: count != 1]}"

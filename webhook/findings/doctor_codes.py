@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from enum import Enum
 
-from webhook.runtime.findings import FindingKind, Severity
+from webhook.findings.model import FindingKind, Severity
 
 _RESTART = "Restart the workload: `habitat-webhook doctor --fix`, or kubectl rollout restart."
 
@@ -60,6 +60,10 @@ class DoctorCode(FindingKind, Enum):
         "The Service of a webhook entry has no ready endpoint, so calls to it fail.",
         "`habitat-webhook check` finds the cause.",
     )
+
+    @property
+    def page(self) -> str:
+        return "doctor.md"
 
 
 FIXED_BY_RESTART = frozenset({DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE, DoctorCode.OTHER_VERSION})

@@ -1,0 +1,17 @@
+"""Declare every finding, warning and Event reason. This package detects nothing, and does no I/O.
+
+Each declaration is a `FindingKind` (see `model`): a code, a severity, a meaning, and advice. `catalog` lists all of
+them, and knows which codes mean the same condition. `make docs` generates the reference pages from it.
+
+| declared in         | detected in                                  | shown by                              |
+|---------------------|----------------------------------------------|---------------------------------------|
+| `apply_warnings`    | admission/warnings.py, edits.py, storage.py  | `kubectl apply`                       |
+| `pod_causes`        | diagnosis/status/causes.py, log_patterns.py  | `status`, `doctor`, the dashboard     |
+| `ring_codes`        | diagnosis/status/, rings/reporting/          | the same, and the controller's Events |
+| `doctor_codes`      | diagnosis/doctor/examine.py                  | `doctor`                              |
+| `certificate_codes` | diagnosis/certificates.py                    | `certs status`, `check`               |
+| `check_codes`       | diagnosis/check/checks.py, preinstall.py     | `check`                               |
+| `event_reasons`     | the code that does what the Event reports    | `kubectl describe`                    |
+
+No other module spells a code. To find a detector, search for the member, such as `RingCode.NOT_SERVING`.
+"""
