@@ -20,7 +20,7 @@ from testbed.installation.rights import FENCE, RIGHTS, SERVE, SERVE_ACCOUNT, WAT
 from testbed.installation.webhook_config import registration
 from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.server import WebhookServer
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.rings.peers import MAX_PEERS, PEERS_PER_POD
 
 T = TypeVar("T")

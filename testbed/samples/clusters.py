@@ -7,16 +7,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from testbed.samples.ring_pods import NOW, a_ring_pod
-from webhook.diagnosis.rings.causes import UnreadyReason
-from webhook.diagnosis.rings.examine import build_report
-from webhook.diagnosis.rings.report import Scope
-from webhook.diagnosis.rings.services import Evidence
+from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.examine import build_report
+from webhook.diagnosis.status.report import Scope
+from webhook.diagnosis.status.services import Evidence
 from webhook.findings.pod_causes import Cause
 from webhook.playground.events import ControllerEvent
 from webhook.playground.picture import PageContext, build_picture
 from webhook.rings import service
-from webhook.rings.healing.health import RingHealth, to_text
 from webhook.rings.pods import RingPod
+from webhook.rings.reporting.health import RingHealth, to_text
 
 NAMES = ("shop", "payments", "search", "billing", "stock", "mail", "login", "reports", "media", "web")
 

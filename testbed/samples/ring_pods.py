@@ -8,7 +8,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from webhook.inject import EngineSettings, InjectionContext, apply, inject
-from webhook.rings.pods import RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import RingPod
 
 Pod = dict[str, Any]
 

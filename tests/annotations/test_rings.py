@@ -12,7 +12,7 @@ from testbed.samples.pods import a_pod, env, injected, patched, with_redis
 from tests.support.annotation_sets import BAD
 from webhook.annotations.context import Layer, Rules
 from webhook.annotations.kinds import RING
-from webhook.annotations.rings import Ring, shared_rings
+from webhook.annotations.ring_names import Ring, shared_rings
 from webhook.inject import EngineSettings, InjectionContext, inject
 
 LABEL_VALUE = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?")

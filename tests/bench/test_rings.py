@@ -14,9 +14,9 @@ from bench.rings.run import Cost, Recovery, Result, ScaleUp
 from bench.rings.scale import Scale, deployment
 from testbed.servers.scripted import scripted
 from webhook.annotations.keys import INJECTED
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.kube.client import Client
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 
 def test_pods_are_members_of_their_ring_without_the_webhook() -> None:

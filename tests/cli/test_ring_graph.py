@@ -8,9 +8,10 @@ from testbed.processes.command_line import error_message
 from testbed.samples.ring_pods import a_ring_pod, injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer
 from webhook.cli.output.ring_graph import as_dot, as_text
-from webhook.diagnosis.rings.examine import build_report
-from webhook.diagnosis.rings.report import RingStatus, Scope
-from webhook.rings.pods import RingPod, ring_pod
+from webhook.diagnosis.status.examine import build_report
+from webhook.diagnosis.status.report import RingStatus, Scope
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import RingPod
 
 
 def rings(*members: RingPod) -> Sequence[RingStatus]:

@@ -1,4 +1,4 @@
-"""Test what `habitat-webhook status` reads, once and with -w. tests/diagnosis/rings tests the findings."""
+"""Test what `habitat-webhook status` reads, once and with -w. tests/diagnosis/status tests the findings."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from testbed.samples.ring_pods import injected_pod, labeled_pod, stored
 from testbed.servers.apiserver import FakeApiServer
 from tests.cli.running import running_command
 from tests.support.ring_on_server import RingNamespace
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.cli.cluster.watch_errors import WatchErrors
 from webhook.rings import service
 

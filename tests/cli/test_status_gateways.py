@@ -8,9 +8,9 @@ import pytest
 
 from testbed.servers.apiserver import FakeApiServer
 from tests.cli.test_status_services import PORT, findings, pods, report, ring_service
-from webhook.rings.healing.health import NameSample, RingHealth
-from webhook.rings.healing.service_state import GroupState
 from webhook.rings.observation.client import ProbeError
+from webhook.rings.reporting.health import NameSample, RingHealth
+from webhook.rings.reporting.service_state import GroupState
 
 SECRET, MANAGED, OWN_TOKEN = {"config_secret": "pass"}, {"gateway_auth": "managed"}, {"gateway_auth_secret": "token"}
 LEADER = {"topology": "leader", "stateless": "true"}

@@ -6,7 +6,7 @@ import pytest
 
 from tests.cli.test_status_services import OWN_COMMAND, STARTED, ago, crashes, findings, log, pods
 from tests.support.kubelet_events import probe_event
-from webhook.rings.healing.service_state import GroupState
+from webhook.rings.reporting.service_state import GroupState
 
 HEALTH, OUTPUT = "redis.default hook[health-check]:(HK): ", "redis.default(O): "
 

@@ -12,13 +12,13 @@ from testbed.processes.command_line import inject_with_engine, template
 from testbed.samples.ring_pods import stored
 from testbed.servers.apiserver import FakeApiServer
 from tests.support.kubelet_events import NO_SHELL, NOT_RUNNING, probe_event
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.rings import service
-from webhook.rings.healing import service_state
-from webhook.rings.healing.health import NameSample, RingHealth, to_text
-from webhook.rings.healing.service_state import CrashingPods, GroupState
 from webhook.rings.leadership import record
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.reporting import service_state
+from webhook.rings.reporting.health import NameSample, RingHealth, to_text
+from webhook.rings.reporting.service_state import CrashingPods, GroupState
 
 PORT = {"ports": [{"containerPort": 6379}]}
 OWN_PROBE = {"readinessProbe": {"tcpSocket": {"port": 6379}}}

@@ -12,17 +12,18 @@ import pytest
 from testbed import ROOT
 from testbed.manual.page import DOCS
 from testbed.samples.ring_pods import NOW, a_ring_pod, labeled_pod, stored
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, format_age, render
-from webhook.controller.follow.workload import FollowRecord
 from webhook.diagnosis.channels import FollowerStatus
-from webhook.diagnosis.rings.examine import Secrets, build_report
-from webhook.diagnosis.rings.report import RingReport, Scope
+from webhook.diagnosis.status.examine import Secrets, build_report
+from webhook.diagnosis.status.report import RingReport, Scope
 from webhook.findings.ring_codes import RingCode
+from webhook.images.follow_record import FollowRecord
 from webhook.rings import service
-from webhook.rings.healing.health import NameSample, RingHealth, to_text
-from webhook.rings.pods import RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import RingPod
+from webhook.rings.reporting.health import NameSample, RingHealth, to_text
 
 HEALTH = RingHealth(3, {"redis.default": "cache-1"}, external=NameSample(1, ("192.168.0.7",)))
 STYLE = Style(now=NOW.timestamp())

@@ -20,12 +20,12 @@ from tests.support.kubelet_events import probe_event
 from webhook.cli.cluster import pod_logs
 from webhook.cli.cluster.installation import connect
 from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
-from webhook.diagnosis.rings import startup
-from webhook.diagnosis.rings.reported import FlaggedPods
-from webhook.diagnosis.rings.safeguards import read_safeguards
+from webhook.diagnosis.status import startup
+from webhook.diagnosis.status.reported import FlaggedPods
+from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.findings.pod_causes import Cause
 from webhook.inject.files import CONFIG_VOLUME
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 UNKNOWN_BIND = (
     b"[Err: 7] Invalid bind(s), database\n[2026-12-17T11:36:03Z ERROR hab_launch] Launcher exiting with code 86\n"

@@ -6,8 +6,8 @@ import pytest
 
 from tests.cli.test_status_outages import HEALTH
 from tests.cli.test_status_services import STARTED, findings, log, pods
-from webhook.rings.healing.health import NameSample
-from webhook.rings.healing.service_state import GroupState
+from webhook.rings.reporting.health import NameSample
+from webhook.rings.reporting.service_state import GroupState
 
 WARNS = GroupState(warning=NameSample(1, ("redis-0",)))
 FOR_CONTROLLER = ["synchronous: true", "fencing: true", "detached: true", "position: 17"]

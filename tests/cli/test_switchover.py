@@ -18,7 +18,7 @@ from webhook.diagnosis.switchover import GapTimer, SwitchoverError, successor
 from webhook.plans.protection import CHECKS_REPLICATION
 from webhook.rings.leadership.record import Copy, Record, to_text
 from webhook.rings.leadership.switchover import Refusal
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 from webhook.rings.service import LEADER_RECORDS
 
 LEADS = {"habitat.sh/leader": "true"}

@@ -10,7 +10,7 @@ from testbed.samples.pods import a_pod, patched
 from testbed.samples.reviews import SERVICE, pod
 from tests.policy.helpers import policy
 from tests.support.allocations import allocated
-from webhook.controller.uninjected import WebhookScope, find_uninjected
+from webhook.detection.slipped_through import WebhookScope, find_uninjected
 
 ENABLED = {"habitat.sh/injection": "enabled"}
 COSTLY = {"habitat.sh/config": ".".join("a" * 4000) + "=1"}

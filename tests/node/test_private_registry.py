@@ -20,7 +20,7 @@ from testbed.node.pods import Pods, temporary_namespace
 from testbed.processes.command_line import run
 from testbed.servers.registry import docker_registry
 from webhook import __version__
-from webhook.controller.missing_shell import CAUSE, NOTE
+from webhook.detection.missing_shell import CAUSE, NOTE
 from webhook.images.oci.push import push
 from webhook.images.oci.tarball import FILE, Tarball
 

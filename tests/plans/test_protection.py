@@ -10,7 +10,7 @@ from testbed.samples.pods import patched
 from webhook.inject import record
 from webhook.plans.protection import Protection, Replication, read_protection
 from webhook.rings.data_volume import DataVolume
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 VOLUMES = [{"name": "claim", "persistentVolumeClaim": {"claimName": "data-0"}}, {"name": "scratch", "emptyDir": {}}]
 COMMAND = {"readinessProbe": {"exec": {"command": ["/has-caught-up"]}}}

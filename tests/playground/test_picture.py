@@ -14,11 +14,12 @@ from testbed.samples.clusters import picture_of, sample_event, sample_ring
 from testbed.samples.ring_pods import a_ring_pod, labeled_pod, stored
 from webhook import controller
 from webhook.cli.options.common import connection_arguments
-from webhook.diagnosis.rings.causes import UnreadyReason
-from webhook.diagnosis.rings.startup import UnreadyContainer
+from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.findings.pod_causes import Cause
 from webhook.playground.events import CONTROLLERS, newest_first, parse_event
-from webhook.rings.pods import RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import RingPod
 
 
 def part(name: str, *members: RingPod, **more: Any) -> dict[str, Any]:

@@ -15,7 +15,7 @@ from webhook.rings.config_sources import (
     outdated_sources,
     pods_needing_rollout,
 )
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 MAP, FILES = Source("ConfigMap", "shop", "web"), Source("Secret", "shop", "files")
 A, B, ZEROS = "a" * 16, "b" * 16, "0" * 16

@@ -12,14 +12,14 @@ from testbed.rings.model.client import ModelClient, pod
 from testbed.rings.model.pods import NOW
 from testbed.supervisor.lab import A, Lab
 from testbed.supervisor.running.service import Package
-from tests.rings.healing.test_health import JSON
+from tests.rings.reporting.test_health import JSON
 from webhook.rings.gossip.reported import Crashes, parse_identity
-from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import Healer
-from webhook.rings.healing.health import NameSample
-from webhook.rings.healing.service_state import CrashingPods, GroupState
 from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS
 from webhook.rings.observation.crash_loops import CrashCounter
+from webhook.rings.reporting import service_state
+from webhook.rings.reporting.health import NameSample
+from webhook.rings.reporting.service_state import CrashingPods, GroupState
 from webhook.rings.service import SERVICE_STATE_LENGTH
 
 DAY = 86400

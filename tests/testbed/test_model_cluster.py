@@ -14,10 +14,10 @@ from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.controllers import LinkClient
 from testbed.rings.model.workload import RING
 from testbed.supervisor.running.service import Package
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.kube.errors import ApiError
 from webhook.rings.healing.healer import Healer
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 Start = Callable[..., Cluster]
 OTHER_RING = Ring(RING.namespace, "other")

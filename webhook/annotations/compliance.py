@@ -17,7 +17,7 @@ from webhook.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action, Deman
 from webhook.annotations.keys import PREFIX
 from webhook.annotations.options import BY_NAME, FLAG_OPTIONS, SECRET_OPTIONS, Options
 from webhook.annotations.problems import ProblemCollector
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.annotations.variables import is_unresolved, possibly_unset_variables
 
 _VARIABLES: Mapping[str, tuple[str, ...]] = {

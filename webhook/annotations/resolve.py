@@ -21,7 +21,7 @@ from webhook.annotations.layers import apply_layer
 from webhook.annotations.options import BY_NAME, Options
 from webhook.annotations.overrides import FIELD_BY_FLAG, ContainerOverrides
 from webhook.annotations.problems import ProblemCollector
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.annotations.spec import KEY_CACHE, RING_DISCOVERY, SupervisorSpec
 from webhook.annotations.variables import is_unresolved
 from webhook.text import quote_value

@@ -11,7 +11,7 @@ from typing import Any
 from certs.authority import CertificateError, subject_alternative_names
 from certs.rotation import RotationPolicy
 from webhook.annotations.kinds import URL
-from webhook.annotations.rings import shared_rings
+from webhook.annotations.ring_names import shared_rings
 from webhook.images.habitat.defaults import PUBLIC_URL, TARGETS, parse_builder_url, parse_registry_list
 from webhook.rings.config_waves import Pace
 from webhook.rings.leadership.timings import HANDOVER_DELAY

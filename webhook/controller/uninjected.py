@@ -7,24 +7,17 @@ from __future__ import annotations
 
 import math
 import threading
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
-from webhook.annotations.context import EngineSettings, InjectionContext, Rules
-from webhook.annotations.keys import INJECTED
-from webhook.controller import missing_shell
 from webhook.controller.manager import ControllerContext
+from webhook.detection import missing_shell
+from webhook.detection.slipped_through import WebhookScope, find_uninjected
 from webhook.findings.doctor_codes import DoctorCode
 from webhook.findings.pod_causes import Cause
-from webhook.inject.decide import decide
-from webhook.inject.target import runs_supervisor
 from webhook.kube.errors import ApiError
-from webhook.objects.raw import mapping, sequence
+from webhook.objects.raw import mapping
 from webhook.policy.loaded import LoadedPolicy
-from webhook.policy.policy import Policy
-from webhook.rings.pods import Owner, pod_owner
 from webhook.runtime.log import format_stack
 from webhook.runtime.metrics import MetricsRegistry
 
@@ -34,48 +27,6 @@ NOTE = (
 )
 
 _STOP_SECONDS = 5.0
-_FINISHED_PHASES = ("Succeeded", "Failed")
-
-
-@dataclass(frozen=True, slots=True)
-class WebhookScope:
-    """Describes which pods the webhook is responsible for."""
-
-    own_namespace: str = ""
-    excluded: frozenset[str] = frozenset()
-    """Additional namespaces whose pods the API server never sends to the webhook."""
-
-    policy: Policy | None = None
-
-
-def find_uninjected(
-    pods: Iterable[Mapping[str, Any]], namespace_labels: Mapping[str, Mapping[str, str]], scope: WebhookScope
-) -> Iterator[tuple[str, Owner]]:
-    """Yield the namespace and the owner of each live pod that should have been injected and was not.
-
-    This reads only names, labels, annotation keys and container commands. It never parses the values of options: no
-    webhook has limited their size, so parsing could take arbitrarily long.
-    """
-    settings = EngineSettings(own_namespace=scope.own_namespace)
-    for pod in pods:
-        metadata = mapping(pod, "metadata")
-        if metadata.get("deletionTimestamp") or mapping(pod, "status").get("phase") in _FINISHED_PHASES:
-            continue
-        if INJECTED in mapping(metadata, "annotations"):
-            continue
-        namespace = str(metadata.get("namespace"))
-        labels = namespace_labels.get(namespace)
-        if labels is None or namespace in scope.excluded:  # The namespace may be newer than the list.
-            continue
-        context = InjectionContext(namespace=namespace, namespace_labels=labels, settings=settings)
-        if decide(pod, context) is None and not _is_exempt(pod, context, scope.policy):
-            yield namespace, pod_owner(metadata)
-
-
-def _is_exempt(pod: Mapping[str, Any], context: InjectionContext, policy: Policy | None) -> bool:
-    """Return whether the webhook would not inject the pod although it is annotated."""
-    rules = policy.rules(pod, context.namespace, context.namespace_labels) if policy else Rules()
-    return rules.never or any(map(runs_supervisor, sequence(mapping(pod, "spec"), "containers")))
 
 
 class UninjectedMetrics:

@@ -9,8 +9,8 @@ from typing import Any
 import click
 
 from webhook.annotations.options import FOLLOW
-from webhook.controller.follow.workload import FollowRecord
 from webhook.images.follow import controlling_owner
+from webhook.images.follow_record import FollowRecord
 from webhook.objects.raw import annotations_of, mapping
 from webhook.text import escape_controls
 

@@ -15,7 +15,7 @@ from webhook.diagnosis.explain.resources import BY_KIND, DAEMON_SET, DEPLOYMENT,
 from webhook.diagnosis.formatting import format_timestamp
 from webhook.kube.client import Client
 from webhook.objects.raw import mapping
-from webhook.rings.pods import pod_owner
+from webhook.rings.pod_parser import pod_owner
 
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 

@@ -14,7 +14,7 @@ from webhook.annotations.keys import EVICTABLE_VOLUMES, INJECTED, PEERS, PREFIX
 from webhook.annotations.layers import warn_about_unknown_annotations
 from webhook.annotations.problems import Problem, ProblemCollector, truncate_warning
 from webhook.annotations.resolve import resolve
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.annotations.shape import type_problems
 from webhook.annotations.spec import SupervisorSpec
 from webhook.annotations.variables import TooLongError, resolve_env

@@ -7,8 +7,8 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
-from webhook.diagnosis.rings.report import PodState, PodStatus
-from webhook.diagnosis.rings.startup import UnreadyContainer
+from webhook.diagnosis.status.report import PodState, PodStatus
+from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.findings.model import Finding, Severity
 from webhook.findings.ring_codes import BY_CONTROLLER
 from webhook.rings.pods import RingPod, full_name

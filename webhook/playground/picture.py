@@ -14,11 +14,11 @@ from typing import Any
 import orjson
 
 from webhook.diagnosis.formatting import finding_json
-from webhook.diagnosis.rings.binds import describe_service_binds
-from webhook.diagnosis.rings.failover import describe_failovers
-from webhook.diagnosis.rings.leaders import describe_copies
-from webhook.diagnosis.rings.report import KeyStatus, PodState, PodStatus, Presence, RingReport, RingStatus
-from webhook.diagnosis.rings.startup import UnreadyContainer
+from webhook.diagnosis.status.binds import describe_service_binds
+from webhook.diagnosis.status.failover import describe_failovers
+from webhook.diagnosis.status.leaders import describe_copies
+from webhook.diagnosis.status.report import KeyStatus, PodState, PodStatus, Presence, RingReport, RingStatus
+from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.findings.model import Finding, Severity
 from webhook.playground.events import ControllerEvent, newest_first
 from webhook.playground.members import member_json, next_command, short_labels, state_of

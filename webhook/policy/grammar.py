@@ -8,7 +8,7 @@ from typing import Any
 from webhook.annotations import kinds
 from webhook.annotations.demands import Action
 from webhook.annotations.globs import Globs
-from webhook.annotations.rings import shared_rings
+from webhook.annotations.ring_names import shared_rings
 from webhook.objects.selectors import OPERATORS, Requirement, Selector
 from webhook.policy.document import API_VERSION, KIND, PolicyDocument, Rule, RuleMatch
 from webhook.policy.shapes import (

@@ -16,7 +16,7 @@ from __future__ import annotations
 import base64
 import re
 import secrets
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
@@ -24,10 +24,12 @@ from typing import Any
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.findings.links import DOCS_URL
 from webhook.inject.env import RING_KEY
 from webhook.objects.raw import mapping, sequence
+from webhook.rings import service
+from webhook.rings.pods import RingPod
 from webhook.rings.service import KEY_REVISION, MANAGED_BY, Object, managed_labels
 
 VERSION = "SYM-SEC-1"
@@ -203,3 +205,23 @@ def mixed_keys_note(ring: Ring) -> str:
         "policy requires it. To give all pods a key, scale the ring's workloads to 0, and up again when all pods are "
         "gone. That loses all data that is not on claims."
     )
+
+
+def runs_without_key(ring: Ring, pods: Collection[RingPod], ring_service: Mapping[str, Any] | None) -> bool:
+    """Return whether new pods must get no key to join a ring. The ring's Service shows whether it has a key.
+
+    Only pods of the ring's own namespace count, because a guest must not keep the ring's owner from using a key.
+    Terminating pods count, because their replacements are created at once and must all be treated alike. So the ring
+    gets a key after it was scaled to 0, but not when all its pods are deleted.
+    """
+    own = [pod for pod in pods if pod.injected and pod.namespace == ring.namespace and not pod.finished]
+    without_key = [pod for pod in own if not pod.key.present]
+    with_key = [pod for pod in own if pod.key.secret == ring.key_secret_in(ring.namespace)]
+    if (
+        not without_key
+        or any(pod.has_started for pod in with_key)
+        or (ring_service and service.key_revision(ring_service))
+    ):
+        return False
+    # The ring gets a key if pods need one before others have started without.
+    return not with_key or any(pod.has_started for pod in without_key)

@@ -19,7 +19,7 @@ from itertools import islice
 from typing import Any
 
 from webhook.annotations.keys import PREFIX
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.rings.gossip.message import GOSSIP_PORT
 from webhook.text import quote_value
 

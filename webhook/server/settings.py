@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from webhook.annotations.context import EngineSettings
-from webhook.annotations.rings import shared_rings
+from webhook.annotations.ring_names import shared_rings
 from webhook.findings.links import DOCS_URL
 from webhook.runtime.build import commit
 from webhook.runtime.process import cpu_limit

@@ -20,8 +20,9 @@ from testbed.demo.task import TIMEOUT_SECONDS, TaskError
 from testbed.demo.terminal import format_table
 from testbed.demo.tour.injection import describe_injection, describe_workload
 from webhook.annotations.keys import PEERS
-from webhook.annotations.rings import Ring
-from webhook.rings.pods import LEADS, ring_pod
+from webhook.annotations.ring_names import Ring
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import LEADS
 
 _FOLDER = Path(__file__).resolve().parent.relative_to(ROOT)
 _LINK = re.compile(r" \(https://\S+\)")

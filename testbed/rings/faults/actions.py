@@ -22,7 +22,7 @@ from testbed.rings.model.cluster import NODE_GRACE_SECONDS, TOLERATION_SECONDS, 
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.annotations.keys import SWITCHOVER
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.rings.leadership.switchover import forced
 
 LOSS_RATE = 0.3

@@ -12,7 +12,7 @@ from typing import Any
 
 from testbed.supervisor.running.clock import Clock
 from webhook.annotations.keys import INJECTED, PEERS, PREFIX
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.settings import ControllerSettings
 from webhook.inject.env import RING_KEY
 from webhook.inject.membership import LEADER_LABEL, PEERS_VOLUME

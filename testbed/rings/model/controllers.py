@@ -13,7 +13,7 @@ from testbed.rings.model.client import ModelClient, read_state
 from testbed.rings.model.connections import IdleConnections, Link
 from testbed.rings.model.runtime import VirtualInformer, VirtualQueue, VirtualTime
 from testbed.supervisor.running.supervisor import Supervisor
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.cli.commands.controller import controller as command
 from webhook.controller.manager import ControllerContext
 from webhook.controller.rings.controller import RingController, Runtime

@@ -14,7 +14,7 @@ from uuid import UUID
 
 from testbed.rings.model.apiserver import ApiServer, WatchEvent
 from testbed.supervisor.running.clock import Clock
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile import leaders
 from webhook.kube import election
 from webhook.kube.informer import Informer

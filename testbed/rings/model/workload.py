@@ -10,7 +10,7 @@ from typing import Any
 from testbed.rings.model.apiserver import StoredPod
 from testbed.rings.model.kubelet import Nodes, Pod, Template
 from webhook.annotations.keys import PREFIX
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.rings.pods import DELETION_COST
 
 RING = Ring("apps", "default")

@@ -19,10 +19,10 @@ from certs.rotation import RotationPolicy
 from certs.stores import ConflictError, SecretContent
 from tests.certs.factories import NOW, POLICY
 from tests.kube.conftest import CapturedLog
-from webhook.controller.certificates.configurations import Configuration, WebhookEntry
 from webhook.controller.certificates.metrics import CertificateMetrics
 from webhook.controller.certificates.reconciler import CertificateReconciler
 from webhook.kube.errors import ApiError
+from webhook.kube.webhook_configurations import Configuration, WebhookEntry
 from webhook.runtime.metrics import MetricsRegistry
 
 CA, TLS = "Secret habitat/ca", "Secret habitat/tls"

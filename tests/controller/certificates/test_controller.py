@@ -13,10 +13,10 @@ from testbed.controlplane.client import wait_for
 from tests.controller.certificates.fake_cluster import TLS, FakeCluster, FakeConfigurations, FakeSecretStore
 from tests.kube.conftest import CapturedLog
 from webhook.controller.certificates import controller as controller_module
-from webhook.controller.certificates.configurations import WebhookConfigurations
 from webhook.controller.manager import ControllerContext
 from webhook.controller.settings import ControllerSettings
 from webhook.kube.errors import ApiError
+from webhook.kube.webhook_configurations import WebhookConfigurations
 from webhook.runtime.metrics import MetricsRegistry
 
 

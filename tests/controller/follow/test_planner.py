@@ -20,8 +20,9 @@ from webhook.controller.follow.planner import (
     plan_update,
 )
 from webhook.controller.follow.rollout import Rollout, RolloutStage, parse_rollout
-from webhook.controller.follow.workload import FollowRecord, Workload, label_value, parse_workload
+from webhook.controller.follow.workload import Workload, label_value, parse_workload
 from webhook.diagnosis.channels import FollowerStatus
+from webhook.images.follow_record import FollowRecord
 from webhook.images.habitat.release import Release
 
 IMAGE = "registry.example.com:5000/acme/web"

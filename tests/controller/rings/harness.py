@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from testbed.rings.model.pods import RING
 from tests.kube.conftest import CapturedLog
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.manager import ControllerContext
 from webhook.controller.rings.controller import RingController
 from webhook.controller.rings.metrics import ControllerMetrics

@@ -11,12 +11,12 @@ from testbed.rings.model.client import ScriptedClient, pod, reported
 from testbed.rings.model.pods import NOW, RING
 from testbed.samples.ring_pods import injected_pod, stored
 from webhook.controller.rings.gossip.client import HttpGossipClient
-from webhook.diagnosis.rings.examine import build_report
-from webhook.diagnosis.rings.report import Scope
+from webhook.diagnosis.status.examine import build_report
+from webhook.diagnosis.status.report import Scope
 from webhook.inject.startup import script
 from webhook.rings.healing.healer import Healer
 from webhook.rings.observation.ports import PortChecker
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 
 def ready_after(seconds, number, **fields):

@@ -12,7 +12,7 @@ import pytest
 from testbed.rings.model.pods import RING, SHARED, keyed_pod, numbered_pod
 from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.services import FOREIGN_RETRY_SECONDS
 from webhook.controller.rings.reconcile.writes import AnnotationChange
 from webhook.kube.client import ApiError

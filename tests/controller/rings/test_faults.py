@@ -22,7 +22,7 @@ from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Link, Losses
 from testbed.supervisor.running.service import Package
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 
 def check(*options: str) -> subprocess.CompletedProcess[str]:

@@ -11,11 +11,12 @@ import pytest
 
 from testbed.controlplane.client import wait_for
 from testbed.rings.model.pods import keyed_pod
-from webhook.annotations.rings import Ring
-from webhook.controller.rings.keyless import KeylessRings, runs_without_key
+from webhook.annotations.ring_names import Ring
+from webhook.controller.rings.keyless import KeylessRings
 from webhook.kube.errors import ApiError
 from webhook.objects import keyless
 from webhook.rings import service
+from webhook.rings.keys import runs_without_key
 from webhook.runtime.log import Log
 
 RING = Ring("infra", "shared")

@@ -16,7 +16,7 @@ import pytest
 from testbed.rings.model.pods import RING, numbered_pod
 from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile import ReconcileResult
 from webhook.controller.rings.reconcile.leaders import MAX_REPORT_AGE_SECONDS
 from webhook.inject.membership import LEADER_LABEL
@@ -39,7 +39,8 @@ from webhook.rings.leadership.effects.leader_label import (
 )
 from webhook.rings.leadership.record import Copy
 from webhook.rings.leadership.state import Change, ChangeReason, Leadership
-from webhook.rings.pods import DELETION_COST, LEADER_MANAGER, RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import DELETION_COST, LEADER_MANAGER, RingPod
 
 GROUP = "web.default"
 ONE, TWO, THREE = (

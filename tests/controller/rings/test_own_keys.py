@@ -11,7 +11,7 @@ import pytest
 
 from testbed.rings.model.pods import SHARED, keyed_pod
 from tests.controller.rings.harness import Api, Harness, Object
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile import own_keys
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.diagnosis.formatting import finding_lines
@@ -19,12 +19,12 @@ from webhook.kube.client import ApiError
 from webhook.rings.gossip.message import ElectionRumor
 from webhook.rings.gossip.reported import Election, ReportedState
 from webhook.rings.healing.healer import HealResult
-from webhook.rings.healing.health import KeyProblem, from_text
-from webhook.rings.healing.health_findings import health_findings
 from webhook.rings.keys import RingKey
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import Repair, RepairKind
+from webhook.rings.reporting.health import KeyProblem, from_text
+from webhook.rings.reporting.health_findings import health_findings
 
 OLD, NEW = RingKey("ours-20250101000000", bytes(range(32))), RingKey("ours-20260101000000", bytes(range(32, 64)))
 CREATED = 1_700_000_000

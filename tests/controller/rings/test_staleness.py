@@ -11,10 +11,10 @@ import pytest
 
 from testbed.rings.model.apiserver import SHARED, ApiServer, StoredPod
 from testbed.supervisor.running.clock import Clock
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.staleness import match_api_server
 from webhook.kube.client import ApiError
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 from webhook.runtime.log import Log
 
 

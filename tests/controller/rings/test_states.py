@@ -14,18 +14,18 @@ from testbed.rings.model.pods import NOW, RING, numbered_pod
 from testbed.samples.ring_pods import with_fields
 from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.rings import service
 from webhook.rings.gossip.message import Health
-from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import HealResult
-from webhook.rings.healing.health import NameSample, RingHealth, from_text, to_text
-from webhook.rings.healing.health_findings import health_findings
-from webhook.rings.healing.service_state import CrashingPods, GroupState
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import RingPod
+from webhook.rings.reporting import service_state
+from webhook.rings.reporting.health import NameSample, RingHealth, from_text, to_text
+from webhook.rings.reporting.health_findings import health_findings
+from webhook.rings.reporting.service_state import CrashingPods, GroupState
 
 PODS = [pod(n, has_peers_file=False) for n in range(1, 6)]
 STRANGER = numbered_pod(9, namespace="bank", ring=Ring("bank", "default"))

@@ -9,13 +9,13 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import NamedTuple
 
-from webhook.controller.missing_shell import pods_without_shell
-from webhook.diagnosis.rings.causes import UnreadyReason
-from webhook.diagnosis.rings.log_patterns import reason_from_log
-from webhook.diagnosis.rings.reported import FlaggedPods
-from webhook.diagnosis.rings.safeguards import Safeguards
-from webhook.diagnosis.rings.service_log import ServiceLog, parse_log
-from webhook.diagnosis.rings.startup import (
+from webhook.detection.missing_shell import pods_without_shell
+from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.log_patterns import reason_from_log
+from webhook.diagnosis.status.reported import FlaggedPods
+from webhook.diagnosis.status.safeguards import Safeguards
+from webhook.diagnosis.status.service_log import ServiceLog, parse_log
+from webhook.diagnosis.status.startup import (
     NO_SHELL,
     LogUnavailable,
     Stage,

@@ -13,7 +13,8 @@ from webhook.cli.errors import CommandError
 from webhook.diagnosis.explain.resources import POD
 from webhook.kube.client import Client
 from webhook.kube.informer import Informer
-from webhook.rings.pods import SELECTOR, RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import SELECTOR, RingPod
 
 _SYNC_TIMEOUT_SECONDS = 60
 

@@ -7,14 +7,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from webhook.annotations.keys import PREFIX
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.annotations.spec import SupervisorSpec
 from webhook.cli.cluster.installation import api_errors, connect, read_installation
 from webhook.cli.options.common import connection_arguments
 from webhook.diagnosis.explain.explanation import Result, Subject, explain
 from webhook.diagnosis.explain.resources import DEPLOYMENT, STATEFUL_SET
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace
-from webhook.diagnosis.rings.services import workload_names
+from webhook.diagnosis.status.services import workload_names
 from webhook.inject.decide import INJECTION_LABEL
 from webhook.inject.reasons import Reason
 from webhook.kube.client import Client
@@ -23,7 +23,7 @@ from webhook.manifests.documents import parse
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject
 from webhook.policy.subject import NAME_LABEL
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 from webhook.text import escape_controls, join_names
 
 _NOT_ENABLED = (Reason.NAMESPACE_NOT_ENABLED.code, Reason.NAMESPACE_DISABLED.code)

@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 import click
 
 from webhook.annotations.keys import FOLLOWED
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.cli.cluster.installation import api_errors, connect
 from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.cli.cluster.watch_errors import SILENT_LOG, WatchErrors
@@ -25,17 +25,17 @@ from webhook.cli.options.common import combine_options, connection_options, name
 from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
-from webhook.diagnosis.rings import leader_services
-from webhook.diagnosis.rings.causes import UnreadyReason
-from webhook.diagnosis.rings.examine import build_report, managed_keys, rings_with_unknown_peers
-from webhook.diagnosis.rings.leaders import has_majority_on_one_node
-from webhook.diagnosis.rings.mounts import Mount, reason_from_mounts
-from webhook.diagnosis.rings.report import RingReport, Scope
-from webhook.diagnosis.rings.reported import flagged_pods
-from webhook.diagnosis.rings.safeguards import read_safeguards
-from webhook.diagnosis.rings.services import BindTarget, Budgets, Evidence
-from webhook.diagnosis.rings.serving import visible_outages
-from webhook.diagnosis.rings.startup import BLOCKED_GRACE_SECONDS, unready_container
+from webhook.diagnosis.status import leader_services
+from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
+from webhook.diagnosis.status.leaders import has_majority_on_one_node
+from webhook.diagnosis.status.mounts import Mount, reason_from_mounts
+from webhook.diagnosis.status.outages import visible_outages
+from webhook.diagnosis.status.report import RingReport, Scope
+from webhook.diagnosis.status.reported import flagged_pods
+from webhook.diagnosis.status.safeguards import read_safeguards
+from webhook.diagnosis.status.services import BindTarget, Budgets, Evidence
+from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, unready_container
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.informer import Informer
@@ -45,7 +45,8 @@ from webhook.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.rings import service
 from webhook.rings.bound_services import bound_service
 from webhook.rings.config_sources import Source, SourceVersion, Versions, sources
-from webhook.rings.pods import SELECTOR, RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import SELECTOR, RingPod
 
 SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""

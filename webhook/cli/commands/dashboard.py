@@ -23,7 +23,7 @@ from webhook.cli.options.common import connection_arguments
 from webhook.cli.options.web_page import announce, page_options, serve_page
 from webhook.diagnosis.check.checks import replicas
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
-from webhook.diagnosis.rings.report import Presence, RingReport
+from webhook.diagnosis.status.report import Presence, RingReport
 from webhook.findings.model import Finding, Severity
 from webhook.kube.errors import ApiError
 from webhook.kube.informer import Informer

@@ -12,7 +12,7 @@ from webhook.cli.errors import CommandError
 from webhook.cli.group import PROGRAM, Command, LazyGroup
 from webhook.cli.output.formats import format_option
 from webhook.cli.output.ring_graph import as_dot, as_text
-from webhook.diagnosis.rings.report import RingReport, RingStatus
+from webhook.diagnosis.status.report import RingReport, RingStatus
 
 _EPILOG = f"""\b
 Examples:

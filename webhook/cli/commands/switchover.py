@@ -17,7 +17,7 @@ from webhook.cli.group import PROGRAM, Command
 from webhook.cli.options.common import connection_options, namespace_option
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND
 from webhook.diagnosis.explain.resources import BY_KUBECTL_NAME, DAEMON_SET, DEPLOYMENT, REPLICA_SET, STATEFUL_SET
-from webhook.diagnosis.rings.replication import replication_risk
+from webhook.diagnosis.status.replication import replication_risk
 from webhook.diagnosis.switchover import (
     GapTimer,
     SwitchoverError,
@@ -36,7 +36,8 @@ from webhook.kube.paths import path_to
 from webhook.rings import service
 from webhook.rings.leadership.record import Record, from_text
 from webhook.rings.leadership.switchover import ANY, forced
-from webhook.rings.pods import RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import RingPod
 from webhook.runtime.terminal import echo
 from webhook.text import escape_controls, quote_value
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from webhook.annotations.rings import shared_rings
+from webhook.annotations.ring_names import shared_rings
 from webhook.runtime.settings import check_cluster_domain, check_namespace
 from webhook.text import escape_controls
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from webhook.diagnosis.rings.report import PeerListState, RingStatus
+from webhook.diagnosis.status.report import PeerListState, RingStatus
 from webhook.rings.pods import full_name, short_name
 from webhook.text import escape_controls, pluralize
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from webhook.diagnosis import formatting as findings
-from webhook.diagnosis.rings.report import Peer, PeerListState, PodStatus, RingReport, RingStatus
-from webhook.rings.healing.health import NameSample, RingHealth
+from webhook.diagnosis.status.report import Peer, PeerListState, PodStatus, RingReport, RingStatus
 from webhook.rings.leadership.record import Copy, Record
 from webhook.rings.pods import full_name
+from webhook.rings.reporting.health import NameSample, RingHealth
 
 _JSON_VERSION = 1
 

@@ -13,7 +13,7 @@ import click
 
 from webhook.cli.output.status_json import as_json
 from webhook.cli.output.status_text import Style, render
-from webhook.diagnosis.rings.report import RingReport
+from webhook.diagnosis.status.report import RingReport
 from webhook.manifests.json_stream import dump_json
 from webhook.text import escape_controls
 

@@ -9,10 +9,10 @@ import click
 
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.formatting import align_columns, count_summary, finding_lines, has_errors, wrap_text
-from webhook.diagnosis.rings.binds import describe_service_binds
-from webhook.diagnosis.rings.failover import describe_failovers
-from webhook.diagnosis.rings.leaders import describe_copies
-from webhook.diagnosis.rings.report import (
+from webhook.diagnosis.status.binds import describe_service_binds
+from webhook.diagnosis.status.failover import describe_failovers
+from webhook.diagnosis.status.leaders import describe_copies
+from webhook.diagnosis.status.report import (
     KeyStatus,
     Peer,
     PeerListState,
@@ -23,9 +23,9 @@ from webhook.diagnosis.rings.report import (
     RingStatus,
 )
 from webhook.findings.model import Severity
-from webhook.rings.healing.health import RingHealth
-from webhook.rings.healing.health_findings import format_names
 from webhook.rings.pods import RingPod, short_name
+from webhook.rings.reporting.health import RingHealth
+from webhook.rings.reporting.health_findings import format_names
 from webhook.text import escape_controls, join_names, pluralize
 
 _BRANCH, _LAST_BRANCH, _STEM, _BLANK = "├─ ", "└─ ", "│  ", "   "

@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 from certs.stores import SecretStore
-from webhook.controller.certificates.configurations import WebhookConfigurations
 from webhook.controller.certificates.metrics import CertificateMetrics
 from webhook.controller.certificates.reconciler import CertificateReconciler
 from webhook.controller.manager import ControllerContext
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import ApiError
 from webhook.kube.times import boot_clock
+from webhook.kube.webhook_configurations import WebhookConfigurations
 from webhook.runtime.backoff import backoff
 from webhook.runtime.log import format_stack
 from webhook.runtime.loop import Loop

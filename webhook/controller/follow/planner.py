@@ -12,8 +12,9 @@ from webhook.annotations.keys import FOLLOWED
 from webhook.annotations.options import FOLLOW_WINDOW
 from webhook.annotations.window import Window
 from webhook.controller.follow.rollout import RolloutStage
-from webhook.controller.follow.workload import FollowRecord, Workload, label_value
+from webhook.controller.follow.workload import Workload, label_value
 from webhook.images.follow import Follower
+from webhook.images.follow_record import FollowRecord
 from webhook.images.habitat.release import Release
 from webhook.objects.image_reference import ImageReference
 

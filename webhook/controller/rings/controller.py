@@ -14,14 +14,14 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.manager import ControllerContext
 from webhook.controller.rings.gossip.client import HttpGossipClient
 from webhook.controller.rings.gossip.loop import HealingLoop
 from webhook.controller.rings.gossip.workers import HealingWorkers
 from webhook.controller.rings.group_metrics import GroupMetrics
 from webhook.controller.rings.index import PodIndex
-from webhook.controller.rings.keyless import KeylessRings, runs_without_key
+from webhook.controller.rings.keyless import KeylessRings
 from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.rings.outages import OutageReporter
 from webhook.controller.rings.reconcile import Reconciler
@@ -38,9 +38,11 @@ from webhook.rings import service
 from webhook.rings.bound_services import BoundService, bound_service
 from webhook.rings.config_sources import Source
 from webhook.rings.healing.healer import HealResult
+from webhook.rings.keys import runs_without_key
 from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.peers import has_live_peer
-from webhook.rings.pods import SELECTOR, RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import SELECTOR, RingPod
 from webhook.runtime.log import format_stack
 
 _DEBOUNCE_PODS = 20_000

@@ -7,40 +7,17 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable, Collection, Mapping
-from typing import Any
+from collections.abc import Callable, Collection
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.kube.client import ApiError, Client
 from webhook.kube.paths import path_to
 from webhook.objects import keyless
-from webhook.rings import service
-from webhook.rings.pods import RingPod
 from webhook.runtime.backoff import backoff
 from webhook.runtime.log import Log
 
 _PAUSE_SECONDS = 0.1
 """Writes are this far apart, because tenants can start and stop many rings."""
-
-
-def runs_without_key(ring: Ring, pods: Collection[RingPod], ring_service: Mapping[str, Any] | None) -> bool:
-    """Return whether new pods must get no key to join a ring. The ring's Service shows whether it has a key.
-
-    Only pods of the ring's own namespace count, because a guest must not keep the ring's owner from using a key.
-    Terminating pods count, because their replacements are created at once and must all be treated alike. So the ring
-    gets a key after it was scaled to 0, but not when all its pods are deleted.
-    """
-    own = [pod for pod in pods if pod.injected and pod.namespace == ring.namespace and not pod.finished]
-    without_key = [pod for pod in own if not pod.key.present]
-    with_key = [pod for pod in own if pod.key.secret == ring.key_secret_in(ring.namespace)]
-    if (
-        not without_key
-        or any(pod.has_started for pod in with_key)
-        or (ring_service and service.key_revision(ring_service))
-    ):
-        return False
-    # The ring gets a key if pods need one before others have started without.
-    return not with_key or any(pod.has_started for pod in without_key)
 
 
 class KeylessRings:

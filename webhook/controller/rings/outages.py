@@ -5,10 +5,10 @@ from __future__ import annotations
 import time
 from dataclasses import replace
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile import Reconciler
 from webhook.rings.leadership.record import from_text
-from webhook.rings.outages import Outage, find_outages
+from webhook.rings.reporting.outages import Outage, find_outages
 
 REPEAT_SECONDS = 1800.0
 """The Event is repeated while the outage lasts, because the API server deletes Events after an hour."""

@@ -12,7 +12,8 @@ from datetime import datetime
 from webhook.annotations.keys import PREFIX
 from webhook.kube.client import ApiError, Client
 from webhook.kube.paths import path_to
-from webhook.rings.pods import SELECTOR, RingPod, leader_groups, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import SELECTOR, RingPod, leader_groups
 from webhook.runtime.log import Log
 
 

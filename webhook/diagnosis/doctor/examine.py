@@ -9,6 +9,7 @@ from typing import Any
 from webhook.annotations.context import InjectionContext
 from webhook.annotations.keys import PREFIX, WRITTEN
 from webhook.annotations.options import BY_NAME
+from webhook.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import Explanation, Result, Subject, compare_with_new_injection, explain
@@ -16,21 +17,19 @@ from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
 from webhook.diagnosis.restarts import RestartTarget, Workload, restart_obstacle
-from webhook.diagnosis.rings.replication import replication_risk
+from webhook.diagnosis.status.replication import replication_risk
 from webhook.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
 from webhook.findings.model import Finding, Severity
 from webhook.findings.ring_codes import RingCode
-from webhook.inject import Reason, record
-from webhook.inject.decide import decide
+from webhook.inject import record
 from webhook.inject.record import Record
 from webhook.objects.namespaces import Namespace
 from webhook.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
-from webhook.rings.pods import pod_owner
+from webhook.rings.pod_parser import pod_owner
 from webhook.runtime.build import is_same_build, version_text
 from webhook.text import closest_match, join_names, quote_value
 
-_FINISHED_PHASES = ("Succeeded", "Failed")
 _ADVISES_RESTART = (DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE)
 _WORKLOAD_KINDS = {resource.kind for resource in RESOURCES} - {POD.kind}
 """The kinds whose pod templates are examined. The annotations of their pods do not have to be examined again."""
@@ -79,7 +78,7 @@ class Examiner:
     def examine_pod(self, pod: Object) -> None:
         """Examine a pod as the API server lists it."""
         metadata = mapping(pod, "metadata")
-        if metadata.get("deletionTimestamp") or mapping(pod, "status").get("phase") in _FINISHED_PHASES:
+        if not is_live(pod):
             return
         workload = Workload.from_pod_metadata(metadata)
         namespace = workload.namespace
@@ -174,7 +173,7 @@ class Examiner:
             return None
         if explanation.outcome.problems:
             return DoctorCode.REFUSED_TODAY, "not injected, and the webhook would refuse such a pod today"
-        if explanation.outcome.reason is Reason.INJECTED:
+        if has_slipped_through(explanation.outcome):
             return DoctorCode.SLIPPED_THROUGH, "not injected"
         return None
 
@@ -191,8 +190,7 @@ class Examiner:
         )
 
     def _is_skipped(self, pod: dict[str, Any], namespace: str) -> bool:
-        """Return whether the webhook skips a pod. This is much cheaper than `_explain`, and settles most pods."""
-        return decide(pod, self._context(pod, namespace)) is not None
+        return not requests_injection(pod, self._context(pod, namespace))
 
     def _context(self, pod: dict[str, Any], namespace: str) -> InjectionContext:
         return self._installation.webhook_context(namespace, self._namespaces.get(namespace), pod)

@@ -10,7 +10,7 @@ from typing import Any
 import orjson
 
 from webhook.annotations.context import EngineSettings
-from webhook.annotations.rings import shared_rings
+from webhook.annotations.ring_names import shared_rings
 from webhook.diagnosis.explain.entries import LABEL, WebhookEntry, webhook_entries
 from webhook.kube.client import Client
 from webhook.kube.errors import none_on_status

@@ -14,7 +14,7 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import RING
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.gossip.connections import IdleConnections
 from webhook.rings.healing.observer import SILENCE_SECONDS
 from webhook.rings.pods import LEADS, RingPod

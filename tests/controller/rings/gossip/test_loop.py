@@ -16,7 +16,7 @@ import pytest
 
 from testbed.rings.model.client import ScriptedClient, pod, reported
 from testbed.rings.model.pods import RING, numbered_pod
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.gossip import loop
 from webhook.controller.rings.gossip.client import NamespaceLimiter
 from webhook.controller.rings.gossip.loop import HealingLoop

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.gossip.turns import Turns
 
 A, B, C, D = (Ring("shop", name) for name in "abcd")

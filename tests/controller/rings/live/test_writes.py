@@ -16,7 +16,8 @@ from webhook.annotations.keys import CONFIG_GENERATION, PEERS
 from webhook.controller.rings.reconcile.writes import AnnotationChange
 from webhook.kube.client import Client
 from webhook.kube.election import NotLeadingError
-from webhook.rings.pods import RingPod, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import RingPod
 
 OLD, NEW = ("192.0.2.1", "192.0.2.2"), ("192.0.2.3",)
 GENERATION = "0123456789abcdef"

@@ -19,7 +19,7 @@ from tests.rings.leadership.groups import (
 )
 from webhook.rings.data_volume import DataVolume
 from webhook.rings.leadership.record import MAX_COPIES
-from webhook.rings.pods import ring_pod
+from webhook.rings.pod_parser import ring_pod
 
 
 def test_claim_is_recorded_once_although_the_only_pod_is_deleted_before_it_is_ready() -> None:

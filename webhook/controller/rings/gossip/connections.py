@@ -16,7 +16,7 @@ import time
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.gossip.client import connect
 from webhook.rings.gossip.message import endpoint
 from webhook.rings.healing.observer import SILENCE_SECONDS

@@ -12,7 +12,7 @@ from concurrent.futures import CancelledError
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.gossip.turns import Turns
 from webhook.controller.rings.gossip.workers import HealingWorkers
 from webhook.rings.bound_services import FindService

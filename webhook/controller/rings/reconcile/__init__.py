@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.config_rollouts import RolloutReconciler
 from webhook.controller.rings.reconcile.config_sources import ObjectVersion, SourceReader
 from webhook.controller.rings.reconcile.config_waves import WaveReconciler, desired_generations

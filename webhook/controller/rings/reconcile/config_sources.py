@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.kube.errors import none_on_status
 from webhook.rings.config_sources import Source, SourceVersion, Versions, config_source, invalid_sources, sources

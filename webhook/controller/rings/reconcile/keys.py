@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile import secrets
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.own_keys import OwnKeys

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 from uuid import uuid4
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.context import RingContext, patch_result
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.steps import Steps
@@ -38,8 +38,9 @@ from webhook.rings.leadership.effects.leader_label import (
 )
 from webhook.rings.leadership.record import NO_RECORD
 from webhook.rings.leadership.state import ChangeReason, Leadership
-from webhook.rings.outages import needs_leader
-from webhook.rings.pods import LEADER_MANAGER, LEADS, RingPod, leader_groups, ring_pod, short_name
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import LEADER_MANAGER, LEADS, RingPod, leader_groups, short_name
+from webhook.rings.reporting.outages import needs_leader
 
 MAX_REPORT_AGE_SECONDS = 3.0
 """A pod gets the label only if its group has reported it as the leader within this time."""

@@ -16,7 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.kube.client import ApiError
@@ -25,8 +25,8 @@ from webhook.rings import keys
 from webhook.rings.gossip.message import ElectionRumor
 from webhook.rings.gossip.reported import Election
 from webhook.rings.healing.healer import HealResult
-from webhook.rings.healing.health import KeyProblem
 from webhook.rings.pods import RingPod, leader_groups
+from webhook.rings.reporting.health import KeyProblem
 
 _GRANT_CHECK_SECONDS = 10.0
 _SECRETS_PER_CHECK_INTERVAL = 50

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.kube.election import NotLeadingError

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.metrics import Result
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.steps import namespace_unavailable

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from webhook.annotations.rings import Ring
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
 from webhook.controller.rings.reconcile.services import ServiceReconciler
@@ -18,9 +18,12 @@ from webhook.findings.event_reasons import EventReason
 from webhook.findings.model import Finding
 from webhook.findings.ring_codes import RingCode
 from webhook.rings import service
-from webhook.rings.healing import service_state
 from webhook.rings.healing.healer import HealResult
-from webhook.rings.healing.health import (
+from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.links import BrokenLinks
+from webhook.rings.pods import RingPod, full_name
+from webhook.rings.reporting import service_state
+from webhook.rings.reporting.health import (
     MemberAddress,
     NameSample,
     RingHealth,
@@ -29,12 +32,9 @@ from webhook.rings.healing.health import (
     to_text,
     unknown_keys,
 )
-from webhook.rings.healing.health_findings import bind_findings, closed_ports, crash_loops, health_findings
-from webhook.rings.healing.health_nodes import NodeHealth, assess_nodes
-from webhook.rings.healing.node_findings import describe_node
-from webhook.rings.observation.client import ProbeError
-from webhook.rings.observation.links import BrokenLinks
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.reporting.health_findings import bind_findings, closed_ports, crash_loops, health_findings
+from webhook.rings.reporting.health_nodes import NodeHealth, assess_nodes
+from webhook.rings.reporting.node_findings import describe_node
 
 DEBOUNCE_SECONDS = 5.0
 """A state is stored only if it has differed for this long, because rollouts and elections cause many changes."""

@@ -14,7 +14,8 @@ from webhook.annotations.keys import CONFIG_GENERATION, PEERS
 from webhook.controller.rings.metrics import Kind, Result
 from webhook.controller.rings.reconcile.context import RingContext, patch_result
 from webhook.kube.client import ApiError
-from webhook.rings.pods import PEERS_MANAGER, UNKNOWN, RingPod, full_name, ring_pod
+from webhook.rings.pod_parser import ring_pod
+from webhook.rings.pods import PEERS_MANAGER, UNKNOWN, RingPod, full_name
 
 CONFIG_MANAGER = "habitat-webhook-config"
 

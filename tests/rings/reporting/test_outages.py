@@ -1,0 +1,101 @@
+"""Test which groups cannot serve, and after how long."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.pods import NOW, SHARED, numbered_pod
+from webhook.rings.leadership.record import NO_RECORD, Copy, Followers, Record
+from webhook.rings.pods import Owner
+from webhook.rings.reporting.outages import find_outages
+
+READY = {}
+FAILED = {"ready": False, "unready_since": NOW}
+RESTARTED = FAILED | {"accepted_at": NOW - 3600, "running_since": NOW + 20}
+PENDING = {"ready": False, "created": NOW, "running_since": None, "has_started": False}
+STARTING = PENDING | {"accepted_at": NOW + 9, "unready_since": NOW + 9, "running_since": NOW + 12, "has_started": True}
+STANDBY = {"ready": False, "accepted_at": NOW - 3601, "unready_since": NOW - 3601}
+TERMINATING, LEADS, LOST = {"terminating_or_finished": True}, {"leader_label": "true"}, {"node_lost": True}
+
+COPY = Copy.of(numbered_pod(0), "", 0, NOW - 3600)
+REPLICAS = Record(leader=COPY, in_sync=(COPY,), followers=Followers.REPLICAS)
+STANDBYS, SYNCHRONOUS = replace(REPLICAS, followers=Followers.STANDBYS), replace(REPLICAS, synchronous=True)
+FENCING = replace(SYNCHRONOUS, in_sync=(replace(COPY, fencing=True),))
+NEVER_FOLLOWED = replace(FENCING, followers=Followers.UNKNOWN)
+SCALED_DOWN = replace(FENCING, behind=(replace(COPY, since=NOW),))
+
+
+def owned_by(kind: str, name: str = "other") -> dict[str, Owner]:
+    return {"owner": Owner("v1", kind, name, name)}
+
+
+def symptoms(record: Record | None, pods: list[dict], seconds: float) -> list[str]:
+    """Return the outages some seconds after NOW. Pods with a record are a leader group."""
+    members = [numbered_pod(n, has_leader_topology=record is not None, **fields) for n, fields in enumerate(pods)]
+    return [outage.symptom.code for outage in find_outages(members, lambda _: {"web.default": record}, NOW + seconds)]
+
+
+OUTAGES = {
+    "all probes fail": (None, [FAILED, FAILED], 40, "NoReadyPod"),
+    "a new pod does not hide it": (None, [FAILED, PENDING | {"created": NOW + 30}], 40, "NoReadyPod"),
+    "another workload does not hide it": (None, [FAILED, owned_by("StatefulSet")], 40, "NoReadyPod"),
+    "in no ring": (None, [FAILED | {"ring": None}], 40, "NoReadyPod"),
+    "no node fits": (None, [PENDING], 300, "NoReadyPod"),
+    "a first start": (None, [STARTING], 300, "NoReadyPod"),
+    "the only pod is replaced": (None, [FAILED | TERMINATING, STARTING], 300, "NoReadyPod"),
+    "a first start of a leader group": (NO_RECORD, [STARTING | LEADS, STARTING], 300, "NoReadyPod"),
+    "a power failure": (REPLICAS, [RESTARTED | LEADS, RESTARTED], 40, "NoReadyPod"),
+    "all members are replaced": (REPLICAS, [STARTING, PENDING], 60, "NoReadyPod"),
+    "the leader hangs": (REPLICAS, [FAILED | LEADS, READY], 40, "LeaderNotReady"),
+    "followers fail later": (REPLICAS, [FAILED | LEADS, FAILED | {"unready_since": NOW + 30}], 40, "LeaderNotReady"),
+    "evicted, not replaced": (None, [FAILED | TERMINATING | LOST | owned_by("StatefulSet")], 40, "NoReadyPod"),
+    "the leader of standbys hangs": (STANDBYS, [FAILED | LEADS, STANDBY], 40, "NoReadyPod"),
+    "the leader of standbys is deleted": (STANDBYS, [STANDBY, PENDING], 60, "NoReadyPod"),
+    "a standby takes over": (replace(STANDBYS, leader=replace(COPY, since=NOW)), [STANDBY | LEADS], 60, "NoReadyPod"),
+    "no follower confirms": (SYNCHRONOUS, [LEADS, PENDING], 60, "NoFollower"),
+    "all followers have lost their stream": (FENCING, [LEADS, FAILED, FAILED], 40, "NoFollower"),
+    "scaled to one pod": (SCALED_DOWN, [LEADS], 60, "NoFollower"),
+    "the last follower ends": (SCALED_DOWN, [LEADS, FAILED | TERMINATING], 60, "NoFollower"),
+    "one pod is restored": (FENCING, [LEADS | {"ready_since": NOW}], 60, "NoFollower"),
+    "a quota refuses the followers": (NEVER_FOLLOWED, [LEADS | {"ready_since": NOW}], 300, "NoFollower"),
+    "no node fits the first followers": (NEVER_FOLLOWED, [LEADS, PENDING], 300, "NoFollower"),
+}
+QUIET = {
+    "a slow rollout": (None, [READY, STARTING]),
+    "a rollout to another ring": (None, [READY, STARTING | {"ring": SHARED}]),
+    "a stalled edit": (REPLICAS, [LEADS, STARTING | {"ring": SHARED}]),
+    "standbys": (STANDBYS, [LEADS, STANDBY, STANDBY]),
+    "a handover": (REPLICAS, [READY, FAILED]),
+    "asynchronous followers": (REPLICAS, [LEADS, PENDING]),
+    "a follower that lags": (SYNCHRONOUS, [LEADS, FAILED]),
+    "a follower that lags, and streams": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS, FAILED, FAILED]),
+    "a follower that has just caught up": (FENCING, [LEADS, READY, FAILED]),
+    "one asynchronous pod": (REPLICAS, [LEADS]),
+    "a follower in sync whose pod is not listed": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS]),
+    "synchronous standbys": (replace(FENCING, followers=Followers.STANDBYS), [LEADS, STANDBY]),
+    "a Job that waits": (None, [PENDING | owned_by("Job")]),
+    "a finished pod": (None, [FAILED | TERMINATING | {"finished": True}]),
+    "scaled to 0": (REPLICAS, [FAILED | TERMINATING | LEADS]),
+    "one of two bare pods": (None, [FAILED | owned_by("Pod", "a"), owned_by("Pod", "b")]),
+}
+
+
+@pytest.mark.parametrize(("record", "pods", "seconds", "symptom"), OUTAGES.values(), ids=OUTAGES)
+def test_outage_begins_after_its_grace_period(record, pods, seconds, symptom):
+    assert (symptoms(record, pods, seconds - 1), symptoms(record, pods, seconds)) == ([], [symptom])
+
+
+@pytest.mark.parametrize(("record", "pods"), QUIET.values(), ids=QUIET)
+def test_group_that_serves_or_has_no_clients_is_no_outage(record, pods):
+    assert symptoms(record, pods, 86400) == []
+
+
+def test_outage_of_a_leader_without_followers_says_what_to_do():
+    leader = numbered_pod(0, has_leader_topology=True, **LEADS)
+    (outage,) = find_outages([leader], lambda _: {"web.default": SCALED_DOWN}, NOW + 60)
+    assert outage.describe(leader.namespace).message == (
+        f"web.default cannot serve, because its writes wait for a follower, and {leader.name} is its only pod. "
+        "Add pods, or turn off synchronous replication"
+    )

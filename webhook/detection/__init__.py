@@ -1,0 +1,1 @@
+"""Detect the conditions of pods that both the controller's Events and the commands report."""

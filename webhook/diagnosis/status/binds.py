@@ -1,0 +1,72 @@
+"""Report the binds that do not work, and list the binds to Services.
+
+The controller reports what it knows. It reads neither endpoints nor the Services of another namespace for a tenant, so
+those are read with the user's own permissions.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+
+from webhook.annotations.binds import ServiceBind
+from webhook.diagnosis.status.facts import RingFacts
+from webhook.diagnosis.status.report import RingStatus
+from webhook.diagnosis.status.reported import read_service_state
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
+from webhook.inject.membership import ROLE_LABELS
+from webhook.rings.bound_services import BoundService
+from webhook.rings.delivery.problems import BindCause, BindProblem
+from webhook.rings.pods import RingPod, full_name
+from webhook.rings.reporting.health import pod_names
+from webhook.rings.reporting.health_findings import bind_findings, describe_bind_problem
+
+
+def check_binds(facts: RingFacts) -> Iterator[Finding]:
+    """Yield the findings about the binds of a ring's current pods."""
+    current = {full_name(pod) for pod in facts.surviving_pods}
+    for finding in bind_findings(facts.ring, read_service_state(facts.service)):
+        if not current.isdisjoint(finding.pods):
+            yield finding
+    for bind, pods in _consumers(facts.surviving_pods).items():
+        if (found := facts.cluster.evidence.bound_services.get((bind.namespace, bind.service))) is None:
+            continue
+        is_elsewhere = any(pod.namespace != bind.namespace for pod in pods)
+        name = f"{bind.namespace}/{bind.service}" if is_elsewhere else bind.service
+        if found.service is None or not found.service.address:
+            cause = BindCause.SERVICE_HEADLESS if found.service else BindCause.SERVICE_MISSING
+            if is_elsewhere:
+                yield describe_bind_problem(
+                    facts.ring, BindProblem(bind.name, cause, name), pod_names(pods, facts.ring)
+                )
+        elif found.is_empty and not _selects_any(found.service, facts.cluster.pods):
+            message = f"{facts.names(pods)}: the Service {name} of the bind {bind.name} has no ready endpoint"
+            yield Finding(RingCode.BOUND_SERVICE_EMPTY, message, tuple(map(full_name, pods)))
+
+
+def _consumers(pods: Iterable[RingPod]) -> Mapping[ServiceBind, list[RingPod]]:
+    consumers = defaultdict(list)
+    for pod in pods:
+        for bind in pod.service_binds:
+            consumers[bind].append(pod)
+    return consumers
+
+
+def _selects_any(service: BoundService, pods: Iterable[RingPod]) -> bool:
+    """Return whether a Service is for injected pods that exist. If they do not serve, another finding says why."""
+    terms = tuple(term for term in service.selector if term.strip().partition("=")[0] not in ROLE_LABELS)
+    any_role = replace(service, selector=terms)
+    return any(any_role.selects(pod.namespace, pod.selectable) for pod in pods if not pod.terminating_or_finished)
+
+
+def describe_service_binds(status: RingStatus) -> Iterator[tuple[str, str]]:
+    """Yield each service group that binds to Services, with a phrase such as "backend to the Service web"."""
+    texts: dict[str, dict[str, None]] = defaultdict(dict)
+    for pod in (pod.pod for pod in status.pods):
+        for bind in pod.service_binds:
+            name = bind.service if bind.namespace == pod.namespace else f"{bind.namespace}/{bind.service}"
+            texts[pod.service_group][f"{bind.name} to the Service {name}"] = None
+    for group in sorted(texts):
+        yield group, ", ".join(texts[group])

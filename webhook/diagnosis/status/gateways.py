@@ -1,0 +1,57 @@
+"""Find configuration from a Secret that an open HTTP gateway shows (testbed/supervisor.md#gateway).
+
+A gateway shows the whole configuration of its own service, and the exported values of every service in its ring.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from webhook.diagnosis.status.services import Evidence, workload_names
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
+from webhook.rings.pods import RingPod, full_name
+from webhook.text import join_names
+
+_WITHOUT_RING = (
+    "Unless a NetworkPolicy protects the gateway, name a Secret with a token in habitat.sh/gateway-auth-secret."
+)
+
+
+def exposed_secrets(pods: Sequence[RingPod], evidence: Evidence, namespace: str | None) -> Iterator[Finding]:
+    """Yield a note for each such Secret. `namespace` is that of the ring of the pods, or None if they have none."""
+    known = [(pod, evidence.safeguards[pod.uid]) for pod in pods if pod.uid in evidence.safeguards]
+    open_pods = {pod.uid: pod for pod, safeguards in known if safeguards.has_open_gateway}
+    if not open_pods:
+        return
+    users: dict[tuple[str, str], list[RingPod]] = defaultdict(list)
+    for pod, safeguards in known:
+        for secret in safeguards.config_secrets:
+            users[pod.namespace, secret].append(pod)
+    all_open = _owners(list(open_pods.values()), namespace)
+    for (_, secret), members in sorted(users.items()):
+        direct = [pod for pod in members if pod.uid in open_pods]
+        if direct:
+            message = f"the open gateway of {_owners(direct, namespace)} shows the Secret {secret}"
+            if namespace and len(direct) < len(open_pods):
+                message += f", and those of {all_open} show any of its values that the package exports"
+        elif namespace:
+            message = (
+                f"the open gateway of {all_open} shows any values of the Secret {secret} that the package of "
+                f"{_owners(members, namespace)} exports"
+            )
+        else:
+            continue
+        affected = tuple(map(full_name, direct or members))
+        yield Finding(RingCode.SECRET_EXPOSED, message, affected, advice="" if namespace else _WITHOUT_RING)
+
+
+def _owners(pods: Sequence[RingPod], namespace: str | None) -> str:
+    """Return the workloads of some pods, each with its namespace unless that is the given one."""
+    names = {
+        name if pod.namespace == namespace else f"{name} in namespace {pod.namespace}"
+        for pod in pods
+        for name in workload_names([pod]) or [f"Pod/{pod.name}"]
+    }
+    return join_names(sorted(names))

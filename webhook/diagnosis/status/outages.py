@@ -1,0 +1,53 @@
+"""Report the groups that cannot serve, with the words of their health check and of their service."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from webhook.diagnosis.status.report import Scope
+from webhook.diagnosis.status.reported import RingService, read_records
+from webhook.diagnosis.status.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
+from webhook.diagnosis.status.services import Evidence
+from webhook.findings.model import Finding, LogExcerpt
+from webhook.plans.protection import Readiness
+from webhook.rings import service
+from webhook.rings.pods import RingPod, full_name
+from webhook.rings.reporting.outages import Outage, find_outages
+
+_DETECTION_SECONDS = 60.0
+"""A pod can stay Ready for this long after its service has failed. Earlier errors did no harm, and would mislead."""
+
+
+def visible_outages(
+    pods: Iterable[RingPod], services: Iterable[RingService], scope: Scope, now: float
+) -> Iterator[Outage]:
+    """Yield the outages, except those of leader groups whose leader may serve in a namespace that was not read."""
+    by_ring = {service.ring_of(raw): raw for raw in services}
+    members = [replace(pod, ring=None) if scope.names_unshared_ring(pod) else pod for pod in pods]
+    for outage in find_outages(members, lambda ring: read_records(by_ring.get(ring)), now):
+        pod = outage.pods[0]
+        if pod.leader_label or not (pod.has_leader_topology and pod.ring and scope.is_partial(pod.ring)):
+            yield outage
+
+
+def describe_outage(outage: Outage, namespace: str | None, evidence: Evidence) -> Finding:
+    """Return the finding about an outage. It quotes the first of its pods."""
+    pod = outage.pods[0]
+    log = evidence.logs.get(pod.uid, ServiceLog())
+
+    def excerpt(lines: Sequence[str]) -> LogExcerpt | None:
+        return LogExcerpt(full_name(pod), tuple(lines)) if lines else None
+
+    since = (pod.unready_since or 0.0) - _DETECTION_SECONDS
+    output = () if log.crash_loop(evidence.now) else log.output_since(since)  # ServiceCrashLoop quotes a whole run.
+    health_check = excerpt(_health_output(pod, log, evidence))
+    return replace(outage.describe(namespace), health_check=health_check, log=excerpt(output))
+
+
+def _health_output(pod: RingPod, log: ServiceLog, evidence: Evidence) -> Sequence[str]:
+    """Return what the health-check hook has printed if the pod's readiness depends on it, or else the failed probe."""
+    safeguards = evidence.safeguards.get(pod.uid)
+    if safeguards and safeguards.protection.readiness is Readiness.HEALTH_HOOK and log.health_output:
+        return log.health_output
+    return printable(evidence.probe_failures.get(pod.uid, "").strip().splitlines()[:MAX_OUTPUT_LINES])

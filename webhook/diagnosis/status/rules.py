@@ -1,0 +1,317 @@
+"""The rules that turn the facts about a ring into the findings of `habitat-webhook status`.
+
+To add a finding:
+
+1. Declare its code, meaning and advice in webhook/findings/ring_codes.py.
+2. Write a rule here, and add it to `_RULES`. A note about one service group belongs in services.py instead,
+   and a finding about a leader group in leaders.py.
+3. Add a test to tests/diagnosis/status/test_rules.py.
+4. Run `make docs`, which adds its row to docs/troubleshooting.md.
+
+The text and JSON output and the dashboard show every finding. So does `doctor`, unless the finding is declared as
+STATUS_ONLY.
+
+The rules also report what a running controller repairs within seconds, because the controller may be down.
+While pods start or terminate, such a finding is only the note RingChanging, so that no planned operation is an error.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from webhook.diagnosis.status.binds import check_binds
+from webhook.diagnosis.status.configuration import configuration_findings, waves_in_progress
+from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
+from webhook.diagnosis.status.gateways import exposed_secrets
+from webhook.diagnosis.status.leaders import check_leaders, check_placement, open_elections, pods_held_by_controller
+from webhook.diagnosis.status.report import Presence
+from webhook.diagnosis.status.reported import read_service_state
+from webhook.diagnosis.status.services import ServiceExaminer
+from webhook.findings.model import Finding
+from webhook.findings.pod_causes import Cause
+from webhook.findings.ring_codes import RingCode
+from webhook.rings.keys import runs_without_key
+from webhook.rings.pods import RingPod, full_name, stranded_pods
+from webhook.rings.reporting.health_findings import closed_ports, health_findings
+from webhook.rings.reporting.node_findings import describe_node
+from webhook.text import join_clauses, join_names
+
+_PEER_LIST_SECONDS = 5.0
+"""The controller writes the peer list of a new pod within this time."""
+
+
+def ring_findings(facts: RingFacts) -> Iterator[Finding]:
+    """Yield the findings of all rules about one ring."""
+    expected = set(_expected_codes(facts))
+    for rule in _RULES:
+        for finding in rule(facts):
+            yield Finding(RingCode.CHANGING, finding.message, finding.pods) if finding.kind in expected else finding
+
+
+def _expected_codes(facts: RingFacts) -> Iterator[RingCode]:
+    """Yield the findings that a healthy ring has for a moment, because its pods are new."""
+    pods, cluster = facts.active_pods, facts.cluster
+    if any(map(cluster.is_new, pods)):
+        yield RingCode.NOT_JOINED
+    if any(cluster.is_new(pod, _PEER_LIST_SECONDS) for pod in pods):
+        yield from (RingCode.NO_PEER, RingCode.ISLANDS)
+    if all(cluster.is_recent(pod.created) and not pod.ready for pod in pods):
+        yield RingCode.NOTHING_TO_JOIN
+        if not any(pod.has_started for pod in pods):
+            yield from (RingCode.SERVICE_MISSING, RingCode.KEY_MISSING, RingCode.WAITS_FOR_KEY)
+
+
+def _finding(code: RingCode, message: str, pods: Iterable[RingPod] = ()) -> Finding:
+    return Finding(code, message, tuple(map(full_name, pods)))
+
+
+def _finding_about(facts: RingFacts, pods: Sequence[RingPod], code: RingCode, message: str) -> Iterator[Finding]:
+    """Yield one finding that begins with the names of these pods, or nothing if there are no pods."""
+    if pods:
+        yield _finding(code, f"{facts.names(pods)}: {message}", pods)
+
+
+# What clients see
+
+
+def _check_serving(facts: RingFacts) -> Iterator[Finding]:
+    yield from facts.cluster.outages.get(facts.ring, ())
+
+
+def _check_gateways(facts: RingFacts) -> Iterator[Finding]:
+    yield from exposed_secrets(facts.active_pods, facts.cluster.evidence, facts.ring.namespace)
+
+
+# Nodes
+
+
+def _check_nodes(facts: RingFacts) -> Iterator[Finding]:
+    for node in sorted(facts.failed_nodes):
+        yield describe_node(node, facts.pods, facts.ring.namespace, facts.lost_nodes)
+    reported = facts.health.lost_nodes if facts.health else None
+    if reported and reported.count > max(len(reported.first), len(facts.lost_nodes)):
+        yield _finding(RingCode.NODE_LOST, f"{reported.count} nodes of this ring do not answer: kubectl get nodes")
+
+
+# The ring's Service and keys
+
+
+def _check_service(facts: RingFacts) -> Iterator[Finding]:
+    name, status = f"{facts.ring.namespace}/{facts.ring.service}", facts.service_status
+    if status.presence is Presence.MISSING:
+        yield _finding(RingCode.SERVICE_MISSING, f"there is no Service {name}")
+    elif status.presence is Presence.FOREIGN and facts.active_pods:
+        yield _finding(RingCode.SERVICE_FOREIGN, f"the Service {name} was not created by the controller")
+    elif status.presence is Presence.DRIFTED:
+        yield _finding(RingCode.SERVICE_DRIFTED, f"the Service {name}: {'; '.join(status.drift)}")
+
+
+def _check_key_secrets(facts: RingFacts) -> Iterator[Finding]:
+    for key in facts.keys:
+        if key.presence is Presence.MISSING:
+            secret = f"the Secret {key.namespace}/{key.secret}"
+            users = [pod for pod in facts.active_pods if (pod.namespace, pod.key.secret) == (key.namespace, key.secret)]
+            yield _finding(RingCode.KEY_MISSING, f"{secret} is missing", users)
+            waiting = [pod for pod in users if facts.waits_for_key(pod)]
+            yield from _finding_about(facts, waiting, RingCode.WAITS_FOR_KEY, f"waiting for {secret}")
+
+
+def _check_keyless_pods(facts: RingFacts) -> Iterator[Finding]:
+    keyless = [pod for pod in facts.active_pods if not pod.key.present]
+    if runs_without_key(facts.ring, facts.pods, facts.service) and not all(pod.key.declined for pod in keyless):
+        yield _finding(RingCode.NO_KEY, "the pods of the ring have no key")
+    if facts.keys:
+        message = "without a ring key, though other pods of the ring have one"
+        yield from _finding_about(facts, keyless, RingCode.KEYS_DIFFER, message)
+
+
+# Pods
+
+
+def _check_labels(facts: RingFacts) -> Iterator[Finding]:
+    uninjected = [pod for pod in facts.pods if not pod.injected and not pod.terminating_or_finished]
+    yield from _finding_about(facts, uninjected, RingCode.NOT_INJECTED, "labeled habitat.sh/ring, but not injected")
+    unlabeled = [pod for pod in facts.active_pods if not has_service_label(pod)]
+    message = "injected, but the label habitat.sh/service is missing"
+    yield from _finding_about(facts, unlabeled, RingCode.LABEL_REMOVED, message)
+
+
+def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
+    """Report why pods are not Ready, and what puts their services at risk. Each pod gets only its first cause."""
+    in_scope = facts.cluster.scope.includes(facts.ring.namespace)
+    stranded = stranded_pods(facts.ring, facts.active_pods) if in_scope else []
+    message = "discovery is dns, but no pod with discovery managed is ready"
+    yield from _finding_about(facts, stranded, RingCode.NOTHING_TO_JOIN, message)
+    working = (pod for pod in facts.active_pods if pod.node not in facts.failed_nodes)
+    others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
+    examiner = ServiceExaminer(others, read_service_state(facts.service), facts.cluster.evidence, facts.name)
+    held = pods_held_by_controller(facts)  # The finding about their group has the cause, and the right advice.
+    explained = {pod for finding in check_binds(facts) for pod in finding.pods}
+    for finding in examiner.findings():
+        is_held = finding.kind is Cause.NO_QUORUM and held.issuperset(finding.pods)
+        if not is_held and not (finding.kind is Cause.WAITS_FOR_BIND and explained.issuperset(finding.pods)):
+            yield finding
+
+
+def _check_ports(facts: RingFacts) -> Iterator[Finding]:
+    """Pass on the controller's findings about closed ports, unless the pods that they name are no longer Ready."""
+    ready = {full_name(pod) for pod in facts.surviving_pods if pod.ready}
+    for finding in closed_ports(facts.ring, read_service_state(facts.service)):
+        if not ready.isdisjoint(finding.pods):
+            yield finding
+
+
+def _check_addresses(facts: RingFacts) -> Iterator[Finding]:
+    pods = [pod for pod in facts.active_pods if pod.running_since is not None and not pod.address]
+    yield from _finding_about(facts, pods, RingCode.NO_IPV4, "running without an IPv4 address")
+
+
+# Peer lists
+
+
+def _check_pods_without_peers(facts: RingFacts) -> Iterator[Finding]:
+    graph = facts.graph
+    if len(graph.nodes) < 2 or facts.gossip_is_whole:
+        return
+    isolated = [
+        pod
+        for pod in graph.nodes
+        if not graph.peers[pod.uid]
+        and not (facts.partial and pod.uid in graph.unknown_addresses)
+        and pod.node not in facts.lost_nodes
+        and facts.terminating_addresses.keys().isdisjoint(pod.peers or ())
+    ]
+    message = f"no live peer in the list, though the ring has {len(graph.nodes)} live pods"
+    yield from _finding_about(facts, isolated, RingCode.NO_PEER, message)
+
+
+def _check_own_addresses(facts: RingFacts) -> Iterator[Finding]:
+    pods = [pod for pod in facts.graph.nodes if pod.address in (pod.peers or ())]
+    yield from _finding_about(facts, pods, RingCode.OWN_ADDRESS, "the list names the pod itself")
+
+
+def _check_unknown_peers(facts: RingFacts) -> Iterator[Finding]:
+    """Report the addresses in peer lists that belong to no live pod of this ring."""
+    listed_by: dict[str, list[RingPod]] = defaultdict(list)
+    for pod in (pod for pod in facts.graph.nodes if pod.node not in facts.lost_nodes):
+        for address in facts.graph.unknown_addresses.get(pod.uid, ()):
+            listed_by[address].append(pod)
+
+    def summarize(code: RingCode, owners: Mapping[str, str]) -> Finding:
+        clauses = [
+            f"{address} ({owner}) is listed by {facts.names(listed_by[address])}" for address, owner in owners.items()
+        ]
+        return _finding(code, join_clauses(clauses), dict.fromkeys(p for address in owners for p in listed_by[address]))
+
+    foreign, dead, terminating = {}, {}, {}
+    for address in listed_by:
+        if owner := facts.cluster.live_pods.get(address):
+            foreign[address] = f"{full_name(owner)} of the ring {owner.ring}"
+        elif pod_name := facts.terminating_addresses.get(address):
+            terminating[address] = f"{pod_name}, which is terminating"
+        else:
+            dead[address] = _describe_dead_address(facts, address)
+    if foreign:
+        yield summarize(RingCode.FOREIGN_PEER, foreign)
+    if dead and not facts.partial:
+        yield summarize(RingCode.DEAD_PEER, dead)
+    if terminating:
+        yield summarize(RingCode.CHANGING, terminating)
+
+
+def _describe_dead_address(facts: RingFacts, address: str) -> str:
+    for pod in facts.pods:
+        if pod.address == address and pod.finished:
+            return f"{facts.name(pod)}, which has finished"
+        if pod.address == address and not has_managed_peers(pod):
+            return f"{facts.name(pod)}, which is not a member"
+    return "no live pod of the ring"
+
+
+def _check_islands(facts: RingFacts) -> Iterator[Finding]:
+    islands = [group for group in facts.graph.groups if len(group) > 1]  # a single pod may be waiting for its list
+    if len(islands) > 1 and not facts.partial and not facts.gossip_is_whole:
+        message = f"{len(islands)} groups that do not name each other: {' | '.join(map(facts.names, islands))}"
+        yield _finding(RingCode.ISLANDS, message, (pod for island in islands[1:] for pod in island))
+
+
+# The ring as a whole
+
+
+def _check_gossip(facts: RingFacts) -> Iterator[Finding]:
+    """Pass on what the controller has observed, except about pods that are gone, lost, or run no Supervisor."""
+    if facts.health is None:
+        return
+    without_habitat = {
+        uid for uid, reason in facts.cluster.evidence.reasons.items() if reason.cause is Cause.NO_HABITAT
+    }
+    supervised = {full_name(pod) for pod in facts.surviving_pods if pod.uid not in without_habitat}
+    for finding in health_findings(facts.ring, replace(facts.health, leaders=open_elections(facts))):
+        if facts.partial or not finding.pods or not supervised.isdisjoint(finding.pods):
+            yield finding
+
+
+def _check_configuration(facts: RingFacts) -> Iterator[Finding]:
+    groups = read_service_state(facts.service).values()
+    crashing = {name for group in groups if group.crashing for name in group.crashing.pods.first}
+    working = [pod for pod in facts.active_pods if pod.node not in facts.failed_nodes]
+    yield from configuration_findings(working, facts.cluster.evidence, crashing, facts.name)
+    yield from waves_in_progress(facts.active_pods, facts.name)
+
+
+def _check_coverage(facts: RingFacts) -> Iterator[Finding]:
+    """Report that the ring's pods were not all read, or that there are none."""
+    if facts.partial:
+        yield _finding(RingCode.PARTIAL_VIEW, "members in other namespaces are not shown")
+    if not facts.pods:
+        pod = "pod of this namespace" if facts.cluster.scope.namespace else "pod"
+        yield _finding(RingCode.RING_EMPTY, f"no {pod} is in this ring")
+
+
+_RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
+    _check_serving,
+    _check_nodes,
+    check_leaders,
+    _check_service,
+    _check_key_secrets,
+    _check_keyless_pods,
+    _check_labels,
+    check_binds,
+    _check_supervised_services,
+    _check_ports,
+    _check_addresses,
+    _check_pods_without_peers,
+    _check_own_addresses,
+    _check_unknown_peers,
+    _check_islands,
+    _check_gossip,
+    check_placement,
+    _check_gateways,
+    _check_configuration,
+    _check_coverage,
+)
+"""The rules, in the order in which their findings are shown."""
+
+
+def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> Iterator[Finding]:
+    """Yield the findings about pods that are in no ring, whether by choice or by mistake."""
+    yield from cluster.outages.get(None, ())
+    current = [pod for pod in pods if not pod.terminating_or_finished]
+    for node in sorted({pod.node for pod in pods if not pod.finished} & cluster.marked_nodes):
+        yield describe_node(node, pods, None, cluster.marked_nodes)
+    if unshared := [pod for pod in current if cluster.scope.names_unshared_ring(pod)]:
+        clauses = [f"{full_name(pod)} names the ring {pod.ring_label}" for pod in unshared]
+        yield _finding(RingCode.NOT_SHARED, f"not shared: {join_clauses(clauses)}", unshared)
+    if invalid := [pod for pod in current if pod.ring_label and pod.ring is None]:
+        clauses = [f"{full_name(pod)} has habitat.sh/ring={pod.ring_label}" for pod in invalid]
+        yield _finding(RingCode.NOT_A_RING, f"invalid ring name: {join_clauses(clauses)}", invalid)
+    if unlabeled := [pod for pod in current if pod.injected and pod.has_peers_file and not pod.ring_label]:
+        names = join_names([full_name(pod) for pod in unlabeled])
+        message = f"{names}: injected as a member of a ring, but the label habitat.sh/ring is missing"
+        yield _finding(RingCode.LABEL_REMOVED, message, unlabeled)
+    working = [pod for pod in current if pod.injected and pod.node not in cluster.marked_nodes]
+    yield from ServiceExaminer(working, {}, cluster.evidence, full_name).findings()
+    yield from configuration_findings(working, cluster.evidence, (), full_name)
+    yield from exposed_secrets(current, cluster.evidence, None)

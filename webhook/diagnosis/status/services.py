@@ -1,0 +1,247 @@
+"""Find services that do not run, that keep restarting, that no probe checks, or whose data is not protected."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.replication import describe_risk, has_health_hook
+from webhook.diagnosis.status.safeguards import Safeguards
+from webhook.diagnosis.status.service_log import ServiceLog
+from webhook.findings.model import Finding, FindingKind, LogExcerpt
+from webhook.findings.pod_causes import Cause
+from webhook.findings.ring_codes import RingCode
+from webhook.objects.selectors import Selector
+from webhook.objects.volumes import data_folder
+from webhook.rings.bound_services import BoundService
+from webhook.rings.config_sources import Versions
+from webhook.rings.gossip.reported import HEALTH_HOOK
+from webhook.rings.pods import RingPod, full_name
+from webhook.rings.reporting.health import NameSample
+from webhook.rings.reporting.health_findings import describe_crash_loop, format_names
+from webhook.rings.reporting.service_state import CrashingPods, ServiceState
+from webhook.text import join_names
+
+Budgets = Mapping[str, Sequence[Selector]]
+"""The selectors of the PodDisruptionBudgets of each namespace."""
+
+_EFFECTS_OF_CRASHES = (Cause.SERVICE_FAILS, Cause.STARTUP_PROBE, Cause.NOT_READY)
+"""A pod in a crash loop gets no second finding with one of these causes."""
+
+_MAX_NAMED_PODS = 3
+
+
+@dataclass(frozen=True, slots=True)
+class BindTarget:
+    """A Service that a bind names. `service` is None if it does not exist."""
+
+    service: BoundService | None
+    is_empty: bool = False
+    """Whether it is known to have no ready endpoint."""
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """What is known about pods besides their ring membership. The mappings of pods are keyed by uid."""
+
+    reasons: Mapping[str, UnreadyReason] = field(default_factory=dict)
+    """Why pods are not Ready."""
+
+    logs: Mapping[str, ServiceLog] = field(default_factory=dict)
+    """The logs of those few pods whose log was read."""
+
+    safeguards: Mapping[str, Safeguards] = field(default_factory=dict)
+    budgets: Budgets | None = None
+    """The disruption budgets, or None if they were not listed."""
+
+    nodes: frozenset[str] | None = None
+    """Some of the nodes that accept new pods, or None if they were not listed."""
+
+    now: float = 0.0
+    """The API server's time, in seconds since the epoch."""
+
+    probe_failures: Mapping[str, str] = field(default_factory=dict)
+    """The kubelet's last message about a failed probe, for the pods that the findings about outages quote."""
+
+    bound_services: Mapping[tuple[str, str], BindTarget | None] = field(default_factory=dict)
+    """The Services that binds name, by namespace and name. One that could not be read is None."""
+
+    config_versions: Versions = field(default_factory=dict)
+
+    def may_keep_data(self, pod: RingPod) -> bool:
+        """Return whether a pod is a member of a leader group that is not declared as stateless."""
+        return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
+
+
+def workload_names(pods: Iterable[RingPod]) -> list[str]:
+    """Return the workloads that own some pods, such as "Deployment/redis", in alphabetical order."""
+    names = set()
+    for pod in pods:
+        _, kind, name = pod.workload
+        if kind != "Pod" and not pod.terminating_or_finished:
+            names.add(f"{pod.rollout_kind or kind}/{name}")
+    return sorted(names)
+
+
+class ServiceExaminer:
+    """Examines the services of injected pods that are not terminating.
+
+    `state` is what the controller reports about their service groups. `name` returns a pod's name in the form that
+    messages and the controller's report use.
+    """
+
+    def __init__(
+        self, pods: Sequence[RingPod], state: ServiceState, evidence: Evidence, name: Callable[[RingPod], str]
+    ) -> None:
+        self._pods, self._state, self._evidence, self._name = pods, state, evidence, name
+        self._groups: dict[str, list[RingPod]] = defaultdict(list)
+        for pod in pods:
+            self._groups[pod.service_group].append(pod)
+
+    def findings(self) -> Iterator[Finding]:
+        """Yield the failures of the services, and then their risks."""
+        yield from self._failures()
+        yield from self._risks()
+
+    def _failures(self) -> Iterator[Finding]:
+        """Yield one finding for each group in a crash loop, and one for each other reason why pods are not Ready."""
+        reasons = dict(self._evidence.reasons)
+        for group, pods in sorted(self._groups.items()):
+            reported = self._state[group].crashing if group in self._state else None
+            if crashing := self._crashing_pods(pods, reported):
+                yield self._crash_loop_finding(group, crashing, reported)
+                for pod in crashing:
+                    if pod.uid in reasons and reasons[pod.uid].cause in _EFFECTS_OF_CRASHES:
+                        del reasons[pod.uid]
+        pods_by_reason: dict[UnreadyReason, list[RingPod]] = defaultdict(list)
+        for pod in self._pods:
+            if pod.uid in reasons:
+                pods_by_reason[reasons[pod.uid]].append(pod)
+        for reason, pods in pods_by_reason.items():
+            log = self._log_excerpt(pods) if reason.cause is Cause.SERVICE_FAILS else None
+            yield self._finding(reason.cause, pods, reason.message, log)
+
+    def _risks(self) -> Iterator[Finding]:
+        """Yield notes about groups that work, but that a rollout or a drain can damage."""
+        for group, pods in sorted(self._groups.items()):
+            yield from self._check_warnings(group, pods)
+            yield from self._check_health_checks(group, pods)
+            stateful = [pod for pod in pods if self._evidence.may_keep_data(pod)]
+            yield from self._check_replication(group, stateful)
+            yield from self._check_claims(group, pods)
+            yield from self._check_workloads(group, stateful)
+            yield from self._check_budgets(group, stateful)
+
+    def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
+        """Return the pods of a group that are in a crash loop, according to the controller or to their logs.
+
+        The controller names only a few pods, so other pods of the group whose service fails are counted with them.
+        """
+        evidence, named = self._evidence, reported.pods.first if reported else ()
+        certain = {
+            pod.uid
+            for pod in pods
+            if self._name(pod) in named or evidence.logs.get(pod.uid, ServiceLog()).crash_loop(evidence.now)
+        }
+        if not certain:
+            return []
+        failing = {pod.uid for pod in pods if pod.uid in evidence.reasons and self._has_crashed(pod)}
+        return [pod for pod in pods if pod.uid in certain or pod.uid in failing]
+
+    def _has_crashed(self, pod: RingPod) -> bool:
+        return self._evidence.reasons[pod.uid].cause is Cause.SERVICE_FAILS
+
+    def _crash_loop_finding(self, group: str, pods: Sequence[RingPod], reported: CrashingPods | None) -> Finding:
+        logs = [self._evidence.logs[pod.uid] for pod in pods if pod.uid in self._evidence.logs]
+        count = max([*(len(log.crash_loop(self._evidence.now)) for log in logs), reported.crashes if reported else 0])
+        last = next((log.crashes[-1] for log in logs if log.crashes), None)
+        reported_hook = reported.hook if reported else "run"
+        hook = last.hook if last else reported_hook
+        reported_count = reported.pods.count if reported and reported.pods.count > len(reported.pods.first) else 0
+        names = NameSample(max(len(pods), reported_count), tuple(self._name(pod) for pod in pods[:_MAX_NAMED_PODS]))
+        message = f"{format_names(names)}: {describe_crash_loop(group, hook, count)}"
+        message += f", most recently with {last.exit_status}" if last else ""
+        return Finding(RingCode.CRASH_LOOP, message, tuple(map(full_name, pods)), log=self._log_excerpt(pods))
+
+    def _log_excerpt(self, pods: Iterable[RingPod]) -> LogExcerpt | None:
+        """Return the output of the first pod whose service has written any before it crashed."""
+        for pod in pods:
+            if output := self._evidence.logs.get(pod.uid, ServiceLog()).output:
+                return LogExcerpt(full_name(pod), output)
+        return None
+
+    def _with_safeguards(self, pods: Iterable[RingPod], predicate: Callable[[Safeguards], bool]) -> list[RingPod]:
+        safeguards = self._evidence.safeguards
+        return [pod for pod in pods if pod.uid in safeguards and predicate(safeguards[pod.uid])]
+
+    def _finding(
+        self, kind: FindingKind, pods: Sequence[RingPod], message: str, log: LogExcerpt | None = None
+    ) -> Finding:
+        names = join_names([self._name(pod) for pod in pods])
+        return Finding(kind, f"{names}: {message}", tuple(map(full_name, pods)), log=log)
+
+    def _note(self, code: RingCode, pods: Sequence[RingPod], message: str) -> Iterator[Finding]:
+        if pods:
+            yield self._finding(code, pods, message)
+
+    def _check_warnings(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note for each different warning that the health checks of Ready pods print."""
+        reported = self._state[group].warning if group in self._state else NameSample()
+        pods_by_output: dict[tuple[str, ...], list[RingPod]] = defaultdict(list)
+        for pod in pods:
+            if pod.ready and self._name(pod) in reported.first:
+                pods_by_output[self._evidence.logs.get(pod.uid, ServiceLog()).health_output].append(pod)
+        message = f"the health check of {group} passes with a warning"
+        if reported.count > len(reported.first):
+            message += f" ({reported.count} pods have one)"
+        for output, affected in pods_by_output.items():
+            excerpt = LogExcerpt(full_name(affected[0]), output) if output else None
+            yield replace(self._finding(RingCode.HEALTH_WARNING, affected, message), health_check=excerpt)
+
+    def _check_health_checks(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        if group in self._state and HEALTH_HOOK not in self._state[group].hooks:
+            unchecked = self._with_safeguards(
+                [pod for pod in pods if pod.ready], lambda guards: not guards.checks_service
+            )
+            message = (
+                f"{group} has no health-check hook and no port is checked, so Ready only means that a process runs"
+            )
+            yield from self._note(RingCode.NO_HEALTH_CHECK, unchecked, message)
+
+    def _check_replication(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note for each reason why Ready followers may lack the data. During a rollout, there can be two."""
+        pods_by_risk: dict[Finding, list[RingPod]] = defaultdict(list)
+        for pod in pods:
+            protection = self._evidence.safeguards[pod.uid].protection
+            if risk := describe_risk(group, protection, has_health_hook=has_health_hook(self._state, group)):
+                pods_by_risk[risk].append(pod)
+        for risk, affected in pods_by_risk.items():
+            yield replace(self._finding(risk.kind, affected, risk.message), advice=risk.advice)
+
+    def _check_claims(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        with_claim = [pod for pod in pods if pod.data_volume and pod.data_volume.claim]
+        misplaced = self._with_safeguards(with_claim, lambda guards: guards.protection.needs_volume)
+        folder = data_folder(group.partition(".")[0])
+        message = f"no claim is mounted at {folder}, so the data that {group} keeps there is lost with the pod"
+        yield from self._note(RingCode.DATA_NOT_ON_CLAIM, misplaced, message)
+
+    def _check_workloads(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note if several workloads elect one leader. Pods without a ring elect none together."""
+        members = [pod for pod in pods if pod.ring]
+        if len(names := workload_names(members)) > 1:
+            message = f"{join_names(names)} form one group, {group}, so they have one leader and the same data"
+            yield Finding(RingCode.SHARED_GROUP, message, tuple(map(full_name, members)))
+
+    def _check_budgets(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note unless the group has one pod, which no budget can protect without blocking every drain."""
+        budgets, safeguards = self._evidence.budgets, self._evidence.safeguards
+        if budgets is not None and len(pods) > 1:
+            exposed = [
+                pod
+                for pod in pods
+                if not any(budget.matches(safeguards[pod.uid].labels) for budget in budgets.get(pod.namespace, ()))
+            ]
+            message = f"no PodDisruptionBudget keeps a drain from evicting all members of {group} at once"
+            yield from self._note(RingCode.NO_BUDGET, exposed, message)

@@ -1,0 +1,267 @@
+"""Explain why a pod is not ready, from the status of its Supervisor's container and the end of its log."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from enum import Enum, auto
+from itertools import islice
+from typing import Any
+
+from webhook.detection import missing_shell
+from webhook.diagnosis.status.causes import (
+    MAX_LINE_LENGTH,
+    UnreadyReason,
+    missing_reference,
+    reason_from_exit_code,
+    reason_from_runtime_error,
+    reason_from_waiting_state,
+)
+from webhook.diagnosis.status.log_patterns import reason_from_log
+from webhook.diagnosis.status.mounts import Mount, required_mounts
+from webhook.diagnosis.status.safeguards import Safeguards
+from webhook.diagnosis.status.service_log import ServiceLog
+from webhook.findings.pod_causes import Cause
+from webhook.inject import record
+from webhook.inject.startup import OPTIONAL_PORT_SECONDS
+from webhook.objects.raw import annotations_of, mapping, sequence
+from webhook.rings.pods import RingPod
+from webhook.text import join_names
+
+BLOCKED_GRACE_SECONDS = 20.0
+"""How long after a pod's creation a missing Secret may still appear. The kubelet retries every 10 seconds."""
+
+START_GRACE_SECONDS = 60.0
+"""How long pulling the image and mounting the volumes may take."""
+
+READY_GRACE_SECONDS = 20.0
+"""How long a running container may take to become ready.
+
+A member of a new ring needs about 8 seconds (testbed/supervisor.md#kubelet).
+"""
+
+PROBE_GRACE_SECONDS = 2.0 * OPTIONAL_PORT_SECONDS
+"""How long after the service's start a failing startup probe becomes an error."""
+
+_RUNNING_BUT_UNREADY = UnreadyReason(Cause.NOT_READY, "the Supervisor runs, but the pod is not ready")
+_NO_SUPERVISOR = UnreadyReason(
+    Cause.NO_HABITAT,
+    "the container's log has no line from a Supervisor, so the image probably does not contain Habitat",
+)
+
+NO_SHELL = UnreadyReason(Cause.STARTUP_PROBE, f"{missing_shell.CAUSE} for habitat.sh/ready-port: auto")
+
+_MAX_MOUNTS = 16
+
+_CLAIM_NOT_FOUND = re.compile(r'persistentvolumeclaim "([\w.-]{1,253})" not found', re.ASCII)
+"""The scheduler's message (kubernetes/kubernetes, pkg/scheduler/framework/plugins/volumebinding)."""
+
+ContainerStatus = Mapping[str, Any]
+
+
+class Stage(Enum):
+    """How far a pod that is not ready has progressed."""
+
+    IN_GRACE_PERIOD = auto()
+    """It may only need more time."""
+
+    BLOCKED = auto()
+    """The pod's status says why the container does not start."""
+
+    NOT_STARTED = auto()
+    """The container should have started by now."""
+
+    EXITED = auto()
+    """The container's last run has ended."""
+
+    UNREADY = auto()
+    """The container runs, and should be ready by now."""
+
+
+class LogUnavailable(Enum):
+    """Why a container's log could not be read."""
+
+    FORBIDDEN = auto()
+    MISSING = auto()
+
+
+@dataclass(frozen=True, slots=True)
+class UnreadyContainer:
+    """The Supervisor's container of a pod that is not ready. Times are in seconds since the epoch."""
+
+    name: str
+    waiting_since: float
+    """When the pod was created or, if only its other containers are not ready, when it was last ready."""
+
+    running_since: float | None
+    blocked: UnreadyReason | None
+    """Why the kubelet does not start the container, or which other container the pod waits for."""
+
+    exit_code: int | None
+    """The exit code of the last run, or None if no run has ended."""
+
+    termination_reason: str
+    """The kubelet's reason for the end of the last run, such as "OOMKilled"."""
+
+    restarts: bool
+    """Whether the container has been or will be restarted, so that its last run is in the previous log."""
+
+    startup_probe_pending: bool = False
+    mounts: tuple[Mount, ...] = ()
+    """The objects that the kubelet may still wait for. There are none once a container of the pod has started."""
+
+    def stage(self, now: float) -> Stage:
+        """Return how far the pod has progressed."""
+        if self.blocked:
+            is_permanent = self.blocked.cause is Cause.NO_HABITAT
+            is_overdue = now - self.waiting_since > BLOCKED_GRACE_SECONDS
+            return Stage.BLOCKED if is_permanent or is_overdue else Stage.IN_GRACE_PERIOD
+        if self.running_since is not None and now - self.running_since > READY_GRACE_SECONDS:
+            return Stage.UNREADY
+        if self.exit_code is not None:
+            return Stage.EXITED
+        if self.running_since is None and now - self.waiting_since > START_GRACE_SECONDS:
+            return Stage.NOT_STARTED
+        return Stage.IN_GRACE_PERIOD
+
+
+def unready_container(raw: Mapping[str, Any], pod: RingPod) -> UnreadyContainer | None:
+    """Return the Supervisor's container of a pod, or None if the pod is ready, terminating or not injected."""
+    injection = record.read(annotations_of(raw))
+    if injection is None or pod.terminating_or_finished or pod.ready:
+        return None
+    name, pod_status = injection.container, mapping(raw, "status")
+    statuses = [*sequence(pod_status, "containerStatuses"), *sequence(pod_status, "initContainerStatuses")]
+    own: ContainerStatus = next((status for status in statuses if status.get("name") == name), {})
+    others = [status for status in statuses if status.get("name") != name]
+    if own.get("ready"):
+        blocked = _reason_besides_supervisor(others)
+        return UnreadyContainer(
+            name, pod.unready_since or pod.created, pod.running_since, blocked, None, "", restarts=False
+        )
+    state = mapping(own, "state")
+    terminated = mapping(state, "terminated") or mapping(mapping(own, "lastState"), "terminated")
+    exit_code = terminated.get("exitCode")
+    cannot_start = None if pod.running_since else reason_from_runtime_error(str(terminated.get("message")))
+    waits_for = None if pod.has_started else _unschedulable_reason(pod_status) or _failing_container(others)
+    waiting = _waiting_reason(own)
+    if waiting and pod.ring and waiting == missing_reference("Secret", pod.ring.token_secret_in(pod.namespace)):
+        waiting = UnreadyReason(Cause.TOKEN_MISSING, waiting.message)
+    return UnreadyContainer(
+        name=name,
+        waiting_since=pod.created,
+        running_since=pod.running_since,
+        blocked=cannot_start or waiting or waits_for,
+        exit_code=exit_code if isinstance(exit_code, int) else None,
+        termination_reason=str(terminated.get("reason") or ""),
+        restarts="terminated" not in state,
+        startup_probe_pending=own.get("started") is False,
+        mounts=()
+        if pod.has_started or _any_started(others)
+        else tuple(islice(required_mounts(mapping(raw, "spec")), _MAX_MOUNTS)),
+    )
+
+
+def _any_started(statuses: Iterable[ContainerStatus]) -> bool:
+    return any(mapping(status, "state").keys() - {"waiting"} or status.get("restartCount") for status in statuses)
+
+
+def _waiting_reason(status: ContainerStatus) -> UnreadyReason | None:
+    waiting = mapping(mapping(status, "state"), "waiting")
+    return reason_from_waiting_state(str(waiting.get("reason")), str(waiting.get("message")))
+
+
+def _unschedulable_reason(pod_status: Mapping[str, Any]) -> UnreadyReason | None:
+    for condition in sequence(pod_status, "conditions"):
+        if condition.get("reason") == "Unschedulable":
+            if match := _CLAIM_NOT_FOUND.search(str(condition.get("message"))[:MAX_LINE_LENGTH]):
+                return missing_reference("PersistentVolumeClaim", match[1])
+            return UnreadyReason(Cause.NOT_READY, "the scheduler finds no node that can run it")
+    return None
+
+
+def _failing_container(others: Iterable[ContainerStatus]) -> UnreadyReason | None:
+    """Return a reason if one of the pod's other containers does not start, or exits."""
+    for status in others:
+        if status.get("ready"):
+            continue
+        name, state = status.get("name"), mapping(status, "state")
+        if reason := _waiting_reason(status):
+            return UnreadyReason(reason.cause, f"container {name}: {reason.message}")
+        in_backoff = mapping(state, "waiting").get("reason") == "CrashLoopBackOff"
+        exit_code = mapping(mapping(status, "lastState") if in_backoff else state, "terminated").get("exitCode")
+        if in_backoff or exit_code:
+            return UnreadyReason(Cause.OTHER_CONTAINER, f"container {name} exits with {exit_code}")
+    return None
+
+
+def _reason_besides_supervisor(others: Sequence[ContainerStatus]) -> UnreadyReason:
+    """Return why a pod is not ready although its Supervisor's container is."""
+    if reason := _failing_container(others):
+        return reason
+    if unready := next((status.get("name") for status in others if not status.get("ready")), None):
+        return UnreadyReason(Cause.NOT_READY, f"container {unready} is not ready")
+    message = "its containers are ready, but a readiness gate is not, or its node is unreachable"
+    return UnreadyReason(Cause.NOT_READY, message)
+
+
+def explain_unready(
+    container: UnreadyContainer, stage: Stage, log: ServiceLog | LogUnavailable
+) -> UnreadyReason | None:
+    """Return why the pod is not ready, or None during its grace period. `log` is that of the run in question."""
+    if stage is Stage.IN_GRACE_PERIOD:
+        return None
+    if stage is Stage.BLOCKED:
+        return container.blocked
+    if stage is Stage.NOT_STARTED:
+        return UnreadyReason(Cause.NOT_READY, "the container has not started after a minute")
+    logged = None if isinstance(log, LogUnavailable) else reason_from_log(log.lines)
+    if container.termination_reason == "OOMKilled" and (stage is Stage.EXITED or not logged):
+        return UnreadyReason(Cause.MEMORY, "the container was killed at its memory limit")
+    if logged:
+        return logged
+    never_started_up = stage is Stage.UNREADY and container.startup_probe_pending
+    if isinstance(log, ServiceLog) and log.lacks_supervisor and (log.lines or never_started_up):
+        return _NO_SUPERVISOR
+    reason = reason_from_exit_code(container.exit_code or 0) if stage is Stage.EXITED else _RUNNING_BUT_UNREADY
+    if log is LogUnavailable.FORBIDDEN:
+        return UnreadyReason(reason.cause, f"{reason.message}; for details, you need permission to get pods/log")
+    return reason
+
+
+def may_lack_shell(reason: UnreadyReason, container: UnreadyContainer, safeguards: Safeguards) -> bool:
+    """Return whether a pod waits for the injected startup script, and nothing else is known to be wrong with it."""
+    waits = container.startup_probe_pending and container.running_since is not None
+    return waits and safeguards.optional_ports is not None and reason.cause in (Cause.NOT_READY, Cause.STARTUP_PROBE)
+
+
+def explain_startup_probe(
+    reason: UnreadyReason,
+    container: UnreadyContainer,
+    safeguards: Safeguards,
+    log: ServiceLog | LogUnavailable,
+    now: float,
+) -> UnreadyReason:
+    """Return a more specific reason if the service runs, and only the injected startup probe has not passed."""
+    if reason is not _RUNNING_BUT_UNREADY or not container.startup_probe_pending:
+        return reason
+    if isinstance(log, LogUnavailable) or not log.running:
+        return reason
+    is_overdue = now - (log.started_at or container.running_since or now) > PROBE_GRACE_SECONDS
+    if port := safeguards.required_port:
+        message = f"the service runs, but port {port}, which habitat.sh/ready-port names, accepts no connections"
+        if is_overdue:
+            return UnreadyReason(Cause.STARTUP_PROBE, message)
+        return UnreadyReason(Cause.NOT_READY, f"{message} yet")
+    if safeguards.optional_ports is not None and is_overdue:
+        message = "the service runs, but the script of habitat.sh/ready-port: auto fails; the image may have no /bin/sh"
+        return UnreadyReason(Cause.STARTUP_PROBE, message)
+    if safeguards.optional_ports:
+        ports = join_names([str(port) for port in safeguards.optional_ports])
+        message = (
+            f"the service runs, and becomes Ready when it listens on {ports}, or after {OPTIONAL_PORT_SECONDS} "
+            "seconds; habitat.sh/ready-port selects one port"
+        )
+        return UnreadyReason(Cause.NOT_READY, message)
+    return reason

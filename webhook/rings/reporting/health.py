@@ -1,0 +1,348 @@
+"""Summarize what the Supervisors of a ring report, and convert the summary to and from JSON.
+
+The controller stores the JSON on the ring's Service, where `status` and `doctor` read it, because a laptop cannot reach
+pods. It depends only on the state of the ring, so a controller that has restarted writes the same text.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass, field, replace
+from enum import StrEnum
+from typing import Any
+
+import orjson
+
+from webhook.annotations.ring_names import Ring
+from webhook.objects.raw import mapping, sequence
+from webhook.rings.gossip.message import Health
+from webhook.rings.gossip.reported import ReportedState
+from webhook.rings.healing.healer import HealResult
+from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.links import BrokenLinks
+from webhook.rings.observation.supervisors import LiveSupervisor, by_group
+from webhook.rings.pods import RingPod, short_name
+from webhook.rings.reporting.health_nodes import NodeHealth
+from webhook.rings.service import STATE_LENGTH
+
+JOINED_SECONDS = 10.0
+"""A Supervisor needs this long to join its ring and elect a leader (testbed/supervisor.md#kubelet)."""
+
+_STARTUP_SECONDS = 30.0
+"""A Supervisor that does not answer is reported once its pod is Ready or its container has run this long."""
+
+_JSON_KEYS = {
+    "lost": "lost",
+    "never_joined": "unmet",
+    "merged": "merged",
+    "external": "outside",
+    "lost_nodes": "lostNodes",
+    "hanging_nodes": "hangingNodes",
+    "stopped": "stopped",
+    "refused_token": "refusedToken",
+}
+"""The stored format has these keys for the fields of `RingHealth`."""
+_MAX_NAMES = 3
+_OBJECT_NAME = re.compile(r"[a-z0-9][a-z0-9.-]{0,252}")
+_USER_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9.:@_-]{0,399}")
+_SAFE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._:/@ -]{0,399}")
+
+
+@dataclass(frozen=True, slots=True)
+class NameSample:
+    """A number of names, and the first few of them."""
+
+    count: int = 0
+    first: tuple[str, ...] = ()
+
+    def __bool__(self) -> bool:
+        return self.count > 0
+
+
+class KeyProblem(StrEnum):
+    """Why the controller does not know the key in a user's Secret. The values are stored."""
+
+    FORBIDDEN = "forbidden"
+    INVALID = "invalid"
+    CHANGED = "changed"
+
+
+@dataclass(frozen=True, slots=True)
+class UnknownKey:
+    """A Secret of a user whose key the controller does not know, and the pods that have it."""
+
+    namespace: str
+    secret: str
+    problem: KeyProblem
+    pods: NameSample
+    user: str = ""
+    """The controller's user name, if it needs a permission."""
+
+
+@dataclass(frozen=True, slots=True)
+class RingHealth:
+    """The state of a ring. Names of pods have a namespace only if it is not the ring's."""
+
+    members: int = 0
+    """The number of live members according to the ring itself, or 0 if no Supervisor has reported."""
+    leaders: Mapping[str, str] = field(default_factory=dict)
+    """The leader of each service group, or "" while its election is open."""
+    lost: NameSample = NameSample()
+    """The live pods that the ring considers dead."""
+    never_joined: NameSample = NameSample()
+    """The live pods that the ring has never heard of."""
+    merged: NameSample = NameSample()
+    """The addresses of members that are Supervisors of other rings."""
+    external: NameSample = NameSample()
+    """The addresses of all other members that are not pods of the ring, such as a Supervisor on a virtual machine."""
+    unreachable: Mapping[ProbeError, NameSample] = field(default_factory=dict)
+    """The pods that the controller cannot reach, although their nodes work."""
+    lost_nodes: NameSample = NameSample()
+    """The nodes that do not answer. Their pods are in none of the other lists."""
+    hanging_nodes: NameSample = NameSample()
+    """The nodes whose kubelet no longer reports, while their Supervisors run."""
+    stopped: NameSample = NameSample()
+    """The pods that have just stopped answering, for a reason that is not known yet."""
+    keys: tuple[UnknownKey, ...] = ()
+    """The first few of the users' Secrets that are the reason for ProbeError.KEY."""
+    refused_token: NameSample = NameSample()
+    """The pods whose gateway refuses the managed token. `unreachable` has only those with a token of the user's."""
+    former_members: int = 0
+    """The number of members that the ring remembers, and that are no longer alive."""
+
+    @property
+    def whole(self) -> bool:
+        """Whether all live pods know each other."""
+        return self.members > 0 and not (self.lost or self.never_joined or self.lost_nodes or self.stopped)
+
+
+MemberAddress = tuple[str, str]
+"""The member id and the address of a Supervisor."""
+
+
+def assess_health(
+    ring: Ring,
+    pods: Iterable[RingPod],
+    result: HealResult,
+    in_other_rings: Callable[[AbstractSet[MemberAddress]], AbstractSet[MemberAddress]],
+    now: float,
+    nodes: NodeHealth,
+    lost_before: Collection[str] = (),
+) -> RingHealth:
+    """Summarize one round of healing. `now` is in seconds since the epoch.
+
+    `in_other_rings` returns which of the given members are Supervisors of other rings. If the ring is split,
+    `lost_before` has the names of the pods that were lost in the last round.
+
+    Any pod can invent members, and read the result. So never look up which pod has a member's address. The result may
+    depend only on the pods of this ring, and on member ids, which cannot be guessed.
+    """
+    pods = list(pods)
+    unexplained = [pod for pod in pods if not nodes.explains(pod)]
+    unreachable = _unreachable_pods(unexplained, result.unreachable, now)
+    refusing = {pod for pod in unreachable.get(ProbeError.TOKEN, ()) if pod.gateway.managed_token}
+    others = {error: set(affected) - refusing for error, affected in unreachable.items()}
+    probed = RingHealth(
+        unreachable={error: pod_names(affected, ring) for error, affected in others.items() if affected},
+        refused_token=pod_names(refusing, ring),
+        lost_nodes=_sample(nodes.lost),
+        hanging_nodes=_sample(nodes.hanging),
+        stopped=pod_names((pod for pod in pods if pod.uid in nodes.stopped), ring),
+        former_members=result.former_members,
+    )
+    reports = [(s, s.reported) for s in result.supervisors if s.reported]
+    if not reports:
+        # The only pod of a ring is not probed.
+        alone = len(result.supervisors) == 1 and all(error is ProbeError.KEY for error in result.unreachable.values())
+        return replace(probed, members=int(alone))
+    links = BrokenLinks(result.supervisors)
+    reference, reported = min(reports, key=lambda pair: links.best_connected_first(pair[0]))
+    # A Supervisor need not have itself in its list.
+    alive = {reference.member_id: reference.pod.address} | {
+        i: k.address for i, k in reported.members.items() if k.is_alive
+    }
+    missing = list(_missing_pods(alive, unexplained, result.supervisors, unreachable, now))
+    listed_uids = {s.pod.uid for s in result.supervisors if s.member_id in reported.members}
+    suspected = {s.member_id for s in result.supervisors if short_name(s.pod, ring.namespace) in lost_before}
+    far_side = (s.pod for s in links.cut_off_from(reference, suspected))
+    cut_off = [pod for pod in far_side if _uptime(pod, now) > JOINED_SECONDS and not nodes.explains(pod)]
+    unknown = _unknown_members(reported, pods, result.supervisors)
+    merged = dict(in_other_rings(unknown))
+    return replace(
+        probed,
+        members=len(alive),
+        leaders=_agreed_leaders(ring, result.supervisors, [state for _, state in reports], merged, now),
+        lost=pod_names({*cut_off, *(pod for pod in missing if pod.uid in listed_uids)}, ring),
+        never_joined=pod_names((pod for pod in missing if pod.uid not in listed_uids), ring),
+        merged=_sample(set(merged.values())),
+        external=_sample({address for _, address in unknown} - set(merged.values())),
+    )
+
+
+def _unreachable_pods(
+    pods: Iterable[RingPod], errors: Mapping[str, ProbeError], now: float
+) -> dict[ProbeError, list[RingPod]]:
+    by_error: dict[ProbeError, list[RingPod]] = defaultdict(list)
+    for pod in pods:
+        if pod.uid in errors and pod.live and (pod.ready or _uptime(pod, now) > _STARTUP_SECONDS):
+            by_error[errors[pod.uid]].append(pod)
+    return dict(sorted(by_error.items()))
+
+
+def _missing_pods(
+    alive: Mapping[str, str],
+    pods: Iterable[RingPod],
+    supervisors: Iterable[LiveSupervisor],
+    unreachable: Mapping[ProbeError, Iterable[RingPod]],
+    now: float,
+) -> Iterator[RingPod]:
+    """Yield the pods that are not among the `alive` members, which map ids to addresses.
+
+    The id of an unreachable pod is not known, so it is looked up by its address.
+    """
+    member_ids = {s.pod.uid: s.member_id for s in supervisors}
+    addresses = set(alive.values())
+    unidentified = {pod.uid for affected in unreachable.values() for pod in affected} - member_ids.keys()
+    for pod in pods:
+        if pod.live and _uptime(pod, now) > JOINED_SECONDS:
+            lost = pod.uid in member_ids and member_ids[pod.uid] not in alive
+            if lost or (pod.uid in unidentified and pod.address not in addresses):
+                yield pod
+
+
+def _unknown_members(
+    reported: ReportedState, pods: Iterable[RingPod], supervisors: Iterable[LiveSupervisor]
+) -> set[MemberAddress]:
+    """Return the live members that are not pods of the ring."""
+    member_ids, addresses = {s.member_id for s in supervisors}, {pod.address for pod in pods}
+    alive = {
+        (member_id, entry.address) for member_id, entry in reported.members.items() if entry.health is Health.ALIVE
+    }
+    return {
+        (member_id, address) for member_id, address in alive if member_id not in member_ids and address not in addresses
+    }
+
+
+def _agreed_leaders(
+    ring: Ring,
+    supervisors: Sequence[LiveSupervisor],
+    reports: Sequence[ReportedState],
+    merged: Mapping[str, str],
+    now: float,
+) -> dict[str, str]:
+    """Return the leader of each group, or "" where the probed Supervisors do not agree on a live one.
+
+    Omit a group that is still starting. `merged` maps the ids of members from other rings to their addresses.
+    """
+    names = {s.member_id: short_name(s.pod, ring.namespace) for s in supervisors} | dict(merged)
+    leaders = {}
+    for group, members in sorted(by_group(supervisors).items()):
+        leader_ids = {state.elections[group].leader for state in reports if group in state.elections}
+        leader = names.get(leader_ids.pop() or "", "") if len(leader_ids) == 1 else ""
+        if leader or any(_uptime(s.pod, now) > JOINED_SECONDS for s in members):
+            leaders[group] = leader
+    return leaders
+
+
+def _uptime(pod: RingPod, now: float) -> float:
+    """Return how long its Supervisor's container has run."""
+    return 0.0 if pod.running_since is None else now - pod.running_since
+
+
+def unknown_keys(ring: Ring, problems: Mapping[RingPod, KeyProblem], user: str) -> tuple[UnknownKey, ...]:
+    """Return the first few Secrets of these pods, starting in the ring's own namespace."""
+    by_secret: dict[tuple[str, str, KeyProblem], list[RingPod]] = defaultdict(list)
+    for pod, problem in problems.items():
+        by_secret[pod.namespace, pod.key.secret, problem].append(pod)
+    return tuple(
+        UnknownKey(*key, pod_names(by_secret[key], ring), user if key[2] is KeyProblem.FORBIDDEN else "")
+        for key in sorted(by_secret, key=lambda key: (key[0] != ring.namespace, key))[:_MAX_NAMES]
+    )
+
+
+def pod_names(pods: Iterable[RingPod], ring: Ring) -> NameSample:
+    return _sample(short_name(pod, ring.namespace) for pod in pods)
+
+
+def _sample(names: Iterable[str]) -> NameSample:
+    ordered = sorted(names)
+    return NameSample(len(ordered), tuple(ordered[:_MAX_NAMES]))
+
+
+def to_text(health: RingHealth) -> str:
+    """Return JSON of at most STATE_LENGTH characters, with fewer names where they are long."""
+    texts = (_to_json(health, max_names) for max_names in range(_MAX_NAMES, -1, -1))
+    return next(text for text in texts if len(text) <= STATE_LENGTH)
+
+
+def names_to_json(names: NameSample, max_names: int = _MAX_NAMES) -> dict[str, Any]:
+    """Return the count and at most `max_names` names, for JSON."""
+    return {"count": names.count, "first": [name for name in names.first[:max_names] if _SAFE_NAME.fullmatch(name)]}
+
+
+def _to_json(health: RingHealth, max_names: int) -> str:
+    open_first = sorted(health.leaders.items(), key=lambda pair: (bool(pair[1]), pair))
+    fields = {
+        "members": health.members,
+        "former": health.former_members,
+        "leaders": dict(open_first[: 2 * max_names]),
+        **{
+            key: names_to_json(names, max_names) for name, key in _JSON_KEYS.items() if (names := getattr(health, name))
+        },
+        "silent": {error.value: names_to_json(names, max_names) for error, names in health.unreachable.items()},
+        "keys": [_key_to_json(key, max_names) for key in health.keys[:max_names]],
+    }
+    return orjson.dumps({name: value for name, value in fields.items() if value}).decode()
+
+
+def _key_to_json(key: UnknownKey, max_names: int) -> dict[str, Any]:
+    fields = {"namespace": key.namespace, "secret": key.secret, "problem": key.problem, "user": key.user}
+    return fields | {"pods": names_to_json(key.pods, max_names)}
+
+
+def _read_key(stored: object) -> UnknownKey | None:
+    """Return a stored Secret, or None unless its names are safe to print in a command."""
+    if not isinstance(stored, dict) or stored.get("problem") not in list(KeyProblem):
+        return None
+    namespace, secret, user = (read_name(stored.get(name)) for name in ("namespace", "secret", "user"))
+    if not (_OBJECT_NAME.fullmatch(namespace) and _OBJECT_NAME.fullmatch(secret)):
+        return None
+    user = user if _USER_NAME.fullmatch(user) else ""
+    return UnknownKey(namespace, secret, KeyProblem(stored["problem"]), read_names(stored, "pods"), user)
+
+
+def from_text(text: str) -> RingHealth | None:
+    """Parse the JSON, or return None if the controller cannot have written it. Anyone may change a Service."""
+    try:
+        fields = orjson.loads(text) if len(text) <= STATE_LENGTH else None
+    except ValueError:
+        return None
+    if not isinstance(fields, dict):
+        return None
+    leaders = {group: read_name(leader) for group, leader in mapping(fields, "leaders").items() if read_name(group)}
+    stored_errors = mapping(fields, "silent")
+    unreachable = {error: read_names(stored_errors, error) for error in ProbeError if error in stored_errors}
+    names = {name: read_names(fields, key) for name, key in _JSON_KEYS.items()}
+    keys = tuple(filter(None, map(_read_key, sequence(fields, "keys")[:_MAX_NAMES])))
+    members, former = read_count(fields.get("members")), read_count(fields.get("former"))
+    return RingHealth(
+        members=members, former_members=former, leaders=leaders, unreachable=unreachable, keys=keys, **names
+    )
+
+
+def read_names(parent: Mapping[str, Any], name: str) -> NameSample:
+    stored = mapping(parent, name)
+    first = tuple(safe_name for value in sequence(stored, "first")[:_MAX_NAMES] if (safe_name := read_name(value)))
+    return NameSample(max(read_count(stored.get("count")), len(first)), first)
+
+
+def read_count(value: Any) -> int:
+    return value if isinstance(value, int) and 0 <= value < 1_000_000 else 0
+
+
+def read_name(value: Any) -> str:
+    """Return a stored name, or "" if the value has characters that could control a terminal."""
+    return value if isinstance(value, str) and _SAFE_NAME.fullmatch(value) else ""

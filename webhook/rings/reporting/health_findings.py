@@ -1,0 +1,148 @@
+"""Turn the observed health of a ring into findings, for `status`, `doctor` and the controller's Events."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from webhook.annotations.ring_names import Ring
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import WITHOUT_KEY, RingCode
+from webhook.rings.delivery.problems import BindCause, BindProblem
+from webhook.rings.observation.client import ProbeError
+from webhook.rings.reporting.health import KeyProblem, NameSample, RingHealth, UnknownKey
+from webhook.rings.reporting.service_state import ServiceState
+from webhook.text import join_names
+
+MANY_FORMER_MEMBERS = 1000
+"""The note about a ring's age begins here, far below the limits in docs/rings.md#old-rings."""
+
+_PROBE_ERRORS = {
+    ProbeError.UNREACHABLE: (RingCode.CONTROLLER_BLOCKED, "connections from the controller time out"),
+    ProbeError.CLOSED: (RingCode.GATEWAY_CLOSED, "the HTTP gateway refuses connections"),
+    ProbeError.INVALID_RESPONSE: (RingCode.GATEWAY_CLOSED, "the HTTP gateway sends an invalid response"),
+    ProbeError.TOO_LARGE: (RingCode.RESPONSE_TOO_LARGE, "the HTTP gateway sends more than the controller reads"),
+    ProbeError.TOKEN: (RingCode.GATEWAY_GUARDED, "the HTTP gateway requires a token"),
+    ProbeError.KEY: (RingCode.KEY_UNKNOWN, "the controller does not know the ring key"),
+}
+
+_BIND_PROBLEMS = {
+    BindCause.SERVICE_MISSING: (
+        RingCode.BOUND_SERVICE_MISSING,
+        "the Service {target} of the bind {bind} does not exist",
+    ),
+    BindCause.SERVICE_HEADLESS: (
+        RingCode.BOUND_SERVICE_HEADLESS,
+        "the Service {target} of the bind {bind} is headless",
+    ),
+    BindCause.EXPORT_MISSING: (
+        RingCode.EXPORT_MISSING,
+        "the bind {bind} needs {exports}, which neither the Service {target} nor [bind_exports.{bind}] provides",
+    ),
+    BindCause.FIRST_DEAD: (RingCode.FIRST_DEAD, "bind.{bind}.first is a former member of {target}"),
+}
+
+
+def health_findings(ring: Ring, health: RingHealth) -> Iterator[Finding]:
+    """Yield what is wrong with a ring's membership and leaders, and what keeps the controller from reaching it."""
+    if health.stopped:
+        yield _finding_about(ring, health.stopped, RingCode.NO_ANSWER, "connections have just begun to time out")
+    if health.lost:
+        yield _finding_about(ring, health.lost, RingCode.SPLIT, "running, but lost by the rest of the ring")
+    if health.never_joined:
+        yield _finding_about(ring, health.never_joined, RingCode.NOT_JOINED, "running, but not a member yet")
+    if health.merged:
+        yield Finding(RingCode.MERGED, f"Supervisors of another ring have joined: {format_names(health.merged)}")
+    if leaderless := [group for group, leader in health.leaders.items() if not leader]:
+        yield Finding(RingCode.ELECTION_OPEN, f"no leader yet: {join_names(leaderless)}")
+    if refusing := health.refused_token:
+        yield _finding_about(ring, refusing, RingCode.TOKEN_REFUSED, "the HTTP gateway refuses the managed token")
+    for error, pods in health.unreachable.items():
+        if error is not ProbeError.KEY or pods.count > sum(key.pods.count for key in health.keys):
+            yield _finding_about(ring, pods, *_PROBE_ERRORS[error])
+    for key in health.keys:
+        message, advice = _explain_unknown_key(key)
+        yield replace(_finding_about(ring, key.pods, RingCode.KEY_UNKNOWN, message), advice=advice)
+    if health.former_members >= MANY_FORMER_MEMBERS:
+        yield Finding(
+            RingCode.MANY_FORMER_MEMBERS, f"the Supervisors remember {health.former_members:,} former members"
+        )
+
+
+def _explain_unknown_key(key: UnknownKey) -> tuple[str, str]:
+    """Return the message and the advice about a user's Secret."""
+    secret = f"the Secret {key.namespace}/{key.secret}"
+    if key.problem is KeyProblem.FORBIDDEN:
+        message = f"the controller is not allowed to read the ring key in {secret}"
+        if not key.user:
+            return message, RingCode.KEY_UNKNOWN.advice
+        advice = f"To let the controller read the Secret, run: {_grant_commands(key)}"
+    elif key.problem is KeyProblem.INVALID:
+        message = f"{secret} is missing, or has no valid ring key"
+        advice = "Store the key of the running pods in it again. It is their variable HAB_RING_KEY."
+    else:
+        message = f"started before the last change of {secret}, so the controller does not know the ring key"
+        advice = (
+            "If the key is still the same, replace these pods one at a time. If it is a new one, replace all pods of "
+            "the ring at once, because pods with different keys cannot connect."
+        )
+    return message, f"{WITHOUT_KEY} {advice}"
+
+
+def _grant_commands(key: UnknownKey) -> str:
+    """Return the commands that let the controller read one Secret."""
+    account = key.user.removeprefix("system:serviceaccount:")
+    subject = f"--user={key.user}" if account == key.user else f"--serviceaccount={account}"
+    create, role = f"kubectl -n {key.namespace} create", f"habitat-webhook-{key.secret}"
+    return (
+        f"{create} role {role} --verb=get --resource=secrets --resource-name={key.secret} && "
+        f"{create} rolebinding {role} --role={role} {subject}"
+    )
+
+
+def crash_loops(ring: Ring, state: ServiceState) -> Iterator[Finding]:
+    """Yield a finding for each service group whose service keeps restarting in some pods."""
+    for name, group in state.items():
+        if crashing := group.crashing:
+            message = describe_crash_loop(name, crashing.hook, crashing.crashes)
+            yield _finding_about(ring, crashing.pods, RingCode.CRASH_LOOP, message)
+
+
+def closed_ports(ring: Ring, state: ServiceState) -> Iterator[Finding]:
+    """Yield a finding for each service group with Ready pods that do not listen."""
+    for name, group in state.items():
+        for pods, code in (group.closed, RingCode.PORTS_CLOSED), (group.never_open, RingCode.PORTS_NOT_OPENED):
+            if pods:
+                yield _finding_about(ring, pods, code, f"Ready, but {name} refuses connections on every declared port")
+
+
+def bind_findings(ring: Ring, state: ServiceState) -> Iterator[Finding]:
+    """Yield a finding for each bind that the controller cannot make work."""
+    for group in state.values():
+        for problem, pods in group.binds.items():
+            yield describe_bind_problem(ring, problem, pods)
+
+
+def describe_bind_problem(ring: Ring, problem: BindProblem, pods: NameSample) -> Finding:
+    """Return the finding about one bind of some pods."""
+    code, template = _BIND_PROBLEMS[problem.cause]
+    exports = ", ".join(problem.exports)
+    return _finding_about(ring, pods, code, template.format(bind=problem.bind, target=problem.target, exports=exports))
+
+
+def describe_crash_loop(group: str, hook: str, crashes: int) -> str:
+    """Return the description of a crash loop that Events and `status` share."""
+    return f"the {hook} hook of {group} has exited at least {crashes} times in a row"
+
+
+def format_names(names: NameSample) -> str:
+    """Return a sample of names for a message, such as "a, b, c and 4 more"."""
+    omitted = names.count - len(names.first)
+    if not omitted:
+        return join_names(names.first)
+    return f"{', '.join(names.first)} and {omitted} more" if names.first else f"{omitted}"
+
+
+def _finding_about(ring: Ring, pods: NameSample, code: RingCode, message: str) -> Finding:
+    full_names = tuple(name if "/" in name else f"{ring.namespace}/{name}" for name in pods.first)
+    return Finding(code, f"{format_names(pods)}: {message}", full_names)

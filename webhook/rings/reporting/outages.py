@@ -1,0 +1,173 @@
+"""Find the groups that cannot serve their clients, whatever the cause. `status` and the controller share this rule.
+
+The rule needs only the pods, so it also works while the controller is down or cannot reach the Supervisors. A leader
+group is judged as a whole. Other pods are judged by workload, because each usually has a Service of its own.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from enum import Enum
+from functools import cache
+
+from webhook.annotations.ring_names import Ring
+from webhook.findings.model import Finding
+from webhook.findings.ring_codes import RingCode
+from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Record
+from webhook.rings.pods import RingPod, full_name, short_name
+from webhook.text import join_names
+
+RECOVERY_SECONDS = 40.0
+"""Pods that have been Ready get this long for a restart of their service, or for a failover."""
+
+REPLACEMENT_SECONDS = 60.0
+"""New pods of a leader group that has served before get this long."""
+
+FIRST_START_SECONDS = 300.0
+"""Other new pods get this long to be scheduled, to pull their image, and to start."""
+
+
+class Symptom(Enum):
+    """What keeps a group from serving, as the value of a metric's label and as a clause."""
+
+    NO_READY_POD = "NoReadyPod", "no pod is Ready"
+    LEADER_NOT_READY = "LeaderNotReady", "its leader is not Ready"
+    NO_FOLLOWER = "NoFollower", "its writes wait for a follower, and none replicates"
+
+    def __init__(self, code: str, clause: str) -> None:
+        self.code, self.clause = code, clause
+
+
+@dataclass(frozen=True, slots=True)
+class Outage:
+    """A group that cannot serve. `pods` are those that it waits for, beginning with the most telling one.
+
+    If the group waits for a follower that has no pod, `pods` has its leader.
+    """
+
+    symptom: Symptom
+    pods: Sequence[RingPod]
+
+    def describe(self, namespace: str | None) -> Finding:
+        """Return the finding, which names the pods of `namespace` without it."""
+        names = join_names(sorted(short_name(pod, namespace) for pod in self.pods))
+        cause = f"{self.symptom.clause}: {names}"
+        if self.symptom is Symptom.NO_FOLLOWER and self.pods[0].leader_label:
+            cause = (
+                f"its writes wait for a follower, and {names} is its only pod. "
+                "Add pods, or turn off synchronous replication"
+            )
+        message = f"{self.pods[0].service_group} cannot serve, because {cause}"
+        return Finding(RingCode.NOT_SERVING, message, tuple(sorted(map(full_name, self.pods))))
+
+
+def find_outages(
+    pods: Sequence[RingPod], read_records: Callable[[Ring], Mapping[str, Record]], now: float
+) -> Iterator[Outage]:
+    """Yield the outages among the pods of any number of rings, in linear time. `now` is in seconds since the epoch."""
+    if all(pod.ready and not pod.leader_label for pod in pods):
+        return
+    groups: dict[Hashable, list[RingPod]] = defaultdict(list)
+    for pod in pods:
+        if pod.injected and not pod.finished and pod.owner.kind != "Job":
+            groups[_group_key(pod)].append(pod)
+    ready_workloads = {pod.workload for pod in pods if pod.ready}
+    records_of = cache(read_records)
+    for members in groups.values():
+        first, ready = members[0], sum(pod.ready for pod in members)
+        if ready == len(members) and (ready > 1 or not first.leader_label):
+            continue
+        # While a rollout changes the ring or the group, the workload's other pods serve.
+        if not ready and any(pod.workload in ready_workloads for pod in members):
+            continue
+        records = records_of(first.ring) if first.ring and first.has_leader_topology else {}
+        record = records.get(first.service_group, NO_RECORD)
+        for symptom, awaited in _symptoms(members, record):
+            if active := list(filter(_is_wanted, awaited)):
+                deadline = _deadline(symptom, awaited, active, record)
+            elif symptom is Symptom.NO_FOLLOWER and (active := list(filter(_is_wanted, members))):
+                deadline = _deadline_alone(active[0], record)
+            else:
+                continue
+            if now >= deadline:
+                yield Outage(symptom, sorted(active, key=lambda p: (not p.leader_label, not p.running_since, p.name)))
+                break
+
+
+def needs_leader(pods: Sequence[RingPod], record: Record) -> bool:
+    """Return whether clients miss a leader of this group if it has none.
+
+    They do not before the first container of a new group has started, after the group was scaled to 0, or while the old
+    pods serve after an edit.
+    """
+    has_begun = record.leader is not None or any(pod.has_started for pod in pods)
+    is_staying = any(not pod.terminating_or_finished for pod in pods)
+    return has_begun and is_staying and record.obstacle is not Obstacle.DATA_ELSEWHERE
+
+
+def _group_key(pod: RingPod) -> Hashable:
+    if pod.has_leader_topology and pod.ring:
+        return pod.identity
+    return (pod.namespace, pod.identity) if pod.owner.kind == "Pod" else pod.workload
+
+
+def _is_wanted(pod: RingPod) -> bool:
+    """Return whether a pod should serve. A StatefulSet cannot replace one that was evicted from a lost node."""
+    return not pod.terminating_or_finished or (pod.node_lost and pod.owner.kind == "StatefulSet")
+
+
+def _symptoms(members: Sequence[RingPod], record: Record) -> Iterator[tuple[Symptom, Sequence[RingPod]]]:
+    """Yield what keeps a group from serving at this moment, with the pods of which one has to recover."""
+    leaders, followers = [p for p in members if p.leader_label], [p for p in members if not p.leader_label]
+    if not any(pod.ready for pod in members):
+        yield Symptom.NO_READY_POD, members
+    if not any(pod.ready for pod in leaders):
+        yield Symptom.LEADER_NOT_READY, leaders
+    elif record.synchronous and not _may_confirm(followers, record):
+        yield Symptom.NO_FOLLOWER, followers
+
+
+def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
+    """Return whether a follower may confirm writes. A running one can, even if it lags too far to be Ready.
+
+    With fencing by followers, it then reports its stream, and stays in sync. A standby is never Ready or in sync.
+    """
+    has_lost_all_streams = record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.STANDBYS
+    return any(pod.ready if has_lost_all_streams else pod.running_since for pod in followers)
+
+
+def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[RingPod], record: Record) -> float:
+    """Return when the wait for these pods becomes an outage. `active` are those that should serve."""
+    deadlines = [failed_at + RECOVERY_SECONDS for failed_at in map(_last_ready, awaited) if failed_at]
+    if not any(map(_last_ready, active)):
+        has_served = record.followers is not Followers.UNKNOWN if symptom is Symptom.NO_FOLLOWER else record.in_sync
+        allowed = REPLACEMENT_SECONDS if has_served else FIRST_START_SECONDS
+        deadlines.append(min(pod.created for pod in active) + allowed)
+    if active[0].has_leader_topology and record.followers is not Followers.REPLICAS:
+        # A standby is not Ready until it leads, and the pod of the former leader may already be replaced.
+        deadlines.append(max(record.led_since, *(pod.created for pod in active)) + REPLACEMENT_SECONDS)
+    return max(deadlines)
+
+
+def _deadline_alone(leader: RingPod, record: Record) -> float:
+    """Return when it becomes an outage that a synchronous leader is the only pod of its group.
+
+    A follower that is still in sync has ended only seconds ago, or runs in a namespace that the caller has not read.
+    """
+    if len(record.in_sync) > 1:
+        return math.inf
+    since = max(leader.ready_since or leader.created, record.led_since, *(copy.since for copy in record.behind))
+    return since + (FIRST_START_SECONDS if record.followers is Followers.UNKNOWN else REPLACEMENT_SECONDS)
+
+
+def _last_ready(pod: RingPod) -> float | None:
+    """Return when a pod stopped being Ready, even before a restart of its container, or None if it never was Ready.
+
+    The kubelet's first report sets both the start time and the condition (`updateStatusInternal` in
+    kubernetes/kubernetes, pkg/kubelet/status/status_manager.go), so a later transition is one from Ready.
+    """
+    has_changed = pod.accepted_at is not None and (pod.unready_since or 0.0) > pod.accepted_at
+    return pod.unready_since if has_changed or pod.has_been_ready else None
