@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from difflib import get_close_matches
 
+PROGRAM = "habitat-webhook"
+
 MAX_VALUE_LENGTH = 60
 _MAX_LISTED_NAMES = 10
 _MAX_JOINED = 3

@@ -23,9 +23,9 @@ from testbed.demo.state import State
 from testbed.demo.task import TaskError
 from testbed.demo.terminal import TerminalListener, paint, print_line, wrap
 from testbed.demo.web import create_demo_app
-from webhook.cli.errors import CommandError
 from webhook.cli.options.web_page import announce, serve_page
 from webhook.playground.server import cpu_watchdog, serve_webhook
+from webhook.runtime.errors import CommandError
 
 PORT = 8632
 _CHECK_SECONDS = 0.5

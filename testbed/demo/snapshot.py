@@ -17,9 +17,9 @@ from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.simulation.nodes import SupervisorNodes
 from testbed.simulation.pod import SupervisorPod
 from testbed.simulation.whole import problems
+from webhook.dashboard.picture import OVERVIEW
 from webhook.findings.pod_causes import Cause
 from webhook.findings.ring_codes import RingCode
-from webhook.playground.picture import OVERVIEW
 from webhook.rings.leadership.record import Phase as GroupPhase
 from webhook.rings.pods import LEADS, RingPod, full_name
 

@@ -12,10 +12,10 @@ from testbed.demo.apply import Outcome
 from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.demo.director import UnavailableError
 from webhook.admission.watchdog import CpuWatchdog
-from webhook.playground.feed import Feed
+from webhook.dashboard.feed import Feed
 from webhook.playground.page import add_playground
 from webhook.playground.review import SendReview
-from webhook.playground.web import create_base_app, json_response
+from webhook.web.app import create_base_app, json_response
 
 STATIC = Path(__file__).parent / "static"
 _HEAD = """\

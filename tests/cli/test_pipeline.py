@@ -24,8 +24,8 @@ from testbed.processes.command_line import (
     workload,
 )
 from tests.support.forged import forgeries
-from webhook.cli.errors import CommandError
 from webhook.cli.main import cli
+from webhook.runtime.errors import CommandError
 
 SERVICE_JSON = '{"apiVersion": "v1",\t"kind": "Service",\n\n "metadata": {"name": "é😀"}}'
 
@@ -185,7 +185,7 @@ def test_names_in_a_manifest_cannot_control_the_terminal(command: str, tmp_path:
 
 
 def test_command_error_escapes_control_characters() -> None:
-    assert CommandError("a\x1b[2J:\n- b\r").format_message() == "a\\x1b[2J:\n- b\\r"
+    assert CommandError("a\x1b[2J:\n- b\r").message == "a\\x1b[2J:\n- b\\r"
 
 
 MANIFEST = workload(template(group="blue"))

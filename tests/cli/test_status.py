@@ -18,7 +18,7 @@ from testbed.servers.apiserver import FakeApiServer
 from tests.cli.running import running_command
 from tests.support.ring_on_server import RingNamespace
 from webhook.annotations.ring_names import Ring
-from webhook.cli.cluster.watch_errors import WatchErrors
+from webhook.cluster.watch_errors import WatchErrors
 from webhook.rings import service
 
 

@@ -17,9 +17,9 @@ from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer
 from testbed.servers.scripted import Request
 from tests.support.kubelet_events import probe_event
-from webhook.cli.cluster import pod_logs
-from webhook.cli.cluster.installation import connect
-from webhook.cli.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
+from webhook.cluster import pod_logs
+from webhook.cluster.connection import connect
+from webhook.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.status import startup
 from webhook.diagnosis.status.reported import FlaggedPods
 from webhook.diagnosis.status.safeguards import read_safeguards

@@ -15,7 +15,7 @@ from testbed.demo.web import create_demo_app
 from testbed.processes.command_line import policy
 from tests.demo.sample import EXPORT_LINE, HEALTHY, STEPS, TOUR, SampleDemo, with_pod
 from tests.playground.marks import needs_browser
-from webhook.playground.feed import Feed
+from webhook.dashboard.feed import Feed
 from webhook.playground.server import WebhookClient, cpu_watchdog, listening, serve_webhook
 
 pytestmark = needs_browser

@@ -10,11 +10,11 @@ from flask.testing import FlaskClient
 
 from testbed.demo.state import MAX_ENTRIES, State
 from testbed.demo.web import create_demo_app
+from tests.dashboard.test_feed import received
 from tests.demo.sample import SampleDemo
-from tests.playground.test_feed import received
 from webhook import playground
 from webhook.admission.watchdog import CpuWatchdog
-from webhook.playground.feed import Feed
+from webhook.dashboard.feed import Feed
 from webhook.playground.review import SendReview
 
 STATIC = Path(playground.__file__).parent / "static"

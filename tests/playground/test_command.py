@@ -11,9 +11,9 @@ from testbed.processes.command_line import run
 from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import fake_api_server
 from tests.cli.running import running_command
-from tests.playground.test_feed import received
-from webhook.cli.cluster.rings import RingOptions, open_ring_reader
+from tests.dashboard.test_feed import received
 from webhook.cli.commands.dashboard import PERMISSIONS, DashboardWatcher
+from webhook.cluster.ring_reader import RingOptions, open_ring_reader
 
 
 def test_once_shows_three_scenes_on_one_screen() -> None:

@@ -10,10 +10,10 @@ import flask
 import pytest
 
 from testbed.processes.command_line import DEPLOYMENT
-from webhook.playground.feed import Feed
-from webhook.playground.page import create_dashboard_app
+from webhook.dashboard.feed import Feed
+from webhook.dashboard.page import create_dashboard_app
 from webhook.playground.server import LOOPBACK, WebhookClient, cpu_watchdog
-from webhook.playground.web import MAX_BYTES
+from webhook.web.app import MAX_BYTES
 
 REQUEST: dict[str, Any] = {"manifest": "kind: Pod", "policy": "", "enabled": True, "defaults": {}}
 

@@ -29,6 +29,7 @@ CLUSTERS = (
 SERVERS = (
     "tests/golden/",
     "tests/playground/",
+    "tests/dashboard/",
     "tests/demo/test_page.py",
     "tests/server/test_http_protocol.py",
     "tests/server/test_observability.py",
@@ -36,7 +37,7 @@ SERVERS = (
 )
 """Tests of `make test` that share a server or a browser."""
 
-LONG_TESTS = ("tests/controller/rings/", "tests/playground/", "tests/demo/test_page.py")
+LONG_TESTS = ("tests/controller/rings/", "tests/playground/", "tests/dashboard/", "tests/demo/test_page.py")
 """The folders and files with the longest units of `make test`. xdist would leave a test with one case for the end."""
 
 

@@ -1,4 +1,4 @@
-"""The exception that ends a command with exit status 2."""
+"""Hand an error to click, which prints it and exits."""
 
 from __future__ import annotations
 
@@ -7,11 +7,10 @@ import click
 from webhook.text import escaped_lines
 
 
-class CommandError(click.ClickException):
-    """The command failed. The message tells the user what is wrong and what to do next."""
+class ErrorExit(click.ClickException):
+    """Prints the message of an error, and ends the command with exit status 2."""
 
     exit_code = 2
 
-    def __init__(self, message: str) -> None:
-        # The message may quote untrusted text from a cluster or a manifest.
-        super().__init__("\n".join(escaped_lines(message)))
+    def __init__(self, error: Exception) -> None:
+        super().__init__("\n".join(escaped_lines(str(error))))

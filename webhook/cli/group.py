@@ -9,11 +9,10 @@ from typing import Any
 
 import click
 
-from webhook.cli.errors import CommandError
+from webhook.cli.errors import ErrorExit
 from webhook.manifests.errors import UnreadableInputError
-from webhook.text import closest_match
-
-PROGRAM = "habitat-webhook"
+from webhook.runtime.errors import CommandError
+from webhook.text import PROGRAM, closest_match
 
 
 class Command(click.Command):
@@ -59,11 +58,11 @@ class LazyGroup(Command, click.Group):
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Run the command, and turn unreadable input into exit status 2."""
+        """Run the command, and turn its expected errors into exit status 2."""
         try:
             return super().invoke(ctx)
-        except UnreadableInputError as error:
-            raise CommandError(str(error)) from error
+        except (CommandError, UnreadableInputError) as error:
+            raise ErrorExit(error) from error
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         del ctx

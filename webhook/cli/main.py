@@ -8,13 +8,14 @@ from pathlib import Path
 import click
 
 from webhook import __version__
-from webhook.cli.group import PROGRAM, LazyGroup
+from webhook.cli.group import LazyGroup
+from webhook.text import PROGRAM
 
 _PLUGIN_EXECUTABLE = "kubectl-habitat"
 
 _COMMANDS = {
     "playground": ("webhook.cli.commands.playground:playground", "Try the webhook in a browser, without a cluster."),
-    "new": ("webhook.cli.commands.new.command:new", "Print a Deployment and a Service for a Habitat package."),
+    "new": ("webhook.cli.commands.new:new", "Print a Deployment and a Service for a Habitat package."),
     "inject": ("webhook.cli.commands.inject:inject", "Print manifests as the webhook would change them."),
     "uninject": ("webhook.cli.commands.uninject:uninject", "Remove an injection from manifests."),
     "explain": ("webhook.cli.commands.explain:explain", "Explain whether and why a workload is injected."),

@@ -12,10 +12,9 @@ import orjson
 from webhook.admission.watchdog import CpuLimitError, CpuWatchdog
 from webhook.annotations.options import REGISTRY
 from webhook.findings.links import DOCS_URL
-from webhook.playground.feed import Feed
 from webhook.playground.preview import PreviewRequest, preview
 from webhook.playground.review import SendReview
-from webhook.playground.web import create_base_app, json_response
+from webhook.web.app import create_base_app, json_response
 
 _HERE = Path(__file__).parent
 EXAMPLES, MISTAKE = _HERE / "examples", _HERE / "mistake.yaml"
@@ -26,15 +25,6 @@ def create_playground_app(send: SendReview, budget: CpuWatchdog) -> flask.Flask:
     """Return the application that serves the playground alone."""
     app = create_base_app()
     add_playground(app, "/", send, budget)
-    return app
-
-
-def create_dashboard_app(feed: Feed, send: SendReview, budget: CpuWatchdog) -> flask.Flask:
-    """Return the application that shows the rings of a feed, and the playground beside them."""
-    app = create_base_app()
-    add_playground(app, "/playground", send, budget)
-    app.add_url_rule("/", "index", lambda: app.send_static_file("rings.html"))
-    app.add_url_rule("/rings", "rings", lambda: flask.Response(feed.follow(), content_type="text/event-stream"))
     return app
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from testbed.servers.apiserver import FakeApiServer
-from webhook.cli.cluster.installation import connect
+from webhook.cluster.connection import connect
 from webhook.diagnosis.check.dry_run import DryRunOutcome, create_test_pod, dry_run_pod
 from webhook.diagnosis.check.snapshot import ClusterSnapshot
 from webhook.inject import EngineSettings, InjectionContext, apply, inject

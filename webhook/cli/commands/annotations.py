@@ -8,13 +8,13 @@ import click
 
 from webhook.annotations.declaration import Option
 from webhook.annotations.keys import DEFAULT_PREFIX, PREFIX, WRITTEN
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.output.annotations import ALL_OPTIONS, OPTIONS_BY_NAME, as_json, as_markdown, as_schema, as_text
 from webhook.cli.output.formats import format_option
 from webhook.manifests.json_stream import dump_json
+from webhook.runtime.errors import CommandError
 from webhook.runtime.terminal import echo
-from webhook.text import closest_match
+from webhook.text import PROGRAM, closest_match
 
 _EPILOG = f"""\b
 Examples:

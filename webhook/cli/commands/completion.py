@@ -7,8 +7,9 @@ import sys
 import click
 from click.shell_completion import BashComplete, FishComplete, ShellComplete, ZshComplete
 
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.main import cli
+from webhook.text import PROGRAM
 
 _SHELLS = {"bash": BashComplete, "zsh": ZshComplete, "fish": FishComplete}
 _COMPLETE_VARIABLE = "_HABITAT_WEBHOOK_COMPLETE"

@@ -8,9 +8,9 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from webhook.cli.errors import CommandError
 from webhook.cli.options.settings import build_settings, settings_options
 from webhook.controller.settings import ControllerSettings
+from webhook.runtime.errors import CommandError
 from webhook.runtime.settings import SettingError
 
 _EPILOG = """\b

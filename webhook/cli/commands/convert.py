@@ -5,11 +5,12 @@ from __future__ import annotations
 import click
 
 from webhook.annotations.options import BY_NAME
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.manifests.conversion import convert_document, secret_keys
 from webhook.cli.manifests.pipeline import transform_manifests
 from webhook.cli.options.manifests import manifest_options
 from webhook.manifests.documents import ManifestReader
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

@@ -7,19 +7,19 @@ from pathlib import Path
 
 import click
 
-from webhook.cli.cluster.doctor import examine_cluster
-from webhook.cli.cluster.installation import connect
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.options.common import connection_options, namespace_option
 from webhook.cli.output.doctor_report import as_json, findings_text, restarts_text, targets_text
 from webhook.cli.output.formats import output_option, print_result
+from webhook.cluster.connection import connect
+from webhook.cluster.doctor import examine_cluster
 from webhook.diagnosis.doctor.report import DoctorReport
 from webhook.diagnosis.restarts import restart
 from webhook.findings.links import DOCS_URL
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
 from webhook.runtime.terminal import echo
-from webhook.text import pluralize
+from webhook.text import PROGRAM, pluralize
 
 _EPILOG = f"""\b
 Examples:

@@ -11,14 +11,14 @@ from typing import Any
 import click
 
 from webhook.annotations.shape import type_problems
-from webhook.cli.cluster.installation import Installation, api_errors, connect, read_installation
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.manifests.metadata import metadata_type_problems, validate_namespace
 from webhook.cli.options.common import connection_options, domain_option, namespace_option, shared_rings_option
 from webhook.cli.options.manifests import FILE, policy_options, recursive_option
 from webhook.cli.output.explanation import as_json, as_text
 from webhook.cli.output.formats import output_option, print_result
+from webhook.cluster.connection import api_errors, connect
+from webhook.cluster.installation import Installation, read_installation
 from webhook.diagnosis.explain.entries import CONFIGURATION, KINDS, WebhookEntry, webhook_entries
 from webhook.diagnosis.explain.explanation import Subject
 from webhook.diagnosis.explain.explanation import explain as explain_subject
@@ -36,6 +36,8 @@ from webhook.objects.selectors import SelectorError
 from webhook.objects.workloads import KubeObject, iter_objects
 from webhook.policy.policy import Policy
 from webhook.policy.subject import NAME_LABEL
+from webhook.runtime.errors import CommandError
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

@@ -6,9 +6,9 @@ from typing import Any
 
 import click
 
-from webhook.cli.errors import CommandError
 from webhook.cli.options.settings import build_settings, settings_options
 from webhook.images.service.settings import ImageBuilderSettings
+from webhook.runtime.errors import CommandError
 from webhook.runtime.settings import SettingError
 
 _EPILOG = """\b

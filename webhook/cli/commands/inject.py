@@ -7,7 +7,7 @@ from functools import partial
 
 import click
 
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.manifests.injection import inject_workload
 from webhook.cli.manifests.metadata import namespace_lookup
 from webhook.cli.manifests.pipeline import transform_manifests
@@ -18,6 +18,7 @@ from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.inject import EngineSettings
 from webhook.manifests.documents import ManifestReader
 from webhook.policy.policy import Policy
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

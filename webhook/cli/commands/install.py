@@ -17,18 +17,19 @@ from pathlib import Path
 import click
 
 from webhook import REPOSITORY, __version__
-from webhook.cli.cluster.existing_installation import ENFORCE_LABEL, ExistingInstallation, read_existing
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
-from webhook.cli.options.common import connection_arguments, connection_options, namespace_option, parsed_by
+from webhook.cli.group import Command
+from webhook.cli.options.common import connection_options, namespace_option, parsed_by
 from webhook.cli.options.manifests import policy_errors
-from webhook.cli.output.formats import note
+from webhook.cluster.connection import connection_arguments
+from webhook.cluster.existing_installation import ENFORCE_LABEL, ExistingInstallation, read_existing
 from webhook.findings.links import DOCS_URL
 from webhook.manifests.installation import POLICY_CONFIG_MAP, render
 from webhook.policy.policy import Policy
 from webhook.policy.reader import policy_text, read_bytes, source_of
 from webhook.runtime.build import commit, released_image, version_text
-from webhook.text import escape_controls, list_names, quote_value
+from webhook.runtime.errors import CommandError
+from webhook.runtime.terminal import note
+from webhook.text import PROGRAM, escape_controls, list_names, quote_value
 
 DEFAULT_NAMESPACE = "habitat-webhook"
 

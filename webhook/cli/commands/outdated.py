@@ -6,8 +6,8 @@ from pathlib import Path
 
 import click
 
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.errors import ErrorExit
+from webhook.cli.group import Command
 from webhook.cli.manifests.image_tags import ImageStatus, compare_with_channels, update_files
 from webhook.cli.options.builder import ENVIRONMENT_HELP, builder_client, builder_options
 from webhook.cli.options.manifests import file_options
@@ -15,6 +15,7 @@ from webhook.cli.output.formats import output_option, print_result
 from webhook.cli.output.outdated import as_json, as_text
 from webhook.manifests.documents import read_documents
 from webhook.manifests.errors import UnreadableInputError
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:
@@ -66,6 +67,6 @@ def outdated(files: tuple[str, ...], builder: str, target: str, output: str, *, 
         failed=ImageStatus.OUTDATED in statuses and not write and not has_errors,
     )
     for error in read_errors:
-        CommandError(str(error)).show()
+        ErrorExit(error).show()
     if has_errors:
-        click.get_current_context().exit(CommandError.exit_code)
+        click.get_current_context().exit(ErrorExit.exit_code)

@@ -7,12 +7,14 @@ from typing import Any
 
 import click
 
-from webhook.cli.cluster.rings import RingOptions, open_ring_reader, ring_options
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command, LazyGroup
+from webhook.cli.group import Command, LazyGroup
+from webhook.cli.options.ring_selection import ring_options
 from webhook.cli.output.formats import format_option
 from webhook.cli.output.ring_graph import as_dot, as_text
+from webhook.cluster.ring_reader import RingOptions, open_ring_reader
 from webhook.diagnosis.status.report import RingReport, RingStatus
+from webhook.runtime.errors import CommandError
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

@@ -6,8 +6,8 @@ from typing import Any
 
 import click
 
-from webhook.cli.errors import CommandError
 from webhook.cli.options.settings import build_settings, settings_options
+from webhook.runtime.errors import CommandError
 from webhook.server.settings import ServeSettings
 
 

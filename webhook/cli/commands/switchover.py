@@ -9,13 +9,12 @@ from pathlib import Path
 import click
 
 from webhook.annotations.keys import PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
-from webhook.cli.cluster.installation import api_errors, connect, describe_connection_error
-from webhook.cli.cluster.pod_watch import PodWatch, watch_pods
 from webhook.cli.commands.status import EXIT_INTERRUPTED
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.options.common import connection_options, namespace_option
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND
+from webhook.cluster.connection import api_errors, connect, describe_connection_error
+from webhook.cluster.pod_watch import PodWatch, watch_pods
 from webhook.diagnosis.explain.resources import BY_KUBECTL_NAME, DAEMON_SET, DEPLOYMENT, REPLICA_SET, STATEFUL_SET
 from webhook.diagnosis.status.replication import replication_risk
 from webhook.diagnosis.switchover import (
@@ -38,8 +37,9 @@ from webhook.rings.leadership.record import Record, from_text
 from webhook.rings.leadership.switchover import ANY, forced
 from webhook.rings.pod_parser import ring_pod
 from webhook.rings.pods import RingPod
+from webhook.runtime.errors import CommandError
 from webhook.runtime.terminal import echo
-from webhook.text import escape_controls, quote_value
+from webhook.text import PROGRAM, escape_controls, quote_value
 
 _EPILOG = f"""\b
 Examples:

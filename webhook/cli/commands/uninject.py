@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import click
 
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.manifests.injection import uninject_workload
 from webhook.cli.manifests.pipeline import transform_manifests
 from webhook.cli.manifests.templates import for_each_template
 from webhook.cli.options.manifests import manifest_options
 from webhook.manifests.documents import ManifestReader
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

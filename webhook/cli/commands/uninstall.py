@@ -9,14 +9,15 @@ from typing import Any
 import click
 import yaml
 
-from webhook.cli.cluster.existing_installation import ExistingInstallation, read_existing
 from webhook.cli.commands.install import DEFAULT_NAMESPACE
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.options.common import connection_options, namespace_option
+from webhook.cluster.existing_installation import ExistingInstallation, read_existing
 from webhook.controller.settings import ControllerSettings
 from webhook.findings.links import DOCS_URL
 from webhook.manifests.installation import render
+from webhook.runtime.errors import CommandError
+from webhook.text import PROGRAM
 
 _DELETION_STEPS = (
     # These go first, so that the API server stops calling the webhook before its pods terminate.

@@ -9,11 +9,12 @@ from urllib.parse import urlencode
 import click
 
 from webhook import __version__
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.options.common import connection_options
 from webhook.cli.output.formats import output_option, print_result
 from webhook.kube.errors import NO_RESPONSE, ApiError, ConfigError
 from webhook.runtime.build import commit
+from webhook.text import PROGRAM
 
 _TIMEOUT_SECONDS = 2.0
 _EPILOG = f"""\b
@@ -44,7 +45,7 @@ def version(kubeconfig: Path | None, context: str, output: str, *, client_only: 
 
 def _server_version(kubeconfig: Path | None, context: str) -> tuple[str | None, str]:
     """Return the version of the installed webhook, or None and the reason why it is unknown."""
-    from webhook.cli.cluster.installation import describe_connection_error
+    from webhook.cluster.connection import describe_connection_error
     from webhook.diagnosis.explain.installed import ADMISSION_SELECTOR, DEPLOYMENTS, version_of
     from webhook.kube.client import Client
 

@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterable, Mapping
 
 from webhook.annotations.problems import Problem
 from webhook.annotations.shape import type_problem, type_problems
-from webhook.cli.errors import CommandError
 from webhook.manifests.documents import Document
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject, iter_objects, value_at
+from webhook.runtime.errors import CommandError
 
 
 def namespace_lookup(

@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from webhook.cli.errors import CommandError
+from webhook.cli.errors import ErrorExit
 from webhook.cli.output.diff import colorize, unified_diff
 from webhook.cli.output.formats import EXIT_ERRORS_FOUND
 from webhook.cli.output.report import ReportEntry, Status, render_report
@@ -130,7 +130,7 @@ def _exit_on_errors(
     if not read_errors and not invalid:
         return
     for error in read_errors:
-        CommandError(str(error)).show()
+        ErrorExit(error).show()
     if output != "report":
         count = len(read_errors) + sum(len(entry.problems) for file in invalid.values() for entry in file.entries)
         advice = f"Fix the {'error' if count == 1 else 'errors'} above first."
@@ -140,4 +140,4 @@ def _exit_on_errors(
             click.echo(escape_controls(f"Nothing from {', '.join(invalid)} was written. {advice}"), err=True)
         else:
             click.echo("Everything else was written.", err=True)
-    click.get_current_context().exit(CommandError.exit_code if read_errors else EXIT_ERRORS_FOUND)
+    click.get_current_context().exit(ErrorExit.exit_code if read_errors else EXIT_ERRORS_FOUND)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
@@ -39,12 +38,6 @@ connection_options = combine_options(
         "--context", default="", metavar="NAME", help="Kubeconfig context to use.  [default: the current context]"
     ),
 )
-
-
-def connection_arguments(kubeconfig: Path | None, context: str) -> str:
-    """Return the connection options that were given, quoted for a shell, to append to a suggested command."""
-    options = {"--kubeconfig": str(kubeconfig or ""), "--context": context}
-    return "".join(f" {name} {shlex.quote(value)}" for name, value in options.items() if value)
 
 
 def parsed_by(parse: Callable[[Any], Any]) -> Callback:

@@ -10,10 +10,10 @@ from typing import Any
 
 import click
 
-from webhook.cli.errors import CommandError
 from webhook.cli.options.common import Decorator, combine_options, namespace_option, parsed_by
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError
+from webhook.runtime.errors import CommandError
 
 FILE = click.Path()
 """A path type that enables shell completion. `webhook.manifests.documents` reports missing files."""

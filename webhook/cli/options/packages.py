@@ -12,10 +12,8 @@ import click
 from click.core import ParameterSource
 
 from webhook.annotations.kinds import CHANNEL, IDENT
-from webhook.cli.errors import CommandError
 from webhook.cli.options.builder import builder_client, builder_options, builder_url, checked_as
 from webhook.cli.options.common import combine_options, parsed_by
-from webhook.cli.output.formats import note
 from webhook.cli.output.progress import progress
 from webhook.images.cache import user_cache
 from webhook.images.habitat.builder_client import BuilderClient, BuilderError
@@ -30,6 +28,8 @@ from webhook.images.habitat.local_hab import hab_cache
 from webhook.images.habitat.release import Package
 from webhook.images.habitat.sources import Sources
 from webhook.images.habitat.unpack import SizeLimit
+from webhook.runtime.errors import CommandError
+from webhook.runtime.terminal import note
 
 DEFAULT_MAX_GIB = 50
 

@@ -11,9 +11,9 @@ from wsgiref.types import WSGIApplication
 
 import click
 
-from webhook.cli.errors import CommandError
 from webhook.cli.options.common import Decorator, combine_options
 from webhook.playground.server import LOOPBACK, listening, port_if_free
+from webhook.runtime.errors import CommandError
 
 
 def page_options(preferred_port: int) -> Decorator:

@@ -13,10 +13,10 @@ import click
 from webhook.annotations.declaration import Option
 from webhook.annotations.keys import DEFAULT_PREFIX, PREFIX, WRITTEN
 from webhook.annotations.options import REGISTRY, WORKLOAD_OPTIONS
-from webhook.cli.group import PROGRAM
 from webhook.cli.output.formats import markdown_cell, markdown_table
 from webhook.diagnosis.formatting import wrap_text
 from webhook.findings.links import DOCS_URL
+from webhook.text import PROGRAM
 
 ALL_OPTIONS = (*REGISTRY, *WORKLOAD_OPTIONS.values())
 """The annotations that users set: those of pod templates, then those of workloads."""

@@ -10,8 +10,7 @@ import click
 
 from webhook.cli.options.common import Decorator
 from webhook.manifests.json_stream import dump_json
-from webhook.runtime.terminal import echo
-from webhook.text import escape_controls
+from webhook.runtime.terminal import echo, note
 
 EXIT_ERRORS_FOUND = 1
 
@@ -29,12 +28,6 @@ def format_option(*formats: str, text: str = "Output format.") -> Decorator:
 
 
 output_option = format_option("text", "json")
-
-
-def note(*texts: str) -> None:
-    """Print each text as a note on standard error."""
-    for text in texts:
-        echo(f"{click.style('note:', fg='yellow')} {escape_controls(text)}", err=True)
 
 
 def markdown_table(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> list[str]:

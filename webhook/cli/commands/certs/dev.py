@@ -9,8 +9,8 @@ import click
 
 from certs.authority import CertificateError
 from certs.dev import CA_CERTIFICATE, CERTIFICATE, KEY, LEAF_DAYS, issue, load_authority, write
-from webhook.cli.errors import CommandError
 from webhook.cli.group import Command
+from webhook.runtime.errors import CommandError
 
 _EPILOG = """\b
 Example:

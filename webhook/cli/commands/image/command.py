@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from webhook.cli.commands.image.push import PushFlags, push_image, supervisor_of_tag
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_by
 from webhook.cli.options.common import parsed_by
 from webhook.cli.options.packages import (
@@ -23,7 +23,6 @@ from webhook.cli.options.packages import (
     package_errors,
     package_options,
 )
-from webhook.cli.output.formats import note
 from webhook.cli.output.progress import progress
 from webhook.images.building.build import BuildOptions, build_image, release_tag
 from webhook.images.cache import temporary_layer_directory
@@ -35,8 +34,8 @@ from webhook.images.naming import image_name, validate_image_name
 from webhook.images.oci.archive import write_archive
 from webhook.images.oci.image import Image
 from webhook.objects.image_reference import ImageReference, is_registry
-from webhook.runtime.terminal import echo
-from webhook.text import escape_controls, list_names, pluralize, quote_value
+from webhook.runtime.terminal import echo, note
+from webhook.text import PROGRAM, escape_controls, list_names, pluralize, quote_value
 
 _DESTINATION = re.compile(r"[A-Za-z0-9.:[\]_-]+(?:(?:/[A-Za-z0-9._-]+)+(?::[A-Za-z0-9_.-]+)?)?/?")
 

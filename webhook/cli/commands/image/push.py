@@ -6,8 +6,6 @@ import threading
 from dataclasses import dataclass
 from pathlib import Path
 
-from webhook.cli.errors import CommandError
-from webhook.cli.output.formats import note
 from webhook.cli.output.progress import progress
 from webhook.images.building.build import ARCHITECTURES, SUPERVISOR_LABEL
 from webhook.images.building.supervisor_detection import detect_supervisor
@@ -26,7 +24,8 @@ from webhook.images.oci.push import (
 from webhook.images.oci.repository import Repository
 from webhook.images.oci.tags import read_image
 from webhook.objects.image_reference import ImageReference
-from webhook.runtime.terminal import echo
+from webhook.runtime.errors import CommandError
+from webhook.runtime.terminal import echo, note
 from webhook.text import pluralize
 
 

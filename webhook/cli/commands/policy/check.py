@@ -7,13 +7,14 @@ from typing import Any
 
 import click
 
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.output.formats import output_option, print_result
 from webhook.cli.output.policy import FileResult, check_text
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError, source_of
 from webhook.policy.shapes import FileProblem
+from webhook.runtime.errors import CommandError
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

@@ -8,8 +8,7 @@ from typing import Any
 import click
 
 from webhook.annotations.context import EngineSettings
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.manifests.metadata import namespace_lookup
 from webhook.cli.options.common import namespace_option
 from webhook.cli.options.manifests import file_options, policy_options
@@ -20,6 +19,8 @@ from webhook.manifests.documents import read_documents
 from webhook.objects.workloads import KubeObject, iter_objects
 from webhook.policy.evaluation import PolicyEvaluation, evaluate
 from webhook.policy.policy import Policy
+from webhook.runtime.errors import CommandError
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import click
 
-from webhook.cli.group import PROGRAM, LazyGroup
+from webhook.cli.group import LazyGroup
+from webhook.text import PROGRAM
 
 _COMMANDS = {
     "check": ("webhook.cli.commands.policy.check:check", "Validate a policy."),

@@ -8,8 +8,7 @@ from pathlib import Path
 import click
 
 from webhook.annotations.context import InjectionContext
-from webhook.cli.errors import CommandError
-from webhook.cli.group import PROGRAM, Command
+from webhook.cli.group import Command
 from webhook.cli.options.manifests import load_policy
 from webhook.cli.output.formats import output_option, print_result
 from webhook.cli.output.policy import CaseResult, cases_text
@@ -22,6 +21,8 @@ from webhook.policy.cases import KIND, SUITE, Case, Suite
 from webhook.policy.evaluation import evaluate
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError, read_bytes, read_object
+from webhook.runtime.errors import CommandError
+from webhook.text import PROGRAM
 
 _EPILOG = f"""\b
 Examples:

@@ -1,0 +1,264 @@
+"""`habitat-webhook new`: print a manifest that runs a Habitat package."""
+
+from __future__ import annotations
+
+import shlex
+from contextlib import suppress
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any
+
+import click
+
+from webhook.annotations.kinds import BIND, GROUP, OBJECT
+from webhook.cli.group import Command
+from webhook.cli.options.builder import ENVIRONMENT_HELP, checked_as, checked_by
+from webhook.cli.options.common import connection_options, namespace_option, parsed_by
+from webhook.cli.options.packages import DEFAULT_MAX_GIB, PACKAGE_HELP, PackageOptions, package_errors, package_options
+from webhook.cluster.existing_workload import read_existing
+from webhook.cluster.preflight import preflight_warnings
+from webhook.generator.defaults import with_hooks_of
+from webhook.generator.existing import Existing
+from webhook.generator.flags import (
+    FlagError,
+    check_image,
+    check_name,
+    check_size,
+    parse_config,
+    workload_options,
+)
+from webhook.generator.generate import generate
+from webhook.generator.model import (
+    WorkloadOptions,
+    setup_of,
+)
+from webhook.generator.notes import remaining_steps
+from webhook.generator.supervisor import restart_delay_obstacle
+from webhook.images.building.build import release_tag
+from webhook.images.habitat.builder_client import BuilderError
+from webhook.images.habitat.builder_lookup import describe_from_builder
+from webhook.images.habitat.defaults import TARGETS
+from webhook.images.habitat.description import Description
+from webhook.images.habitat.errors import PackageError
+from webhook.images.habitat.ident import Ident
+from webhook.images.habitat.inspection import describe_package
+from webhook.images.habitat.keys import PinnedKeys
+from webhook.images.habitat.local_build import find_build
+from webhook.images.habitat.release import Package
+from webhook.images.habitat.sources import Sources
+from webhook.images.habitat.unpack import SizeLimit
+from webhook.inject.decide import INJECTION_LABEL
+from webhook.plans.catalog import find_plan
+from webhook.runtime.errors import CommandError
+from webhook.runtime.terminal import note
+from webhook.text import PROGRAM, escape_controls, list_names, quote_value
+
+_EPILOG = f"""{PACKAGE_HELP}
+
+\b
+Examples:
+  {PROGRAM} new core/redis --accept-license | kubectl apply -f -
+  {PROGRAM} new core/redis --topology leader --image registry.example.com > redis.yaml
+  {PROGRAM} new acme/web --bind database:service/postgresql15-leader --config 'workers = 4'
+  {PROGRAM} new results/ --image registry.example.com --storage 10Gi
+  {PROGRAM} new core/redis --defaults
+
+{ENVIRONMENT_HELP}
+
+\b
+Exit status:
+  0  success; notes on standard error list what is left to set
+  2  invalid usage, a package that cannot run as a service, no response from Builder,
+     an error of the API server, a change that would harm the running workload,
+     or a cluster that cannot be read for a workload that keeps data
+"""
+
+
+@click.command(cls=Command, epilog=_EPILOG)
+@click.option(
+    "--name", default="", callback=checked_by(check_name), help="Name of the workload.  [default: the package name]"
+)
+@click.option(
+    "--replicas",
+    type=click.IntRange(min=0),
+    help="Number of pods.  [default: 1, or 3 with a leader; a running workload that has more keeps them]",
+)
+@click.option(
+    "--topology",
+    type=click.Choice(["standalone", "leader"]),
+    default="standalone",
+    show_default=True,
+    help="leader: the pods elect a leader. Adds Services for the leader and the followers, and a disruption budget.",
+)
+@click.option(
+    "--group",
+    default="",
+    callback=checked_as(GROUP),
+    metavar="NAME",
+    help="Service group. Workloads of one package in the same group share one leader.  [default: default]",
+)
+@click.option(
+    "--storage",
+    default="",
+    callback=checked_by(check_size),
+    metavar="SIZE",
+    help="Print a StatefulSet that gives each pod a volume of this size for the service's data, such as 10Gi.",
+)
+@click.option(
+    "--ready-command",
+    default="",
+    metavar="COMMAND",
+    help="A shell command that succeeds when the pod can serve, for example when it has caught up with the leader.",
+)
+@click.option(
+    "--image",
+    default="",
+    callback=checked_by(check_image),
+    metavar="REGISTRY|IMAGE",
+    help="A registry that has the image as ORIGIN/NAME:VERSION-RELEASE, or a full image name with a tag.",
+)
+@click.option("--repository", default="", metavar="PATH", help="Use PATH instead of ORIGIN/NAME in the image name.")
+@click.option("--accept-license", "license", is_flag=True, help="Accept Chef's license for the pods.")
+@click.option(
+    "--bind",
+    "binds",
+    multiple=True,
+    callback=checked_as(BIND),
+    metavar="NAME:TARGET",
+    help="Bind to a service that this service uses. TARGET is service/SERVICE for a Kubernetes Service, or "
+    "SERVICE.GROUP for each member of a service group. Can be repeated.",
+)
+@click.option(
+    "--config",
+    "config_flags",
+    multiple=True,
+    callback=parsed_by(parse_config),
+    metavar="TOML",
+    help="Override a default setting of the package. Can be repeated.",
+)
+@click.option(
+    "--secret",
+    "own_secret",
+    default="",
+    callback=checked_as(OBJECT),
+    metavar="NAME",
+    help="Use your own Secret, and print none. It needs the key user.toml, or password for our PostgreSQL hooks.",
+)
+@click.option("--package-hooks", is_flag=True, help="Keep the package's own hooks in a PostgreSQL leader group.")
+@click.option("--restricted", is_flag=True, help="Run without root, as the Pod Security Standard restricted requires.")
+@package_options
+@click.option("--force", is_flag=True, help="Accept a package that does not look like a service.")
+@click.option("--defaults", is_flag=True, help="Print only the default configuration, with its comments.")
+@namespace_option(
+    "Namespace to read, and to write into the manifest.  [default: the context's, which is written only if the "
+    "manifest depends on it]"
+)
+@click.option(
+    "--offline",
+    is_flag=True,
+    help="Do not read the cluster, so keep nothing of a running workload. Builder is still contacted: to work without "
+    "a network, name a .hart file, or a folder with --from.",
+)
+@connection_options
+def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
+    """Print a Deployment or a StatefulSet, and Services, for a Habitat package.
+
+    Ports, binds, and the default configuration come from the package. Comments in the manifest say what is left to fill
+    in. A leader group of a known public package gets its readiness command, its settings, and a Secret with passwords.
+    If the workload runs already, it keeps its passwords, its configuration, its choice of hooks, and your additions.
+    The command creates nothing in the cluster, and builds no image: use `habitat-webhook image` for that.
+    """
+    package_flags = PackageOptions(**{field.name: values.pop(field.name) for field in fields(PackageOptions)})
+    with package_errors():
+        description = _describe(package_flags, needs_files=not defaults)
+    plan = find_plan(description.package.origin, description.package.name, description.release.version)
+    if defaults:
+        setup = setup_of(plan, leader=values["topology"] == "leader", package_hooks=values["package_hooks"])
+        default_toml = with_hooks_of(setup, description).default_toml
+        click.echo("\n".join(map(escape_controls, default_toml.expandtabs(4).splitlines())))
+        return
+    if not description.is_service and not force:
+        reason = "Builder shows no ports, binds or configuration" if description.hooks is None else "it has no run hook"
+        raise CommandError(
+            f"{description.package} does not look like a service: {reason}. "
+            "Choose the package of a service, or add --force"
+        )
+    kubeconfig, context = values.pop("kubeconfig"), values.pop("context")
+    source = escape_controls(shlex.quote(str(package_flags.package))) if isinstance(package_flags.package, Path) else ""
+    try:
+        workload = workload_options(description, source=source, plan=plan, **values)
+    except FlagError as error:
+        raise click.UsageError(str(error)) from None
+    existing = Existing() if offline else _read_existing(workload, kubeconfig, context)
+    if workload.leader:
+        with package_errors():
+            obstacle = restart_delay_obstacle(description, workload.image, _supervisor_sources(package_flags))
+        workload = replace(workload, restart_delay_obstacle=obstacle)
+    manifest = generate(description, workload, existing)
+    description, workload, text = manifest.description, manifest.workload, manifest.text
+    click.echo(text, nl=False)
+    try:
+        cluster_notes = () if offline else tuple(preflight_warnings(text, workload.namespace, kubeconfig, context))
+    except CommandError as error:
+        cluster_notes = (error.message, f"the namespace needs the label {INJECTION_LABEL}=enabled")
+        offline = True
+    note(*remaining_steps(description, workload, existing, is_offline=offline), *manifest.edit_notes, *cluster_notes)
+
+
+def _read_existing(workload: WorkloadOptions, kubeconfig: Path | None, context: str) -> Existing:
+    """Return what the cluster has of a workload. Raises CommandError if that is unknown, and data depends on it."""
+    secret_name = workload.secret_name if workload.setup.passwords else workload.own_secret
+    existing = read_existing(
+        kubeconfig,
+        context,
+        workload.namespace,
+        workload.name,
+        has_claims=bool(workload.storage),
+        secret_name=secret_name,
+    )
+    if existing.failure and workload.has_state:
+        raise CommandError(
+            f"{existing.failure}. If {workload.name} runs already, a manifest that does not keep its settings and "
+            "passwords can lose its data. Try again when the cluster can be read, or add --offline if it is new"
+        )
+    return existing
+
+
+def _describe(package_flags: PackageOptions, *, needs_files: bool) -> Description:
+    """Describe the package from its files. If Builder does not serve them, use its metadata instead."""
+    download_limit, unpack_limit = (SizeLimit(DEFAULT_MAX_GIB << 30, "use a smaller package") for _ in range(2))
+
+    def read(ident: Ident, sources: Sources) -> Description:
+        release_tag(ident)  # This raises an error if the version cannot be part of an image tag.
+        description = describe_package(sources.get([ident])[ident], ident, unpack_limit)
+        if description.target not in TARGETS:
+            raise PackageError(f"{ident} is for {quote_value(description.target)}; allowed: {list_names(TARGETS)}")
+        return description
+
+    if isinstance(package_flags.package, Path) or _is_in_local_folder(package_flags):
+        return read(*package_flags.find(PinnedKeys(), download_limit))
+    from_builder = describe_from_builder(package_flags.client(), package_flags.package, package_flags.channel)
+    if needs_files:
+        package, release = from_builder.package, from_builder.release
+        ident = Ident(package.origin, package.name, release.version, release.number)
+        # Builder describes some packages to everyone, but sends them only to users with a license key.
+        # Passwords, hooks and the format of data come from `plans` and the cluster, so the metadata is enough for them.
+        with suppress(PackageError, BuilderError, OSError, CommandError):
+            from_files = read(ident, package_flags.sources(PinnedKeys(), download_limit))
+            return replace(from_files, package=package, is_service=from_files.is_service or from_builder.is_service)
+    return from_builder
+
+
+def _supervisor_sources(package_flags: PackageOptions) -> Sources:
+    """Return where `image` looks for a Supervisor. For local packages, Builder is not contacted."""
+    build = find_build(package_flags.package) if isinstance(package_flags.package, Path) else None
+    download_limit = None if package_flags.is_local else SizeLimit(0, "")
+    return package_flags.sources(PinnedKeys(), download_limit, build)
+
+
+def _is_in_local_folder(package_flags: PackageOptions) -> bool:
+    """Return whether --from was given, and a local folder has a release of the package."""
+    if not package_flags.folders:
+        return False
+    package = Package(*str(package_flags.package).split("/")[:3])
+    return bool(package_flags.sources(PinnedKeys(), None).local_releases(package))
