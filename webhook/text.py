@@ -65,3 +65,8 @@ def join_clauses(sentences: Sequence[str]) -> str:
 def pluralize(count: int, noun: str) -> str:
     """Return "1 pod", or "2 pods"."""
     return f"{count} {noun}{'s'[: count != 1]}"
+
+
+def truncate(line: str, max_length: int) -> str:
+    """Truncate a line to `max_length` characters, the last of which is then an ellipsis."""
+    return line if len(line) <= max_length else line[: max_length - 1] + "…"

@@ -9,7 +9,7 @@ from tests.cli.test_status_services import log, pods, ring_service
 from webhook.rings.delivery.problems import BindCause, BindProblem
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.health import RingHealth
-from webhook.rings.reporting.service_state import GroupState
+from webhook.rings.reporting.service_state import GroupSummary
 
 BIND = {"bind": "backend:service/web"}
 SERVICE = {
@@ -39,11 +39,11 @@ def codes(api):
     ],
 )
 def test_problem_that_the_controller_reports_is_the_only_finding_about_a_waiting_pod(problem, code, text, api):
-    state = GroupState(binds={problem: FIRST_POD})
+    state = GroupSummary(binds={problem: FIRST_POD})
     api.update(pods=pods(ready=False, **BIND), services=[ring_service(state)], log=log(WAITS))
     ((found, message),) = codes(api).items()
     assert (found, text in message) == (code, True)
-    api.update(services=[ring_service(GroupState())])
+    api.update(services=[ring_service(GroupSummary())])
     assert list(codes(api)) == ["WaitsForBind"]
 
 
@@ -78,7 +78,7 @@ def test_service_of_another_namespace_is_read_with_the_users_permissions(respons
 
 @pytest.mark.parametrize(("count", "notes"), [(999, 0), (1000, 1)])
 def test_former_members_are_shown_and_many_get_a_note(count, notes, api):
-    api.update(pods=pods(), services=[ring_service(GroupState(), RingHealth(members=1, former_members=count))])
+    api.update(pods=pods(), services=[ring_service(GroupSummary(), RingHealth(members=1, former_members=count))])
     assert f"{count} former members" in api.run("status").stdout
     assert [note["severity"] for note in all_findings(api, "ManyFormerMembers")] == ["note"] * notes
 

@@ -10,7 +10,7 @@ from testbed.servers.apiserver import FakeApiServer
 from tests.cli.test_status_services import PORT, findings, pods, report, ring_service
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.health import NameSample, RingHealth
-from webhook.rings.reporting.service_state import GroupState
+from webhook.rings.reporting.service_state import GroupSummary
 
 SECRET, MANAGED, OWN_TOKEN = {"config_secret": "pass"}, {"gateway_auth": "managed"}, {"gateway_auth_secret": "token"}
 LEADER = {"topology": "leader", "stateless": "true"}
@@ -46,7 +46,7 @@ def test_secret_behind_an_open_gateway_is_a_note(container, annotations, advice,
 def test_open_member_of_the_ring_is_named_for_the_secret_of_a_closed_one(api):
     closed, other = pods(2, **SECRET, **MANAGED)[0], pods(2)[1]
     other["metadata"]["ownerReferences"][0]["name"] = "web"
-    assert findings(api, GroupState(), pods=[closed, other])["SecretExposed"]["message"] == (
+    assert findings(api, GroupSummary(), pods=[closed, other])["SecretExposed"]["message"] == (
         "the open gateway of ReplicaSet/web shows any values of the Secret pass that the package of ReplicaSet/redis "
         "exports"
     )
@@ -82,7 +82,7 @@ def test_gateway_that_refuses_the_managed_token_is_an_error(health, api):
 
 
 def test_startup_probe_on_a_closed_gateway_does_not_count_as_a_check_of_the_service(api):
-    assert list(findings(api, GroupState(), pods=pods(ready_port="none", **MANAGED))) == ["NoHealthCheck"]
+    assert list(findings(api, GroupSummary(), pods=pods(ready_port="none", **MANAGED))) == ["NoHealthCheck"]
 
 
 def test_missing_secret_of_the_managed_token_is_left_to_the_controller(api):

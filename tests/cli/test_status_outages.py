@@ -6,7 +6,7 @@ import pytest
 
 from tests.cli.test_status_services import OWN_COMMAND, STARTED, ago, crashes, findings, log, pods
 from tests.support.kubelet_events import probe_event
-from webhook.rings.reporting.service_state import GroupState
+from webhook.rings.reporting.service_state import GroupSummary
 
 HEALTH, OUTPUT = "redis.default hook[health-check]:(HK): ", "redis.default(O): "
 
@@ -24,7 +24,7 @@ def test_outage_is_the_first_error_and_quotes_the_health_check_and_the_service(a
     for number in range(9):
         lines += [f"{OUTPUT}[{number}] FATAL: not yet", f"{OUTPUT}[{number}] DETAIL: no consistent state"]
         lines += [f"{HEALTH}synchronous: true", f"{HEALTH}no connection \x07"]
-    findings(api, GroupState(), pods=failed_pods(**annotations), log=harmless + log(*lines))
+    findings(api, GroupSummary(), pods=failed_pods(**annotations), log=harmless + log(*lines))
     result = api.run("status")
     assert result.exit_code == 1
     assert [line.lstrip("├─│ ") for line in result.stdout.splitlines()[1:7]] == [
@@ -40,7 +40,7 @@ def test_outage_is_the_first_error_and_quotes_the_health_check_and_the_service(a
 def test_outage_quotes_the_last_failure_of_a_probe_of_the_user(api):
     [pod] = failed_pods(container=OWN_COMMAND)
     events = [probe_event(pod, text) | {"lastTimestamp": ago(age)} for text, age in (("LOADING", 1), ("refused", 200))]
-    by_code = findings(api, GroupState(), pods=[pod], events=events, log=log(STARTED, f"{HEALTH}all is well"))
+    by_code = findings(api, GroupSummary(), pods=[pod], events=events, log=log(STARTED, f"{HEALTH}all is well"))
     assert by_code["NotServing"]["healthCheck"] == {"pod": "shop/redis-0", "lines": ["LOADING"]}
 
 
@@ -54,6 +54,6 @@ def test_crash_loop_shows_the_cause_that_later_lines_have_buried(api):
     later = [f"could not remove file {name}" for name in "abcdefgh"]
     started, _, exited = crashes(1)
     run = [started, *(OUTPUT + line for line in ("starting", *cause, *later)), exited]
-    by_code = findings(api, GroupState(), pods=failed_pods(), log=log(*run * 3))
+    by_code = findings(api, GroupSummary(), pods=failed_pods(), log=log(*run * 3))
     assert by_code["ServiceCrashLoop"]["log"]["lines"] == [*cause, *later[-5:]]
     assert by_code["NotServing"]["log"] is None

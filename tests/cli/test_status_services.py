@@ -18,14 +18,14 @@ from webhook.rings.leadership import record
 from webhook.rings.pod_parser import ring_pod
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import NameSample, RingHealth, to_text
-from webhook.rings.reporting.service_state import CrashingPods, GroupState
+from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
 
 PORT = {"ports": [{"containerPort": 6379}]}
 OWN_PROBE = {"readinessProbe": {"tcpSocket": {"port": 6379}}}
 OWN_COMMAND = {"readinessProbe": {"exec": {"command": ["/has-caught-up"]}}}
 VOUCHED = {"checks_replication": "true"}
 STARTED = "redis.default(SV): Starting service as user=hab, group=hab"
-CRASH_LOOP = GroupState(crashing=CrashingPods(NameSample(1, ("redis-0",)), "run", 6))
+CRASH_LOOP = GroupSummary(crashing=CrashingPods(NameSample(1, ("redis-0",)), "run", 6))
 BUDGET = {"metadata": {"namespace": "shop"}, "spec": {"selector": {"matchLabels": {"app": "redis"}}}}
 
 
@@ -65,7 +65,7 @@ def crashes(count: int, output: str = "cannot start", *, requested: bool = False
     return lines
 
 
-def ring_service(state: GroupState | None, health: RingHealth | None = None) -> dict[str, Any]:
+def ring_service(state: GroupSummary | None, health: RingHealth | None = None) -> dict[str, Any]:
     """Return the ring's Service with the controller's report. `state` is None if it cannot query the Supervisors."""
     result = service.desired_service(Ring("shop", "default"))
     if state is not None:
@@ -74,7 +74,7 @@ def ring_service(state: GroupState | None, health: RingHealth | None = None) -> 
 
 
 def report(
-    api: FakeApiServer, state: GroupState | None, health: RingHealth | None = None, **responses: Any
+    api: FakeApiServer, state: GroupSummary | None, health: RingHealth | None = None, **responses: Any
 ) -> dict[str, Any]:
     """Return the JSON of the ring."""
     api.update({"services": [ring_service(state, health)], "secrets/habitat-ring-default-key": {"metadata": {}}})
@@ -83,7 +83,7 @@ def report(
     return dict(ring)
 
 
-def findings(api: FakeApiServer, state: GroupState | None, **responses: Any) -> dict[str, Any]:
+def findings(api: FakeApiServer, state: GroupSummary | None, **responses: Any) -> dict[str, Any]:
     listed = report(api, state, **responses)["findings"]
     assert len({finding["code"] for finding in listed}) == len(listed)
     return {finding["code"]: finding for finding in listed}
@@ -92,7 +92,7 @@ def findings(api: FakeApiServer, state: GroupState | None, **responses: Any) -> 
 @pytest.mark.parametrize("ready", [True, False])
 @pytest.mark.parametrize(("state", "count"), [(CRASH_LOOP, 6), (None, 4)], ids=["reported", "log alone"])
 def test_crash_loop_is_one_finding_with_hook_count_and_output(
-    state: GroupState | None, count: int, ready: bool, api: FakeApiServer
+    state: GroupSummary | None, count: int, ready: bool, api: FakeApiServer
 ) -> None:
     by_code = findings(api, state, pods=pods(ready=ready), log=log(*crashes(4)))
     assert list(by_code) == ["ServiceCrashLoop"]
@@ -104,7 +104,7 @@ def test_crash_loop_is_one_finding_with_hook_count_and_output(
 
 
 def test_crash_loop_is_found_in_a_container_that_has_just_started(api: FakeApiServer) -> None:
-    assert list(findings(api, GroupState(), pods=pods(ready=False, age=9), log=log(*crashes(3)))) == [
+    assert list(findings(api, GroupSummary(), pods=pods(ready=False, age=9), log=log(*crashes(3)))) == [
         "ServiceCrashLoop"
     ]
 
@@ -115,7 +115,7 @@ def test_crash_loop_is_reported_without_permission_to_read_logs(api: FakeApiServ
 
 
 def test_crash_loop_of_a_deleted_pod_is_not_reported(api: FakeApiServer) -> None:
-    state = GroupState(crashing=CrashingPods(NameSample(1, ("deleted",)), "run", 6))
+    state = GroupSummary(crashing=CrashingPods(NameSample(1, ("deleted",)), "run", 6))
     assert findings(api, state, pods=pods()) == {}
 
 
@@ -125,7 +125,7 @@ def test_old_crashes_and_requested_restarts_are_no_crash_loop(age: int, requeste
 
 
 def test_logs_of_ready_pods_are_not_read_while_the_controller_monitors_them(api: FakeApiServer) -> None:
-    assert findings(api, GroupState(), pods=pods(3)) == {}
+    assert findings(api, GroupSummary(), pods=pods(3)) == {}
     assert not [path for path, _ in api.requests if path.endswith("/log")]
 
 
@@ -209,7 +209,7 @@ def test_image_without_habitat_is_the_only_finding(
 def test_service_that_nothing_checks_gets_a_note(
     hooks: tuple[str, ...], container: dict[str, Any], expected: list[str], api: FakeApiServer
 ) -> None:
-    assert list(findings(api, GroupState(frozenset(hooks)), pods=pods(container=container))) == expected
+    assert list(findings(api, GroupSummary(frozenset(hooks)), pods=pods(container=container))) == expected
 
 
 @pytest.mark.parametrize(
@@ -231,7 +231,7 @@ def test_leader_group_that_can_lose_data_gets_notes(
     hooks: tuple[str, ...], manifest: dict[str, Any], budgets: Any, expected: list[str], api: FakeApiServer
 ) -> None:
     group = pods(3, topology="leader", **manifest)
-    assert list(findings(api, GroupState(frozenset(hooks)), pods=group, poddisruptionbudgets=budgets)) == expected
+    assert list(findings(api, GroupSummary(frozenset(hooks)), pods=group, poddisruptionbudgets=budgets)) == expected
     result = api.run("status")
     assert (result.exit_code, "nothing is wrong" in result.stdout) == (0, not expected)
     assert ("PodDisruptionBudgets: not checked" in result.stdout) == (budgets == 403)
@@ -255,7 +255,7 @@ def test_copies_are_called_in_sync_only_if_replication_is_checked(
     records = record.to_text({ring_pod(group[0]).service_group: record.Record(in_sync=copies)})
     report(api, None, pods=group, poddisruptionbudgets=[BUDGET])
     api["services"] = [
-        service.with_annotation(ring_service(GroupState(frozenset(hooks))), service.LEADER_RECORDS, records)
+        service.with_annotation(ring_service(GroupSummary(frozenset(hooks))), service.LEADER_RECORDS, records)
     ]
     [reported] = api.json("status")["rings"][0]["groups"]
     assert (reported["replication"], len(reported["inSync"])) == (level, 2)
@@ -268,7 +268,7 @@ def test_claim_that_is_not_at_the_data_folder_gets_a_note(api: FakeApiServer) ->
     container = OWN_COMMAND | {"volumeMounts": [{"name": "logs", "mountPath": "/var/log"}]}
     [pod] = pods(topology="leader", container=container)
     pod["spec"]["volumes"].append({"name": "logs", "persistentVolumeClaim": {"claimName": "logs"}})
-    assert list(findings(api, GroupState(), pods=[pod])) == ["DataNotOnClaim"]
+    assert list(findings(api, GroupSummary(), pods=[pod])) == ["DataNotOnClaim"]
 
 
 def test_workloads_that_share_a_leader_are_named(api: FakeApiServer) -> None:
@@ -276,7 +276,7 @@ def test_workloads_that_share_a_leader_are_named(api: FakeApiServer) -> None:
     for pod, owner, template_hash in zip(group, ("redis", "redis", "cache"), "abc", strict=True):
         pod["metadata"]["labels"]["pod-template-hash"] = template_hash
         pod["metadata"]["ownerReferences"][0]["name"] = f"{owner}-{template_hash}"
-    [finding] = report(api, GroupState(), pods=group, poddisruptionbudgets=[BUDGET])["findings"]
+    [finding] = report(api, GroupSummary(), pods=group, poddisruptionbudgets=[BUDGET])["findings"]
     assert finding["message"].startswith("Deployment/cache and Deployment/redis form one group, redis.default")
     assert api.run("status").exit_code == 0
 

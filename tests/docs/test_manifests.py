@@ -110,7 +110,7 @@ def risks(documents: list[dict[str, Any]], api: FakeApiServer) -> set[str]:
         volumes = workload["spec"]["template"]["spec"].get("volumes", ())
         paths = [item["path"] for volume in volumes for item in volume.get("configMap", {}).get("items", ())]
         mounted_hooks = frozenset(path.removeprefix("hooks/") for path in paths if path.startswith("hooks/"))
-        state = service_state.to_text({group: service_state.GroupState(mounted_hooks)})
+        state = service_state.to_text({group: service_state.GroupSummary(mounted_hooks)})
         services = [service.with_annotation(service.desired_service(ring), service.SERVICE_STATE, state)]
         api.update({"pods": list(running_pods(workload)), "services": services, "poddisruptionbudgets": budgets})
         report = api.json("status")

@@ -8,7 +8,7 @@ import pytest
 
 from testbed.samples.pods import patched
 from webhook.inject import record
-from webhook.plans.protection import Protection, Replication, read_protection
+from webhook.plans.protection import Protection, ReplicationCheck, read_protection
 from webhook.rings.data_volume import DataVolume
 from webhook.rings.pod_parser import ring_pod
 
@@ -78,23 +78,23 @@ def test_controller_knows_the_claim_of_a_standalone_pod() -> None:
 @pytest.mark.parametrize(
     ("container", "annotations", "has_health_hook", "expected"),
     [
-        ({}, {}, False, Replication.UNCHECKED),
-        ({}, {"data-volume": "claim"}, False, Replication.UNCHECKED),
-        ({}, {}, True, Replication.UNKNOWN),
-        ({}, {}, None, Replication.UNKNOWN),
-        ({}, {"gateway-auth-secret": "token"}, True, Replication.UNKNOWN),  # The injected probe runs a command.
-        ({}, VOUCHED, True, Replication.CHECKED),
-        ({}, VOUCHED, False, Replication.UNCHECKED),
-        ({}, VOUCHED | {"probes": "none"}, True, Replication.UNCHECKED),
-        (GATEWAY, VOUCHED, False, Replication.UNCHECKED),
-        (TCP, {}, False, Replication.UNKNOWN),
-        (TCP, VOUCHED, False, Replication.CHECKED),
-        (COMMAND, {}, False, Replication.CHECKED),
-        (COMMAND, {"checks-replication": "false"}, True, Replication.UNCHECKED),
+        ({}, {}, False, ReplicationCheck.UNCHECKED),
+        ({}, {"data-volume": "claim"}, False, ReplicationCheck.UNCHECKED),
+        ({}, {}, True, ReplicationCheck.UNKNOWN),
+        ({}, {}, None, ReplicationCheck.UNKNOWN),
+        ({}, {"gateway-auth-secret": "token"}, True, ReplicationCheck.UNKNOWN),  # The injected probe runs a command.
+        ({}, VOUCHED, True, ReplicationCheck.CHECKED),
+        ({}, VOUCHED, False, ReplicationCheck.UNCHECKED),
+        ({}, VOUCHED | {"probes": "none"}, True, ReplicationCheck.UNCHECKED),
+        (GATEWAY, VOUCHED, False, ReplicationCheck.UNCHECKED),
+        (TCP, {}, False, ReplicationCheck.UNKNOWN),
+        (TCP, VOUCHED, False, ReplicationCheck.CHECKED),
+        (COMMAND, {}, False, ReplicationCheck.CHECKED),
+        (COMMAND, {"checks-replication": "false"}, True, ReplicationCheck.UNCHECKED),
     ],
 )
 def test_replication_is_checked_only_if_the_user_vouches_for_a_check_that_exists(
-    container: dict[str, Any], annotations: dict[str, str], has_health_hook: bool | None, expected: Replication
+    container: dict[str, Any], annotations: dict[str, str], has_health_hook: bool | None, expected: ReplicationCheck
 ) -> None:
     assert protection(container, LEADER | annotations).replication(has_health_hook=has_health_hook) is expected
 
@@ -119,4 +119,4 @@ def test_no_probe_repairs_the_hooks_of_a_plan_that_is_known_to_fail(
     container: dict[str, Any], annotations: dict[str, str], is_broken: bool
 ) -> None:
     replication = protection(COMMAND | container, LEADER | {"service": "mysql"} | annotations).replication()
-    assert replication is (Replication.BROKEN if is_broken else Replication.CHECKED)
+    assert replication is (ReplicationCheck.BROKEN if is_broken else ReplicationCheck.CHECKED)

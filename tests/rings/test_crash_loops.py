@@ -19,7 +19,7 @@ from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS
 from webhook.rings.observation.crash_loops import CrashCounter
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import NameSample
-from webhook.rings.reporting.service_state import CrashingPods, GroupState
+from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
 from webhook.rings.service import SERVICE_STATE_LENGTH
 
 DAY = 86400
@@ -89,8 +89,8 @@ def test_warning_of_a_health_check_reaches_the_state_and_leaves_it(monkeypatch: 
 
 
 def test_state_of_many_groups_fits_and_keeps_the_crash_loops() -> None:
-    crashing = GroupState(frozenset({"health-check"}), CrashingPods(NameSample(5, ("a", "b", "c")), "init", 12))
-    state = {f"service-{n}.default": GroupState() for n in range(1000)} | {"web.default": crashing}
+    crashing = GroupSummary(frozenset({"health-check"}), CrashingPods(NameSample(5, ("a", "b", "c")), "init", 12))
+    state = {f"service-{n}.default": GroupSummary() for n in range(1000)} | {"web.default": crashing}
     text = service_state.to_text(state)
     assert len(text) <= SERVICE_STATE_LENGTH
     assert service_state.from_text(text).items() <= state.items()
@@ -99,4 +99,4 @@ def test_state_of_many_groups_fits_and_keeps_the_crash_loops() -> None:
 
 @given(st.fixed_dictionaries({"hooks": JSON, "crashing": JSON | st.fixed_dictionaries({"pods": JSON, "hook": JSON})}))
 def test_state_that_the_controller_has_not_written_is_ignored(group: dict[str, object]) -> None:
-    assert service_state.from_text(json.dumps({"web.default": group, "\x1b": {}})) == {"web.default": GroupState()}
+    assert service_state.from_text(json.dumps({"web.default": group, "\x1b": {}})) == {"web.default": GroupSummary()}

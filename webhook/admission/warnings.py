@@ -28,7 +28,7 @@ from webhook.inject.reasons import Reason
 from webhook.objects.image_reference import ImageReference, release_number
 from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
-from webhook.plans.protection import Protection, Replication, read_protection
+from webhook.plans.protection import Protection, ReplicationCheck, read_protection
 from webhook.text import closest_match, escape_controls
 
 _MIN_FAULT_TOLERANT_REPLICAS = 3
@@ -202,7 +202,7 @@ def _check_gateway_token(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]
         yield {}
 
 
-def _replication(reviewed: ReviewedWorkload) -> Replication | None:
+def _replication(reviewed: ReviewedWorkload) -> ReplicationCheck | None:
     """Return what is known about replication, or None unless the pods are a leader group that may keep data."""
     protection = reviewed.protection if reviewed.has_leader_topology else None
     return protection.replication() if protection and protection.is_leader_group_with_data else None
@@ -210,12 +210,12 @@ def _replication(reviewed: ReviewedWorkload) -> Replication | None:
 
 def _check_replication(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     """Find a leader group whose new pods may be Ready without the data. A volume does not help: a new one is empty."""
-    if _replication(reviewed) in (Replication.UNKNOWN, Replication.UNCHECKED):
+    if _replication(reviewed) in (ReplicationCheck.UNKNOWN, ReplicationCheck.UNCHECKED):
         yield {}
 
 
 def _check_plan(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
-    if _replication(reviewed) is Replication.BROKEN and reviewed.protection:
+    if _replication(reviewed) is ReplicationCheck.BROKEN and reviewed.protection:
         yield {"package": reviewed.protection.package}
 
 

@@ -1,4 +1,4 @@
-"""Read the rings of a cluster, and the evidence for their findings, for `status`, `ring`, `doctor` and the dashboard."""
+"""Read the rings of a cluster and the evidence for findings, for `status`, `ring`, `doctor` and the dashboard."""
 
 from __future__ import annotations
 

@@ -107,11 +107,6 @@ def remark_lines(**texts_by_label: Iterable[str]) -> Iterator[str]:
             yield f"  {click.style(f'{label}:', fg=_REMARK_COLORS[label])} {escape_controls(text)}"
 
 
-def truncate(line: str, max_length: int) -> str:
-    """Truncate a line to `max_length` characters, the last of which is then an ellipsis."""
-    return line if len(line) <= max_length else line[: max_length - 1] + "…"
-
-
 def format_epoch(seconds: float) -> str:
     """Format seconds since the epoch as a timestamp. Anyone may write an absurd number on a ring's Service."""
     return format_timestamp(datetime.fromtimestamp(min(seconds, _MAX_EPOCH_SECONDS), UTC))

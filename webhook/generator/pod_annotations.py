@@ -7,7 +7,6 @@ from collections.abc import Iterator, Mapping
 
 import rtoml
 
-from webhook.diagnosis.formatting import truncate
 from webhook.generator.model import (
     WorkloadOptions,
     bind_names,
@@ -20,7 +19,7 @@ from webhook.images.naming import default_repository
 from webhook.manifests.scalars import render_scalar
 from webhook.manifests.write import entry_lines
 from webhook.objects.image_reference import ImageReference, release_number
-from webhook.text import PROGRAM, escape_controls
+from webhook.text import PROGRAM, escape_controls, truncate
 
 MAX_COMMENT_WIDTH = 110
 _MAX_DEFAULT_CONFIG_LINES = 20

@@ -22,7 +22,7 @@ CHECKS_REPLICATION = PREFIX + "checks-replication"
 _OWN_HOOKS_FLAG = "--config-from"
 
 
-class Replication(Enum):
+class ReplicationCheck(Enum):
     """What is known about the data of a Ready follower, from the best to the worst. `status -o json` has the values."""
 
     CHECKED = "Checked"
@@ -35,7 +35,7 @@ class Replication(Enum):
     """The pod runs the hooks of a public plan that is known to fail in a leader group."""
 
 
-class Readiness(Enum):
+class ReadinessSource(Enum):
     """What decides whether a pod is Ready."""
 
     NOTHING = auto()
@@ -52,7 +52,7 @@ class Protection:
 
     elects_leader: bool
     stateless: bool
-    readiness: Readiness
+    readiness: ReadinessSource
     vouched: bool | None
     """The value of habitat.sh/checks-replication, or None if it is not set."""
 
@@ -76,7 +76,7 @@ class Protection:
     @property
     def keeps_data(self) -> bool:
         """Whether there is evidence of data: a volume for it, a check of replication, or a known package."""
-        checks_replication = self.elects_leader and self.replication() is Replication.CHECKED
+        checks_replication = self.elects_leader and self.replication() is ReplicationCheck.CHECKED
         return not self.stateless and (self.has_data_volume or checks_replication or self.plan is not None)
 
     @property
@@ -84,14 +84,18 @@ class Protection:
         """Whether the service presumably has data, which is lost with the pod."""
         return (self.keeps_data or self.is_leader_group_with_data) and not self.has_persistent_data
 
-    def replication(self, *, has_health_hook: bool | None = None) -> Replication:
+    def replication(self, *, has_health_hook: bool | None = None) -> ReplicationCheck:
         """Return what Ready says about a follower. `has_health_hook` is None if the package's hooks are not known."""
         if self.plan and self.plan.defect and not self.has_own_hooks:
-            return Replication.BROKEN
-        asks_missing_hook = self.readiness is Readiness.HEALTH_HOOK and has_health_hook is False
-        if self.vouched is False or self.readiness is Readiness.NOTHING or asks_missing_hook:
-            return Replication.UNCHECKED
-        return Replication.CHECKED if self.vouched or self.readiness is Readiness.OWN_COMMAND else Replication.UNKNOWN
+            return ReplicationCheck.BROKEN
+        asks_missing_hook = self.readiness is ReadinessSource.HEALTH_HOOK and has_health_hook is False
+        if self.vouched is False or self.readiness is ReadinessSource.NOTHING or asks_missing_hook:
+            return ReplicationCheck.UNCHECKED
+        return (
+            ReplicationCheck.CHECKED
+            if self.vouched or self.readiness is ReadinessSource.OWN_COMMAND
+            else ReplicationCheck.UNKNOWN
+        )
 
 
 def read_protection(pod: Mapping[str, Any], injection: Record) -> Protection:
@@ -124,13 +128,13 @@ def asks_supervisor(probe: Mapping[str, Any], service: str) -> bool:
     return string(mapping(probe, "httpGet"), "path").startswith(f"/services/{service}/")
 
 
-def _readiness(container: Mapping[str, Any], injection: Record, service: str) -> Readiness:
+def _readiness(container: Mapping[str, Any], injection: Record, service: str) -> ReadinessSource:
     probe = mapping(container, "readinessProbe")
     if not probe:
-        return Readiness.NOTHING
+        return ReadinessSource.NOTHING
     if injection.has_created("readinessProbe") or asks_supervisor(probe, service):
-        return Readiness.HEALTH_HOOK
-    return Readiness.OWN_COMMAND if mapping(probe, "exec") else Readiness.OWN_REQUEST
+        return ReadinessSource.HEALTH_HOOK
+    return ReadinessSource.OWN_COMMAND if mapping(probe, "exec") else ReadinessSource.OWN_REQUEST
 
 
 def _origin_and_version(service: str, words: list[str], image: str) -> tuple[str, str]:

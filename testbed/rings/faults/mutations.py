@@ -55,7 +55,7 @@ _SHIFTED = {ast.Gt: ast.GtE, ast.GtE: ast.Gt, ast.Lt: ast.LtE, ast.LtE: ast.Lt}
 
 @dataclass(frozen=True, slots=True)
 class Mutation:
-    """The first expression `old` in a function, such as `rules.never_two_leaders`, becomes `new`."""
+    """The first expression `old` in a function, such as `rules.rules_out_another_majority`, becomes `new`."""
 
     function: str
     old: str

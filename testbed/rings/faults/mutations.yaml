@@ -1,18 +1,18 @@
 # Small mistakes in webhook/rings/leadership, which histories must find. `make test-mutations` runs them.
 
 # Each of the six rules, removed.
-- {chosen: true, function: rules.only_a_member_with_the_data_leads, old: "not keeps_data(group, record)", new: "True", seed: 69}
-- {chosen: true, function: rules.members_never_finish_an_election, old: "leader is None or not member.sees(leader)", new: "False", seed: 81}
-- {chosen: true, function: rules.never_two_leaders, old: "len(together) > len(apart)", new: "True", seed: 27}
-- {chosen: true, function: rules.label_must_return, old: "group.now - handover.started_at > allowed", new: "False", seed: 201}
-- {chosen: true, function: rules.nothing_is_lost_in_silence, old: "after.data_lost_at in (0, before.data_lost_at)", new: "True", seed: 66}
-- {chosen: true, function: rules.data_belongs_to_the_workload, old: "bool(group.old_pods)", new: "False", seed: 81}
+- {chosen: true, function: rules.has_the_data, old: "not keeps_data(group, record)", new: "True", seed: 69}
+- {chosen: true, function: rules.needs_hold, old: "leader is None or not member.sees(leader)", new: "False", seed: 81}
+- {chosen: true, function: rules.rules_out_another_majority, old: "len(together) > len(apart)", new: "True", seed: 27}
+- {chosen: true, function: rules.is_handover_overdue, old: "group.now - handover.started_at > allowed", new: "False", seed: 201}
+- {chosen: true, function: rules.data_loss_notice, old: "after.data_lost_at in (0, before.data_lost_at)", new: "True", seed: 66}
+- {chosen: true, function: rules.has_data_in_old_pods, old: "bool(group.old_pods)", new: "False", seed: 81}
 
 # Mistakes that an earlier checker has missed.
 - {chosen: true, function: timings.step_down_seconds, old: "probes * PROBE_SECONDS + MAIN_LOOP_SECONDS", new: "(probes * PROBE_SECONDS + MAIN_LOOP_SECONDS) / 2", seed: 192}
 - {chosen: true, function: copies.in_sync.with_ready_members, old: "readiness.trusts(group, record, member)", new: "member.is_ready", seed: 54}
 - {chosen: true, function: copies.lag.lagging, old: "not member.is_ready or not _is_reached(member, leader)", new: "not member.is_ready", seed: 54}
-- {chosen: true, function: rules.never_two_leaders, old: "_may_keep_its_quorum(group, record, leader, apart)", new: "False", seed: 21}
+- {chosen: true, function: rules.rules_out_another_majority, old: "_may_keep_its_quorum(group, record, leader, apart)", new: "False", seed: 21}
 - chosen: true
   function: terms.Term.for_leader
   old: not absent <= self.absent
@@ -72,7 +72,7 @@
   survives: >-
     The change then counts as confirmed only after 15 s. Until then, the controller probes the group more often.
 - function: changes.appointment.with_leader
-  old: rules.data_belongs_to_the_workload(group)
+  old: rules.has_data_in_old_pods(group)
   new: 'False'
   seed: 87
 - function: evidence.readiness.has_standbys
@@ -129,7 +129,7 @@
   old: group.may_return(copy) and (not may_be_empty(group, copy))
   new: group.may_return(copy)
   seed: 66
-- function: rules.never_two_leaders
+- function: rules.rules_out_another_majority
   old: len(together) == len(apart) and all((m.is_lost(group.now) for m in apart if m.may_run))
   new: len(together) == len(apart)
   seed: 27
@@ -146,7 +146,7 @@
 - function: changes.failover.replace_leader
   old: former and rules.time_to_step_down(group, state, former)
   new: former
-- function: rules.never_two_leaders
+- function: rules.rules_out_another_majority
   old: m.supervisor and successor.sees(m)
   new: successor.sees(m)
   seed: 129

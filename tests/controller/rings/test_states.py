@@ -25,7 +25,7 @@ from webhook.rings.pods import RingPod
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import NameSample, RingHealth, from_text, to_text
 from webhook.rings.reporting.health_findings import health_findings
-from webhook.rings.reporting.service_state import CrashingPods, GroupState
+from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
 
 PODS = [pod(n, has_peers_file=False) for n in range(1, 6)]
 STRANGER = numbered_pod(9, namespace="bank", ring=Ring("bank", "default"))
@@ -184,7 +184,7 @@ def test_crash_loop_is_written_at_once_with_one_event_on_its_workload(harness: H
         clock.now += harness.reconcile(*PODS).requeue_after or 0
         harness.reconcile(*PODS)
     state = service_state.from_text(harness.api.annotation(RING, service.SERVICE_STATE))
-    assert state == {GROUP: GroupState(crashing=CrashingPods(NameSample(1, ("web-1",)), "run", 6))}
+    assert state == {GROUP: GroupSummary(crashing=CrashingPods(NameSample(1, ("web-1",)), "run", 6))}
     [event] = [
         event for event in harness.events if (event.regarding, event.reason) == ("ReplicaSet", "ServiceCrashLoop")
     ]

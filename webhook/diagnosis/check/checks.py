@@ -15,7 +15,6 @@ from webhook.diagnosis.explain.entries import LABEL
 from webhook.diagnosis.explain.installed import arguments, pod_spec, policy_source, version_of
 from webhook.diagnosis.explain.matching import ApiRequest, rules_match
 from webhook.diagnosis.explain.resources import POD
-from webhook.diagnosis.formatting import truncate
 from webhook.diagnosis.queries import list_objects
 from webhook.findings.certificate_codes import CertificateCode
 from webhook.findings.check_codes import MIN_KUBERNETES_MINOR, CheckCode
@@ -25,7 +24,7 @@ from webhook.objects.raw import mapping, sequence
 from webhook.policy.policy import Policy
 from webhook.policy.reader import PolicyError
 from webhook.runtime.build import commit, version_text
-from webhook.text import pluralize
+from webhook.text import pluralize, truncate
 
 ADMISSION_GROUP = "admissionregistration.k8s.io"
 

@@ -15,8 +15,8 @@ from typing import Any, ClassVar
 from webhook.diagnosis.explain.conditions import ConditionFailedError, NotEvaluatedError, evaluate
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.resources import Resource
-from webhook.diagnosis.formatting import truncate
 from webhook.objects.raw import mapping, sequence
+from webhook.text import truncate
 
 _MAX_EXPRESSION_LENGTH = 160
 

@@ -5,10 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from webhook.diagnosis.formatting import truncate
 from webhook.inject import Pod, lifecycle, startup, uninject
 from webhook.objects.raw import containers_of, mapping, sequence
-from webhook.text import list_names
+from webhook.text import list_names, truncate
 
 Lines = dict[str, list[str]]
 

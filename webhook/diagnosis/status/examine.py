@@ -16,7 +16,7 @@ from webhook.diagnosis.status.report import Peer, PeerListState, PodState, PodSt
 from webhook.diagnosis.status.reported import read_service_state
 from webhook.diagnosis.status.rules import findings_outside_rings, ring_findings
 from webhook.diagnosis.status.services import Evidence
-from webhook.plans.protection import Replication
+from webhook.plans.protection import ReplicationCheck
 from webhook.rings import service
 from webhook.rings.pods import RingPod
 
@@ -100,7 +100,7 @@ def _ring_status(facts: RingFacts) -> RingStatus:
     )
 
 
-def _replication(facts: RingFacts) -> dict[str, Replication]:
+def _replication(facts: RingFacts) -> dict[str, ReplicationCheck]:
     safeguards, state = facts.cluster.evidence.safeguards, read_service_state(facts.service)
     return {
         group: group_replication(

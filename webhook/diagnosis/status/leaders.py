@@ -12,7 +12,7 @@ from webhook.diagnosis.status.report import PodState, RingStatus
 from webhook.diagnosis.status.reported import read_records
 from webhook.findings.model import Finding
 from webhook.findings.ring_codes import RingCode
-from webhook.plans.protection import Replication
+from webhook.plans.protection import ReplicationCheck
 from webhook.rings.leadership.effects.waiting import describe_wait
 from webhook.rings.leadership.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
 from webhook.rings.observation.client import ProbeError
@@ -26,10 +26,10 @@ DATA_LOST_SECONDS = 24 * 3600.0
 """A loss of data is shown for this long. Its Event expires after an hour."""
 
 _COPY_LABELS = {
-    Replication.CHECKED: "in sync",
-    Replication.UNKNOWN: "unknown, because no check of replication is declared; presumed to have it",
-    Replication.UNCHECKED: "unknown, because nothing checks replication; presumed to have it",
-    Replication.BROKEN: "unknown, because the package fails as a leader group; presumed to have it",
+    ReplicationCheck.CHECKED: "in sync",
+    ReplicationCheck.UNKNOWN: "unknown, because no check of replication is declared; presumed to have it",
+    ReplicationCheck.UNCHECKED: "unknown, because nothing checks replication; presumed to have it",
+    ReplicationCheck.BROKEN: "unknown, because the package fails as a leader group; presumed to have it",
 }
 """What to call the copies that the controller would appoint. It takes every Ready follower to have the data."""
 

@@ -1,8 +1,8 @@
 """Recognize the log lines with which a Supervisor says why it does not run its service.
 
-The patterns were observed on real Supervisors (tests/diagnosis/status/observed). Logs are written by tenants, and a line
-may contain a ring key or a password. A reason therefore never repeats a line: it takes only names and numbers from
-known positions.
+The patterns were observed on real Supervisors (tests/diagnosis/status/observed). Logs are written by tenants, and a
+line may contain a ring key or a password. A reason therefore never repeats a line: it takes only names and numbers
+from known positions.
 """
 
 from __future__ import annotations

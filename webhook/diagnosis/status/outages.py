@@ -10,7 +10,7 @@ from webhook.diagnosis.status.reported import RingService, read_records
 from webhook.diagnosis.status.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
 from webhook.diagnosis.status.services import Evidence
 from webhook.findings.model import Finding, LogExcerpt
-from webhook.plans.protection import Readiness
+from webhook.plans.protection import ReadinessSource
 from webhook.rings import service
 from webhook.rings.pods import RingPod, full_name
 from webhook.rings.reporting.outages import Outage, find_outages
@@ -48,6 +48,6 @@ def describe_outage(outage: Outage, namespace: str | None, evidence: Evidence) -
 def _health_output(pod: RingPod, log: ServiceLog, evidence: Evidence) -> Sequence[str]:
     """Return what the health-check hook has printed if the pod's readiness depends on it, or else the failed probe."""
     safeguards = evidence.safeguards.get(pod.uid)
-    if safeguards and safeguards.protection.readiness is Readiness.HEALTH_HOOK and log.health_output:
+    if safeguards and safeguards.protection.readiness is ReadinessSource.HEALTH_HOOK and log.health_output:
         return log.health_output
     return printable(evidence.probe_failures.get(pod.uid, "").strip().splitlines()[:MAX_OUTPUT_LINES])

@@ -9,7 +9,7 @@ from webhook.findings.model import Finding
 from webhook.findings.ring_codes import RingCode
 from webhook.inject import record
 from webhook.objects.raw import annotations_of
-from webhook.plans.protection import CHECKS_REPLICATION, Protection, Replication, read_protection
+from webhook.plans.protection import CHECKS_REPLICATION, Protection, ReplicationCheck, read_protection
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.pod_parser import ring_pod
 from webhook.rings.reporting.service_state import ServiceState
@@ -20,22 +20,22 @@ def has_health_hook(state: ServiceState, group: str) -> bool | None:
     return HEALTH_HOOK in state[group].hooks if group in state else None
 
 
-def group_replication(protections: Iterable[Protection], *, has_health_hook: bool | None) -> Replication:
+def group_replication(protections: Iterable[Protection], *, has_health_hook: bool | None) -> ReplicationCheck:
     """Return the worst level among the pods of a group, which can differ during a rollout."""
     levels = (protection.replication(has_health_hook=has_health_hook) for protection in protections)
-    return max(levels, key=list(Replication).index, default=Replication.UNKNOWN)
+    return max(levels, key=list(ReplicationCheck).index, default=ReplicationCheck.UNKNOWN)
 
 
 def describe_risk(group: str, protection: Protection, *, has_health_hook: bool | None) -> Finding | None:
     """Return why a change of leader can damage a group with data, or None if its readiness checks replication."""
     replication = protection.replication(has_health_hook=has_health_hook)
-    if replication is Replication.BROKEN and protection.plan:
+    if replication is ReplicationCheck.BROKEN and protection.plan:
         message = f"{protection.package} does not work as a leader group: {protection.plan.defect}"
         return Finding(RingCode.PLAN_FAILS, message, advice=protection.plan.remedy)
-    if replication is Replication.UNCHECKED:
+    if replication is ReplicationCheck.UNCHECKED:
         message = f"a rollout can lose all data of {group}, because a new pod is Ready before it has copied the data"
         return Finding(RingCode.DATA_AT_RISK, message)
-    if replication is Replication.UNKNOWN:
+    if replication is ReplicationCheck.UNKNOWN:
         message = f"it is unknown whether a Ready follower of {group} has the data, so a new leader may be empty"
         advice = (
             "If the health-check hook or your readiness probe fails until a follower has caught up, set "

@@ -13,7 +13,7 @@ from webhook.annotations.ring_names import Ring
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.graph import PeerGraph
 from webhook.findings.model import Finding
-from webhook.plans.protection import Replication
+from webhook.plans.protection import ReplicationCheck
 from webhook.rings.leadership.effects.follower_label import FOLLOWS
 from webhook.rings.leadership.record import Record
 from webhook.rings.pods import LEADS, RingPod
@@ -180,7 +180,7 @@ class RingStatus:
     groups: Mapping[str, Record] = field(default_factory=dict)
     """The controller's record of each leader group that has pods."""
 
-    replication: Mapping[str, Replication] = field(default_factory=dict)
+    replication: Mapping[str, ReplicationCheck] = field(default_factory=dict)
     """How far the record of each of these groups can be trusted to name the pods that have the data."""
 
     failover: Mapping[str, FailoverTime] = field(default_factory=dict)

@@ -1,12 +1,7 @@
 """The rules that turn the facts about a ring into the findings of `habitat-webhook status`.
 
-To add a finding:
-
-1. Declare its code, meaning and advice in webhook/findings/ring_codes.py.
-2. Write a rule here, and add it to `_RULES`. A note about one service group belongs in services.py instead,
-   and a finding about a leader group in leaders.py.
-3. Add a test to tests/diagnosis/status/test_rules.py.
-4. Run `make docs`, which adds its row to docs/troubleshooting.md.
+A new rule goes into `_RULES` (see CONTRIBUTING.md). A note about one service group belongs in services.py instead, and
+a finding about a leader group in leaders.py.
 
 The text and JSON output and the dashboard show every finding. So does `doctor`, unless the finding is declared as
 STATUS_ONLY.

@@ -43,7 +43,7 @@ def decide(group: Group, before: GroupState, handover_delay: float = timings.HAN
             decision = _without_departures(decision)
     record = decision.state.record
     notices = (
-        rules.nothing_is_lost_in_silence(group, before.record, record),
+        rules.data_loss_notice(group, before.record, record),
         waiting.notice(group, before.record, record),
     )
     return replace(decision, notices=tuple(filter(None, notices))) if any(notices) else decision
@@ -61,7 +61,7 @@ def _control(group: Group, state: GroupState, handover_delay: float) -> Decision
 
 def _next_phase(group: Group, state: GroupState, handover_delay: float) -> GroupState:
     """Return the state in its next phase, with the leader that the group has in it."""
-    if group.forced is None and rules.data_belongs_to_the_workload(group):
+    if group.forced is None and rules.has_data_in_old_pods(group):
         return holds.held(group, state, Obstacle.DATA_ELSEWHERE)
     if state.record is NO_RECORD:
         return state

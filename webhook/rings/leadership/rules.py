@@ -23,7 +23,7 @@ from webhook.text import join_names
 FAILURES_URL = f"{DOCS_URL}/leaders.md#failures"
 
 
-def only_a_member_with_the_data_leads(group: Group, record: Record, member: Member) -> bool:
+def has_the_data(group: Group, record: Record, member: Member) -> bool:
     """Rule 1. Return whether a member may lead, as far as data is concerned. If none may, the group waits."""
     return not keeps_data(group, record) or copy_of(group, record.in_sync, member) is not None
 
@@ -33,7 +33,7 @@ def has_every_acknowledged_write(group: Group, record: Record, member: Member) -
     return replication.of(record).has_every_write(group, record, member)
 
 
-def members_never_finish_an_election(member: Member, leader: Member | None) -> bool:
+def needs_hold(member: Member, leader: Member | None) -> bool:
     """Rule 2. Return whether the election of a member must be held open, because it cannot follow this leader.
 
     Members elect at random. A member starts an election 9 s after it first suspects its leader, so the hold is sent
@@ -46,7 +46,7 @@ def members_never_finish_an_election(member: Member, leader: Member | None) -> b
     return leader is None or not member.sees(leader)
 
 
-def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
+def rules_out_another_majority(group: Group, record: Record, successor: Member) -> bool:
     """Rule 3, for the group. Return whether a member may be appointed, because no majority can run without it.
 
     One of two members is no majority, but neither is the other. That one leads once the first has been given up.
@@ -67,7 +67,7 @@ def never_two_leaders(group: Group, record: Record, successor: Member) -> bool:
 
 def has_majority(group: Group, record: Record, member: Member) -> bool:
     """Return whether rule 3 lets a member lead, or a person has overruled it."""
-    return member is group.forced or never_two_leaders(group, record, member)
+    return member is group.forced or rules_out_another_majority(group, record, member)
 
 
 def _may_have_restarted(group: Group, member: Member) -> bool:
@@ -162,7 +162,7 @@ def leaders_to_step_down(group: Group, successor: Member, former: Member | None)
     ]
 
 
-def never_take_what_cannot_be_given_back(leader: Member, successor: Member) -> bool:
+def can_complete_handover(leader: Member, successor: Member) -> bool:
     """Rule 4. Return whether a handover may begin by removing the label, because it can also be completed.
 
     A leader whose Supervisor has restarted would skip the hook that makes its service step down.
@@ -170,7 +170,7 @@ def never_take_what_cannot_be_given_back(leader: Member, successor: Member) -> b
     return leader.sees(successor) and successor.sees(leader) and successor.has_quorum and not leader.misses(successor)
 
 
-def label_must_return(group: Group, handover: Handover, leader: Member) -> bool:
+def is_handover_overdue(group: Group, handover: Handover, leader: Member) -> bool:
     """Rule 4, for a handover that has begun. Return whether it has failed, because it is far behind its plan.
 
     A leader that was notified and then stopped answering cannot be appointed again, so it gets its time.
@@ -181,7 +181,7 @@ def label_must_return(group: Group, handover: Handover, leader: Member) -> bool:
     return group.now - handover.started_at > allowed
 
 
-def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> Notice | None:
+def data_loss_notice(group: Group, before: Record, after: Record) -> Notice | None:
     """Rule 5. Return the Warning for a group that continues without the copies that were in sync."""
     if after.data_lost_at in (0, before.data_lost_at):  # An inherited record has none.
         return None
@@ -195,6 +195,6 @@ def nothing_is_lost_in_silence(group: Group, before: Record, after: Record) -> N
     return Notice(RingCode.DATA_LOST, f"{note} See {FAILURES_URL}")
 
 
-def data_belongs_to_the_workload(group: Group) -> bool:
+def has_data_in_old_pods(group: Group) -> bool:
     """Rule 6. Return whether a group must not start, because its workload's data is in old pods that may still run."""
     return bool(group.old_pods)

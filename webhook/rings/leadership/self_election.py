@@ -48,7 +48,7 @@ def follow_election(group: Group, state: GroupState) -> Decision:
     finished = _most_voted(group, [m for m in group.reporting if m.leader_id])
     winner = finished or _most_voted(group, group.reporting) or next(iter(group.candidates), None)
     may_send = group.has_key and not group.follows_outsider(None)
-    if winner and may_send and rules.never_two_leaders(group, state.record, winner):
+    if winner and may_send and rules.rules_out_another_majority(group, state.record, winner):
         is_slow = not finished and (group.members_elect or winner.has_suitability_hook)
         sent = _finish(group, winner, timings.JOIN if is_slow else SETTLE_SECONDS)
     labeled = (m.pod.uid for m in group.members if m.pod.leader_label and m.pod.uid not in votes.not_leading)

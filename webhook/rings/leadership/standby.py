@@ -12,7 +12,7 @@ from webhook.rings.leadership.state import Leadership
 
 def stand_by(group: Group, record: Record) -> Leadership:
     """Return the holds that a group needs, and whether it is safe without another round."""
-    if group.members_elect or (record is NO_RECORD and not rules.data_belongs_to_the_workload(group)):
+    if group.members_elect or (record is NO_RECORD and not rules.has_data_in_old_pods(group)):
         return Leadership(settled=True)
     holds = list(messages.hold_unled_members(group, record))
     if record.obstacle is Obstacle.COMPARING:  # The active controller lets these members stand for election.

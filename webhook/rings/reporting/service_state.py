@@ -40,7 +40,7 @@ class CrashingPods:
 
 
 @dataclass(frozen=True, slots=True)
-class GroupState:
+class GroupSummary:
     """The state of one service group."""
 
     hooks: frozenset[str] = frozenset()
@@ -60,7 +60,7 @@ class GroupState:
         return bool(self.crashing or self.closed or self.binds)
 
 
-ServiceState = Mapping[str, GroupState]
+ServiceState = Mapping[str, GroupSummary]
 """The state of each service group, such as "redis.default", about which a Supervisor has reported."""
 
 
@@ -76,7 +76,7 @@ def summarize_services(
         if supervisor.hooks is not None:
             groups[supervisor.pod.service_group].append(supervisor)
     return {
-        name: GroupState(
+        name: GroupSummary(
             frozenset.intersection(*(s.hooks or frozenset() for s in members)),
             _crashing(ring, members),
             closed=pod_names((s.pod for s in members if closed_ports.get(s.pod.uid)), ring),
@@ -143,12 +143,12 @@ def from_text(text: str) -> ServiceState:
     return {name: _read_group(mapping(groups, name)) for name in groups if read_name(name)}
 
 
-def _read_group(fields: Mapping[str, Any]) -> GroupState:
+def _read_group(fields: Mapping[str, Any]) -> GroupSummary:
     hooks = frozenset(hook for hook in OPTIONAL_HOOKS if hook in sequence(fields, "hooks"))
     crashing = mapping(fields, "crashing")
     pods, hook = read_names(crashing, "pods"), read_name(crashing.get("hook"))
     is_valid = pods and hook in FAILED_HOOKS.values()
-    return GroupState(
+    return GroupSummary(
         hooks,
         CrashingPods(pods, hook, read_count(crashing.get("crashes"))) if is_valid else None,
         closed=read_names(fields, "closed"),

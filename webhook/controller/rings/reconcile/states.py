@@ -277,7 +277,7 @@ class StateReconciler:
         record = self._records.get(ring)
         for name, group in after.items():
             if record and not (name in before and before[name].closed):
-                for finding in closed_ports(ring, {name: service_state.GroupState(closed=group.closed)}):
+                for finding in closed_ports(ring, {name: service_state.GroupSummary(closed=group.closed)}):
                     self._event(ring, [pod for pod in record.not_listening if pod.service_group == name], finding)
 
     def _report_binds(self, ring: Ring, pods: Sequence[RingPod], *versions: Mapping[str, Any]) -> None:
@@ -285,7 +285,7 @@ class StateReconciler:
         for name, group in after.items():
             known = before[name].binds if name in before else {}
             new = {problem: names for problem, names in group.binds.items() if problem not in known}
-            for finding in bind_findings(ring, {name: service_state.GroupState(binds=new)}):
+            for finding in bind_findings(ring, {name: service_state.GroupSummary(binds=new)}):
                 self._event(ring, [pod for pod in pods if full_name(pod) in finding.pods], finding)
 
     def _event(self, ring: Ring, pods: Sequence[RingPod], finding: Finding) -> None:

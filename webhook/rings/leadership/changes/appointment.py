@@ -23,9 +23,9 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
     record = replication.of(record).with_min_position(record, successor)
     may_lack_writes = not rules.has_every_acknowledged_write(group, state.record, successor)
     # After an edit, its claim lacks what the old pods have accepted since.
-    if rules.data_belongs_to_the_workload(group) or (reason is ChangeReason.FORCED and may_lack_writes):
+    if rules.has_data_in_old_pods(group) or (reason is ChangeReason.FORCED and may_lack_writes):
         record = losses.only(group, record, successor)
-    elif not rules.only_a_member_with_the_data_leads(group, record, successor):
+    elif not rules.has_the_data(group, record, successor):
         is_ready = successor.is_ready and reason is not ChangeReason.FORCED
         record = (in_sync.with_member if is_ready else losses.only)(group, record, successor)
     replaced_at = dict(state.replaced_at)
@@ -49,7 +49,7 @@ def with_leader(group: Group, state: GroupState, successor: Member, reason: Chan
 def with_elected_leader(group: Group, state: GroupState, elected: Member) -> GroupState:
     """Return the state in which the winner of the members' own election is the recorded leader."""
     record = state.record
-    if not rules.only_a_member_with_the_data_leads(group, record, elected):  # The record is out of date.
+    if not rules.has_the_data(group, record, elected):  # The record is out of date.
         record = replace(record, in_sync=first_record.from_pods(group, elected).in_sync, behind=())
     state = with_leader(group, replace(state, record=record), elected, what_became_of_leader(group, record))
     return replace(state, change=state.change and replace(state.change, confirmed=True), term=Term())

@@ -56,7 +56,7 @@ def _is_cut_off(group: Group, state: GroupState, leader: Member) -> bool:
 def _has_data(group: Group, record: Record, leader: Member) -> bool:
     """Return whether the recorded leader has every write, or can still fetch those that it lacks."""
     has_last_writes = not record.is_fetching or rules.has_every_acknowledged_write(group, record, leader)
-    return has_last_writes and rules.only_a_member_with_the_data_leads(group, record, leader)
+    return has_last_writes and rules.has_the_data(group, record, leader)
 
 
 def doubted_members(group: Group, state: GroupState) -> frozenset[str]:
@@ -87,10 +87,10 @@ def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[G
     record = losses.without_last_writes(group, losses.with_next_best_copies(group, state.record))
     record = in_sync.with_advanced_copies(group, record)
     state = replace(state, record=record)
-    with_data = [m for m in group.candidates if rules.only_a_member_with_the_data_leads(group, record, m)]
+    with_data = [m for m in group.candidates if rules.has_the_data(group, record, m)]
     if not with_data or _last_leader_is_starting(group, record, with_data):
         return state, Obstacle.NO_DATA
-    allowed = [m for m in with_data if m is former or rules.never_two_leaders(group, record, m)]
+    allowed = [m for m in with_data if m is former or rules.rules_out_another_majority(group, record, m)]
     best = after_failure(group, state, allowed, reason)
     if best is None or _better_copy_is_joining(group, state, best, [m for m in with_data if m not in allowed]):
         return state, Obstacle.NO_MAJORITY

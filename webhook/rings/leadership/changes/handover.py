@@ -36,7 +36,7 @@ def advance(group: Group, state: GroupState, delay: float) -> GroupState:
     plan = succession.plan_handover(running)
     if plan is None or not isinstance(plan.choice, Member) or _has_just_failed(running):
         return state
-    can_be_completed = rules.never_take_what_cannot_be_given_back(running.member, plan.choice)
+    can_be_completed = rules.can_complete_handover(running.member, plan.choice)
     if not can_be_completed or running.waits_for_repair_of(plan.choice):
         return state
     delay = delay if replication.of(state.record).drains_before_handover else 0.0
@@ -50,7 +50,7 @@ def _continue(running: RunningLeader, handover: Handover) -> GroupState:
     can_succeed = successor is not None and succession.can_still_succeed(running, successor)
     if successor and can_succeed and _may_appoint(running, handover, successor):
         return appointment.with_leader(group, state, successor, handover.reason)
-    if can_succeed and not rules.label_must_return(group, handover, running.member):
+    if can_succeed and not rules.is_handover_overdue(group, handover, running.member):
         return replace(state, handover=handover)
     return replace(state, handover=None, handover_failed_at=group.now)
 

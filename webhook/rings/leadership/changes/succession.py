@@ -60,7 +60,7 @@ class RunningLeader:
             member
             for member in self.group.candidates
             if member is not self.member and (self.is_stuck or not member.crash_looping)
-            if rules.only_a_member_with_the_data_leads(self.group, self.record, member) or (is_full and member.is_ready)
+            if rules.has_the_data(self.group, self.record, member) or (is_full and member.is_ready)
         ]
 
 

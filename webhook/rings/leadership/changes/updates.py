@@ -24,7 +24,7 @@ def updated(group: Group, state: GroupState) -> GroupState:
     leader = group.running(state.record.leader)
     record = _without_lost_copies(group, state, leader)
     state = replace(state, record=in_sync.with_epochs(group, record, state.readiness))
-    is_copied = leader is not None and rules.only_a_member_with_the_data_leads(group, state.record, leader)
+    is_copied = leader is not None and rules.has_the_data(group, state.record, leader)
     state = with_followers(group, state, leader if is_copied else None)
     state = _with_doubts(group, state, leader)
     change = state.change
@@ -41,9 +41,7 @@ def _with_result_of_members(group: Group, state: GroupState) -> GroupState:
         return replace(state, record=first_record.find(group))
     if elected is None or elected.election is None or elected is group.running(record.leader):
         return state
-    is_allowed = (
-        rules.only_a_member_with_the_data_leads(group, record, elected) and elected.election.term >= record.term
-    )
+    is_allowed = rules.has_the_data(group, record, elected) and elected.election.term >= record.term
     # Another pod than the recorded one has the label if an earlier version of the controller has run meanwhile.
     is_accepted = (elected.serves or is_allowed) and not state.is_changing(group.now)
     return appointment.with_elected_leader(group, state, elected) if is_accepted else state

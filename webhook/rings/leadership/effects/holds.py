@@ -48,7 +48,7 @@ def _leader_without_quorum(group: Group, state: GroupState) -> Member | None:
     leader = group.running(state.record.leader)
     if leader is None or leader.report is None or leader.has_quorum:
         return None
-    has_data = rules.only_a_member_with_the_data_leads(group, state.record, leader)
+    has_data = rules.has_the_data(group, state.record, leader)
     return leader if has_data and rules.has_majority(group, state.record, leader) else None
 
 

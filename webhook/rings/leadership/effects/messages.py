@@ -35,7 +35,7 @@ def hold(member: Member, term: int = 0) -> Iterator[Repair]:
 
 def hold_all(members: Iterable[Member], term: int = 0, *, unless_led_by: Member | None = None) -> list[Repair]:
     """Return the holds for these members, except for those that can follow a leader."""
-    unled = (member for member in members if rules.members_never_finish_an_election(member, unless_led_by))
+    unled = (member for member in members if rules.needs_hold(member, unless_led_by))
     return [message for member in unled for message in hold(member, term)]
 
 
@@ -63,7 +63,7 @@ def _keeps_its_leader(group: Group, record: Record, member: Member) -> bool:
         leader = None  # A Supervisor does not restart its service while the election is open.
     elif (leader and leader.claims_to_lead and leader.has_quorum) or member.voters.get(leader_id) is Health.ALIVE:
         return True
-    return not rules.members_never_finish_an_election(member, leader)
+    return not rules.needs_hold(member, leader)
 
 
 def candidacy(member: Member, term: int) -> Iterator[Repair]:
