@@ -39,10 +39,10 @@ LEADER_RECORDS = PREFIX + "leader-records"
 """This annotation says which members of each leader group have its data (leadership/record.py)."""
 
 RING_STATE = PREFIX + "ring-state"
-"""This annotation has what the ring's Supervisors report (healing/health.py)."""
+"""This annotation has what the ring's Supervisors report (reporting/health.py)."""
 
 SERVICE_STATE = PREFIX + "service-state"
-"""This annotation has the hooks and the crash loops of the ring's services (healing/service_state.py)."""
+"""This annotation has the hooks and the crash loops of the ring's services (reporting/service_state.py)."""
 
 HEADLESS = "None"
 HTTP_PORT = 9631

@@ -89,7 +89,9 @@ CASES = [
 ]
 
 
-@pytest.mark.parametrize(("check", "snapshot_fields", "expected"), CASES, ids=[check.name for check, _, _ in CASES])
+@pytest.mark.parametrize(
+    ("check", "snapshot_fields", "expected"), CASES, ids=[check.kind.code for check, _, _ in CASES]
+)
 def test_check_evaluates_the_snapshot(check: Check, snapshot_fields: dict[str, Any], expected: str) -> None:
     assert evaluate(check, **snapshot_fields).startswith(expected)
 
