@@ -33,6 +33,8 @@ from webhook.rings.reporting import service_state
 
 README = DOCS.parent / "README.md"
 PAGES = [README, *sorted(DOCS.glob("*.md"))]
+EXAMPLES = DEPLOY / "examples"
+FROM_COMPOSE = EXAMPLES / "from-compose"
 WORKLOADS = ("Deployment", "StatefulSet")
 RISKS = {kind.code for kind in (RingCode.NO_HEALTH_CHECK, RingCode.DATA_AT_RISK, RingCode.NO_BUDGET)}
 REDIS_DEFAULTS = 'port = 6379\nprotected-mode = "yes"\nmin-slaves-to-write = false'
@@ -41,7 +43,8 @@ REDIS_DEFAULTS = 'port = 6379\nprotected-mode = "yes"\nmin-slaves-to-write = fal
 
 def sources() -> Iterator[tuple[str, str]]:
     """Yield the name and the text of each manifest, and of each command that prints one for a package in Builder."""
-    for path in sorted([*DEPLOY.glob("examples/*.yaml"), *DEPLOY.glob("examples/orders/*.yaml")]):
+    folders = (EXAMPLES, EXAMPLES / "orders", FROM_COMPOSE)
+    for path in sorted(path for folder in folders for path in folder.glob("*.yaml")):
         if re.search(rf"^kind: ({'|'.join(WORKLOADS)})$", path.read_text(), re.MULTILINE):
             yield path.name, path.read_text()
     for page in PAGES:
@@ -133,7 +136,7 @@ def test_risks_of_an_unprotected_leader_group_are_found(api: FakeApiServer) -> N
     assert risks([deployment], api) == RISKS
 
 
-@pytest.mark.parametrize("name", [name for name in SOURCES if not (DEPLOY / "examples" / name).exists()])
+@pytest.mark.parametrize("name", [name for name in SOURCES if not (EXAMPLES / name).exists()])
 def test_manifest_of_a_page_is_accepted_by_an_api_server(name: str, cluster: Cluster) -> None:
     """tests/demo/test_deploy.py does the same for the files directly in deploy/examples."""
     arguments = ("create", "--dry-run=server", "--validate=strict", "-f", "-")
@@ -188,3 +191,31 @@ def test_network_policy_admits_what_each_pod_needs(namespace: str, labels: dict 
 
 def test_install_page_has_all_example_files() -> None:
     assert {Path(name).name for name in files("install.md")} == {"values.yaml", "kustomization.yaml", "policy.yaml"}
+
+
+def test_index_of_the_examples_lists_each_one() -> None:
+    listed = re.findall(r"^\| \d+\. \[(.+?)\]\(\1\)", (EXAMPLES / "README.md").read_text(), re.MULTILINE)
+    assert sorted([*listed, "README.md"]) == sorted(path.name for path in EXAMPLES.iterdir())
+
+
+@pytest.mark.parametrize("name", ["compose.yaml", "web.yaml"])
+def test_page_about_compose_shows_its_example(name: str) -> None:
+    without_heading = re.sub(r"\A(#.*\n)+", "", (FROM_COMPOSE / name).read_text())
+    assert f"```yaml\n{without_heading}```" in (DOCS / "move-from-vms-or-compose.md").read_text()
+
+
+def test_manifests_from_compose_keep_its_images_binds_and_settings() -> None:
+    [compose] = parse((FROM_COMPOSE / "compose.yaml").read_text())
+    for name, original in compose["services"].items():
+        objects = {document["kind"]: document for document in in_shop(f"{name}.yaml")}
+        template = objects["Deployment"]["spec"]["template"]
+        [container] = template["spec"]["containers"]
+        binds = re.findall(r"--bind (\w+):(\w+)\.default", original.get("command", ""))
+        expected_binds = ", ".join(f"{bind}:service/{provider}" for bind, provider in binds)
+        config = objects["ConfigMap"]["data"]["user.toml"] if "ConfigMap" in objects else None
+        assert container["image"] == f"registry.example.com/{original['image']}"
+        assert template["metadata"]["annotations"].get("habitat.sh/bind", "") == expected_binds
+        assert config == original["environment"].get(f"HAB_{name.upper()}")
+        assert objects["Service"]["metadata"]["name"] == name
+        assert objects["Service"]["spec"]["selector"] == template["metadata"]["labels"]
+        assert objects["Service"]["spec"]["ports"][0]["targetPort"] == container["ports"][0]["containerPort"]

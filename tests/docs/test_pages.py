@@ -1,4 +1,4 @@
-"""Check the links between pages."""
+"""Check the links between pages, and how they name versions."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from testbed import ROOT
+from testbed.compatibility.facts import RELEASES
 from testbed.manual.page import anchors, redirect
 
 PAGES = [*sorted((ROOT / "docs").rglob("*.md")), *sorted(ROOT.glob("*.md")), *sorted(ROOT.glob("testbed/**/*.md"))]
@@ -34,3 +35,9 @@ def test_every_page_can_be_reached_from_the_index() -> None:
             pending += [page.parent / target for target, _ in _LINK.findall(page.read_text()) if "://" not in target]
     unreached = set((ROOT / "docs").rglob("*.md")) - reached
     assert [page.name for page in unreached if not redirect(page)] == []
+
+
+def test_manual_names_no_release_by_its_commit() -> None:
+    commits = [folder.name for folder in RELEASES.iterdir() if re.fullmatch(r"[0-9a-f]+", folder.name)]
+    manual = [ROOT / "README.md", ROOT / "CHANGELOG.md", *(ROOT / "docs").glob("*.md")]
+    assert [(page.name, commit) for page in manual for commit in commits if commit in page.read_text()] == []

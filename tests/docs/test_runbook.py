@@ -19,7 +19,10 @@ from tests.support.promql import selectors
 from tools.docs.metrics_page import rules
 
 COMMANDS = commands("runbook.md")
-PAGES = ("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md", "rings.md", "leaders.md")
+PAGES = (
+    *("runbook.md", "quick-start.md", "install.md", "upgrade-uninstall.md"),
+    *("rings.md", "leaders.md", "move-from-vms-or-compose.md"),
+)
 DOCUMENTED_COMMANDS = {
     line: None
     for page in PAGES
