@@ -12,6 +12,7 @@ from typing import Literal
 
 from testbed.demo import client, node_failure, scene
 from testbed.demo.apply import Applier
+from testbed.demo.bind_changes import BindChanges
 from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.demo.snapshot import PodView, Snapshot
 from testbed.demo.task import Task
@@ -50,7 +51,7 @@ class Action:
 def list_actions(snapshot: Snapshot) -> list[Action]:
     """Return all actions, in the order of their buttons."""
     factories = (
-        *(_roll_out_broken, _change_config, _switch_over, _roll_out),
+        *(_roll_out_web, _roll_out_broken, _change_config, _switch_over, _roll_out),
         *(_kill_leader, _cut_network, _delete_pod, _drain_node, _turn_off_node),
     )
     return [factory(snapshot) for factory in factories]
@@ -75,9 +76,35 @@ def deploy_scene(applier: Applier) -> Action:
         category="change",
         title="",
         description="",
-        heading="Deploy a web service and a database",
+        heading="Deploy a proxy, a web service, and a database",
         perform=perform,
     )
+
+
+def _roll_out_web(snapshot: Snapshot) -> Action:
+    action = Action(id="roll-out-web", category="change", title="Roll out web", description=f"Needs {scene.WEB}.")
+    if scene.WEB not in snapshot.images:
+        return action
+    image = next_version(snapshot.images[scene.WEB].removesuffix(BROKEN_SUFFIX))
+    version, command = image.rpartition(":")[2], _set_image(scene.WEB, image)
+    old_pods = {pod.uid for pod in snapshot.pods_of(scene.WEB)}
+
+    def perform(task: Task) -> None:
+        changes = BindChanges(task.latest())
+
+        def are_replaced(now: Snapshot) -> bool:
+            changes.observe(now)
+            return old_pods.isdisjoint(pod.uid for pod in now.pods)
+
+        task.run_command(command)
+        task.wait_until("the old pods to go", are_replaced)
+        _wait_for_rollout(task, scene.WEB)
+        for sentence in changes.describe():
+            task.report(sentence, "cluster")
+
+    description = "The proxy keeps serving while the web pods are replaced."
+    heading = f"Roll out web {version}, to which the proxy binds"
+    return replace(action, description=description, heading=heading, commands=(command,), perform=perform)
 
 
 def _roll_out_broken(snapshot: Snapshot) -> Action:
@@ -91,14 +118,14 @@ def _roll_out_broken(snapshot: Snapshot) -> Action:
         return action
     command = _set_image(scene.WEB, next_version(image) + BROKEN_SUFFIX)
 
-    def has_failed(task: Task, now: Snapshot) -> bool:
+    def has_failed(now: Snapshot) -> bool:
         crashing = {pod.id for pod in now.pods_of(scene.WEB) if pod.phase == "crashing"}
-        return bool(crashing) if task.is_brief else any(crashing.intersection(error["pods"]) for error in now.errors)
+        return any(crashing.intersection(error["pods"]) for error in now.errors)
 
     def perform(task: Task) -> None:
         task.run_command(command)
         workload = (DEMO_NAMESPACE, "Deployment", scene.WEB)
-        task.wait_until("the release to fail", lambda now: task.is_rolled_out(workload) or has_failed(task, now))
+        task.wait_until("the release to fail", lambda now: task.is_rolled_out(workload) or has_failed(now))
         task.report("The rollout has stopped, and the old pods keep serving.", "cluster")
 
     description = "The next version of web crashes, so its rollout stops."
@@ -163,7 +190,7 @@ def _switch_over(snapshot: Snapshot) -> Action:
 
 def _roll_out(snapshot: Snapshot) -> Action:
     action = Action(
-        id="roll-out", category="change", title="Roll out a new version", description=f"Needs {scene.DATABASE}."
+        id="roll-out", category="change", title="Roll out the database", description=f"Needs {scene.DATABASE}."
     )
     if scene.DATABASE not in snapshot.images:
         return action

@@ -39,7 +39,7 @@ class ClusterCache:
 
         namespace = f"namespaces/{DEMO_NAMESPACE}"
         self.pods = watch("/api/v1/pods", lambda pod: LabeledPod(ring_pod(pod), pod["metadata"]["labels"]), SELECTOR)
-        self._selectors = watch(f"/api/v1/{namespace}/services", lambda service: service["spec"].get("selector"))
+        self._services = watch(f"/api/v1/{namespace}/services", lambda service: service["spec"])
         self._records = watch(
             f"/api/v1/{namespace}/services",
             lambda service: from_text(service["metadata"].get("annotations", {}).get(LEADER_RECORDS, "")),
@@ -62,16 +62,25 @@ class ClusterCache:
         service = Ring(DEMO_NAMESPACE, scene.RING_NAME).service
         return self._records.get(f"{DEMO_NAMESPACE}/{service}", {}).get(scene.DATABASE_GROUP, NO_RECORD)
 
+    def service_at(self, address: str) -> str:
+        """Return the name of the Service with this cluster IP, or "" if there is none."""
+        names = (key.partition("/")[2] for key, spec in self._services.items() if spec.get("clusterIP") == address)
+        return next(names, "")
+
+    def selected_pods(self, service: str) -> list[RingPod]:
+        """Return the injected pods that match the selector of a Service."""
+        selector = self._services.get(f"{DEMO_NAMESPACE}/{service}", {}).get("selector")
+        return [
+            pod
+            for pod, labels in self.pods.values()
+            if selector and pod.namespace == DEMO_NAMESPACE and selector.items() <= labels.items()
+        ]
+
     def endpoints(self, service: str) -> list[RingPod]:
         """Return the pods to which kube-proxy would route a Service.
 
         Those are the Ready pods that match its selector. Terminating ones count only if there is no other.
         Kubernetes cannot compute this itself here, because it refuses loopback addresses as endpoints.
         """
-        selector = self._selectors.get(f"{DEMO_NAMESPACE}/{service}")
-        ready = [
-            pod
-            for pod, labels in self.pods.values()
-            if selector and pod.namespace == DEMO_NAMESPACE and pod.ready and selector.items() <= labels.items()
-        ]
+        ready = [pod for pod in self.selected_pods(service) if pod.ready]
         return [pod for pod in ready if not pod.terminating_or_finished] or ready

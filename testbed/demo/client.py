@@ -1,13 +1,14 @@
 """Simulate a client that uses the scene all the time, and count what happens to its requests.
 
 Each request goes to the pod that the Service selects according to the real API server, and the simulated service in
-that pod decides the outcome. The client never retries. All of this runs on the loop of the simulated nodes.
+that pod decides the outcome. A page request continues to the addresses that the pod's Supervisor has for its binds. The
+client never retries. All of this runs on the loop of the simulated nodes.
 """
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Callable, Hashable
+from collections import defaultdict, deque
+from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
@@ -43,6 +44,23 @@ class Counts:
         return Counts(self.served - earlier.served, self.failed - earlier.failed, self.lost - earlier.lost)
 
 
+class Route:
+    """Chooses the endpoints of one Service in turn, as kube-proxy does."""
+
+    def __init__(self) -> None:
+        self._endpoints: list[RingPod] = []
+        self._synced_at = float("-inf")
+        self._requests = 0
+
+    def next_endpoint(self, selected: list[RingPod], now: float) -> RingPod | None:
+        """Return the pod for the next request. `selected` are the endpoints according to the API server."""
+        changed = {pod.uid for pod in selected} != {pod.uid for pod in self._endpoints}
+        if changed and now - self._synced_at >= PROXY_SYNC_SECONDS:
+            self._endpoints, self._synced_at = selected, now
+        self._requests += 1
+        return self._endpoints[self._requests % len(self._endpoints)] if self._endpoints else None
+
+
 class Stream:
     """The requests to one Service, and their outcomes."""
 
@@ -52,8 +70,6 @@ class Stream:
         self.outages: list[float] = []
         """The duration of each outage that has ended."""
         self._outage: tuple[float, float] | None = None
-        self._endpoints: list[RingPod] = []
-        self._synced_at = float("-inf")
         self._latest: dict[str, tuple[float, bool]] = {}
         self._history: deque[list[int]] = deque(maxlen=HISTORY_SECONDS)
 
@@ -64,13 +80,6 @@ class Stream:
     @property
     def is_failing(self) -> bool:
         return self._outage is not None
-
-    def next_endpoint(self, selected: list[RingPod], now: float) -> RingPod | None:
-        """Return the pod for the next request, in turn. `selected` are the endpoints according to the API server."""
-        changed = {pod.uid for pod in selected} != {pod.uid for pod in self._endpoints}
-        if changed and now - self._synced_at >= PROXY_SYNC_SECONDS:
-            self._endpoints, self._synced_at = selected, now
-        return self._endpoints[(self.served + self.failed) % len(self._endpoints)] if self._endpoints else None
 
     def record(self, pod: RingPod | None, now: float, *, served: bool) -> None:
         if (self.served + self.failed) % REQUESTS_PER_SECOND == 0:
@@ -118,29 +127,54 @@ class WriteLedger:
 
 
 class SimulatedClient:
-    """Sends page requests to the web pods, and writes to the leader of the database."""
+    """Sends page requests to the proxy, and writes to the leader of the database."""
 
     def __init__(self, nodes: SupervisorNodes, cache: ClusterCache) -> None:
-        self.pages = Stream("Page requests", scene.WEB)
+        self.pages = Stream("Page requests", scene.PROXY)
         self.writes = Stream(WRITES, scene.LEADER_SERVICE)
         self._nodes, self._cache, self._clock = nodes, cache, nodes.network.clock
         self._ledger = WriteLedger()
+        self._routes = defaultdict[str, Route](Route)
         self._due = 0.0
 
     def start(self) -> None:
         self._nodes.call(self._tick)
 
     def _tick(self) -> None:
-        self._send(self.pages, _serves_page)
+        self._send(self.pages, self._serves_page)
         self._send(self.writes, self._write)
         self._due = max(self._due + 1 / REQUESTS_PER_SECOND, self._clock.now)  # A busy machine skips requests.
         self._clock.at(self._due, self._tick)
 
     def _send(self, stream: Stream, handle: Callable[[Supervisor], bool]) -> None:
-        now = self._clock.now
-        pod = stream.next_endpoint(self._cache.endpoints(stream.service), now)
-        supervisor = self._nodes.network.reach(ADDRESS, pod.address.partition(":")[0]) if pod else None
-        stream.record(pod, now, served=supervisor is not None and handle(supervisor))
+        pod = self._next_endpoint(stream.service)
+        supervisor = self._nodes.network.reach(ADDRESS, _host_of(pod)) if pod else None
+        stream.record(pod, self._clock.now, served=supervisor is not None and handle(supervisor))
+
+    def _next_endpoint(self, service: str) -> RingPod | None:
+        return self._routes[service].next_endpoint(self._cache.endpoints(service), self._clock.now)
+
+    def _serves_page(self, supervisor: Supervisor, callers: tuple[Supervisor, ...] = ()) -> bool:
+        """Return whether a pod serves a page, for which it needs a response from one member of each of its binds."""
+        if not supervisor.service.listens:
+            return False
+        if supervisor in callers:  # The binds of an edited manifest can form a cycle.
+            return True
+        return all(
+            any(self._serves_page(backend, (*callers, supervisor)) for backend in self._backends(supervisor, name))
+            for name in supervisor.binds
+        )
+
+    def _backends(self, consumer: Supervisor, bind: str) -> Iterator[Supervisor]:
+        """Yield the Supervisors that a consumer reaches at the addresses that its own Supervisor has for a bind."""
+        data = consumer.bind(bind)
+        for member in data.members if data else ():
+            address = member.sys["ip"]
+            if service := self._cache.service_at(address):
+                pod = self._next_endpoint(service)
+                address = _host_of(pod) if pod else ""
+            if address and (backend := self._nodes.network.reach(consumer.address, address)):
+                yield backend
 
     def _write(self, supervisor: Supervisor) -> bool:
         entry = self.writes.served + self.writes.failed
@@ -150,7 +184,5 @@ class SimulatedClient:
         return True
 
 
-def _serves_page(supervisor: Supervisor) -> bool:
-    """Return whether a web pod serves a page, for which it reads from any member of each group that it binds to."""
-    backends = map(supervisor.bound_services, supervisor.binds.values())
-    return supervisor.service.listens and all(any(service.listens for service in group) for group in backends)
+def _host_of(pod: RingPod) -> str:
+    return pod.address.partition(":")[0]

@@ -29,6 +29,6 @@ def turn_off(task: Task, leader: PodView) -> None:
 def _describe_failure(snapshot: Snapshot, node: str) -> str:
     names = join_names([pod.nickname for pod in snapshot.pods if pod.node == node and pod.phase != "terminating"])
     text = f"The simulation turns off {node}, with {names}."
-    if any(pod.node == node for pod in snapshot.pods_of(scene.WEB)):
+    if any(pod.node == node for name in (scene.PROXY, scene.WEB) for pod in snapshot.pods_of(name)):
         text += " Page requests to this node fail, because Kubernetes notices a dead node only after about 50 s."
     return text

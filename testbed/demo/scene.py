@@ -14,12 +14,12 @@ APPLY_COMMAND = f"kubectl apply -n {DEMO_NAMESPACE} -f {MANIFEST.relative_to(ROO
 
 RING_NAME = "demo"
 RING = f"{DEMO_NAMESPACE}/{RING_NAME}"
-WEB, DATABASE = "demo-web", "demo-db"
-"""The Deployments. The ConfigMap and the Service of the web pods have the name of their Deployment."""
+PROXY, WEB, DATABASE = "demo-proxy", "demo-web", "demo-db"
+"""The Deployments. The Services of the first two, and the ConfigMap of the web pods, have the same names."""
 
 DATABASE_GROUP = "db.default"
 LEADER_SERVICE = "demo-db-leader"
-REPLICAS = {WEB: 2, DATABASE: 3}
+REPLICAS = {PROXY: 2, WEB: 2, DATABASE: 3}
 
 _GREETING = re.compile(r'greeting = "([^"\n]*)"')
 

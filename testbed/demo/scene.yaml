@@ -1,4 +1,4 @@
-# The demo: a web service that is bound to a database with a leader.
+# The demo: a proxy, a web service, and a database with a leader.
 # These are plain Deployments. Edit them, and select Apply.
 apiVersion: apps/v1
 kind: Deployment
@@ -9,7 +9,7 @@ spec:
   selector:
     matchLabels: {app: demo-web}
   strategy:
-    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+    rollingUpdate: {maxUnavailable: 0, maxSurge: 2}
   template:
     metadata:
       labels: {app: demo-web}
@@ -27,6 +27,31 @@ spec:
           image: registry.example.com/demo/web:1.0.0
           ports:
             - {name: http, containerPort: 8080}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: demo-proxy
+spec:
+  replicas: 2
+  selector:
+    matchLabels: {app: demo-proxy}
+  template:
+    metadata:
+      labels: {app: demo-proxy}
+      annotations:
+        habitat.sh/service: proxy
+        habitat.sh/ring: demo
+        # The proxy gets the address of the Service, which no rollout changes.
+        habitat.sh/bind: backend:service/demo-web
+        # Accepts Chef's license for these pods.
+        habitat.sh/license: accept-no-persist
+    spec:
+      containers:
+        - name: proxy
+          image: registry.example.com/demo/proxy:3.0.0
+          ports:
+            - {name: http, containerPort: 8000}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -80,6 +105,16 @@ data:
 apiVersion: v1
 kind: Service
 metadata:
+  name: demo-proxy
+spec:
+  selector: {app: demo-proxy}
+  ports:
+    - {name: http, port: 8000}
+---
+# The proxy binds to this Service, and passes the requests on to it.
+apiVersion: v1
+kind: Service
+metadata:
   name: demo-web
 spec:
   selector: {app: demo-web}
@@ -98,6 +133,15 @@ spec:
     - {name: db, port: 5432}
 ---
 # With these budgets, a drain evicts one pod of each group at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: demo-proxy
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: demo-proxy}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

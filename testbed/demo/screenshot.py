@@ -49,7 +49,7 @@ def screenshot_of(driver: Chrome, app: flask.Flask, name: str) -> Iterator[WebDr
 
 
 def take_demo_screenshot(driver: Chrome) -> None:
-    """Save the page of `make run` with an injected pod, after a change of the configuration."""
+    """Save the page of `make run` with an injected pod, after a rollout behind the proxy."""
 
     def wait_for_element(selector: str) -> WebElement:
         return WebDriverWait(driver, _TIMEOUT_SECONDS).until(lambda _: driver.find_element(By.CSS_SELECTOR, selector))
@@ -58,9 +58,9 @@ def take_demo_screenshot(driver: Chrome) -> None:
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as demo:
         assert demo.stdout is not None
         try:
-            resize(driver, 1440, 1100)
+            resize(driver, 1440, 1280)
             driver.get(re.findall(r"http://\S+", demo.stdout.readline())[0])
-            wait_for_element("[data-action=change-config][aria-disabled=false]").click()
+            wait_for_element("[data-action=roll-out-web][aria-disabled=false]").click()
             time.sleep(_TRAFFIC_SECONDS)
             wait_for_element("#details .healthy")
             save(driver, "ring.png")

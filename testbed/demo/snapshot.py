@@ -17,6 +17,7 @@ from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.simulation.nodes import SupervisorNodes
 from testbed.simulation.pod import SupervisorPod
 from testbed.simulation.whole import problems
+from testbed.supervisor.running.supervisor import Supervisor
 from webhook.dashboard.picture import OVERVIEW
 from webhook.findings.pod_causes import Cause
 from webhook.findings.ring_codes import RingCode
@@ -29,6 +30,22 @@ POD_ERRORS = {RingCode.CRASH_LOOP.code, *(cause.code for cause in Cause)}
 Phase = Literal["starting", "waiting", "ready", "unready", "crashing", "restarting", "terminating", "off"]
 Workload = tuple[str, str, str]
 """A namespace, a kind and a name."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BindView:
+    """One bind of a pod."""
+
+    group: str
+    """The service group to which it leads. It is "" for a Service that selects no injected pod."""
+    service: str = ""
+    """The Service that it names, if any."""
+    addresses: tuple[str, ...] = ()
+    """The addresses of the members that the pod's Supervisor has for it."""
+
+    @property
+    def target(self) -> str:
+        return f"Service {self.service}" if self.service else self.group
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,7 +66,7 @@ class PodView:
     leads: bool
     waits_for: str = ""
     """What keeps the service from starting, in the phase "waiting"."""
-    binds: Mapping[str, str] = field(default_factory=dict)
+    binds: Mapping[str, BindView] = field(default_factory=dict)
     greeting: str = ""
     cut_off: bool = False
     entries: int | None = None
@@ -159,7 +176,8 @@ class Observer:
         simulated = self._nodes.pod(pod.uid)
         supervisor = simulated.process if simulated else None
         namespace, kind, owner = pod.workload
-        waits_for = _waits_for(simulated) if simulated else ""
+        binds = {name: self._bind(pod, supervisor, name) for name in supervisor.binds} if supervisor else {}
+        waits_for = _waits_for(simulated, binds) if simulated else ""
         member = supervisor if supervisor and supervisor.leads and supervisor.service.runs else None
         is_off = pod.node in self._nodes.off and not pod.terminating_or_finished
         return PodView(
@@ -175,12 +193,21 @@ class Observer:
             phase="off" if is_off else _phase(pod, simulated, is_waiting=bool(waits_for)),
             leads=pod.leader_label == LEADS,
             waits_for=waits_for,
-            binds=supervisor.binds if supervisor else {},
+            binds=binds,
             greeting=scene.greeting_in(supervisor.service.config) if supervisor else "",
             cut_off=self._nodes.network.is_cut(pod.address, ADDRESS),
             entries=len(member.service.entries) if member else None,
             election_open=member is not None and not member.has_leader,
         )
+
+    def _bind(self, pod: RingPod, supervisor: Supervisor, name: str) -> BindView:
+        data = supervisor.bind(name)
+        addresses = tuple(member.sys["ip"] for member in data.members) if data else ()
+        service = next((bind.service for bind in pod.service_binds if bind.name == name), "")
+        if not service:
+            return BindView(group=supervisor.binds[name], addresses=addresses)
+        group = min((provider.service_group for provider in self._cache.selected_pods(service)), default="")
+        return BindView(group=group, service=service, addresses=addresses)
 
 
 def _version_of(image: str) -> str:
@@ -190,11 +217,11 @@ def _version_of(image: str) -> str:
     return version if version and release.isdigit() else tag
 
 
-def _waits_for(pod: SupervisorPod) -> str:
+def _waits_for(pod: SupervisorPod, binds: Mapping[str, BindView]) -> str:
     if pod.missing_object:
         return " ".join(pod.missing_object)
-    groups = pod.process.unsatisfied_binds.values() if pod.process else ()
-    return " and ".join(sorted(groups))
+    names = pod.process.unsatisfied_binds if pod.process else ()
+    return " and ".join(sorted(binds[name].target for name in names))
 
 
 def _phase(pod: RingPod, simulated: SupervisorPod | None, *, is_waiting: bool) -> Phase:

@@ -15,7 +15,7 @@ from testbed.demo.tour.injection import describe_injection, describe_workload, w
 from webhook.playground.preview import PreviewRequest, preview
 from webhook.playground.review import SendReview
 
-ACTIONS = ("change-config", "broken-release", "roll-back", "turn-off-node")
+ACTIONS = ("roll-out-web", "turn-off-node")
 """The actions of `--once`. The others take too long for a first look."""
 
 _PURPOSE = (

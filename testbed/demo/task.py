@@ -33,7 +33,7 @@ class Task:
     shell: Shell
     latest: Callable[[], Snapshot]
     is_brief: bool = False
-    """The terminal's story does not wait for a diagnosis by `status`, which takes several crashes."""
+    """Whether the task belongs to the terminal's story, which does not wait for a slow recovery."""
 
     def report(self, text: str, source: Source = "you") -> None:
         self.state.add_line(self.entry, source, text)

@@ -21,8 +21,12 @@ def problems(pods: Sequence[SupervisorPod]) -> list[str]:
 
 
 def leaderless(members: Collection[Supervisor], *others: Supervisor) -> list[str]:
-    """Return a message unless the members all follow the same one of `members` or `others`, or hold no elections."""
-    elections = [election for member in members for election in member.shown[1].values()]
+    """Return a message unless the members all follow the same one of `members` or `others`, or hold no elections.
+
+    A bind to a Service is a group that no member runs, and that its consumer leads. Its election does not count.
+    """
+    groups = {member.group for member in (*members, *others)}
+    elections = [election for member in members for election in member.shown[1].values() if election.group in groups]
     leaders = {election.leader if election.finished else "nobody" for election in elections}
     if len(leaders) > 1 or not leaders <= {member.identity for member in (*members, *others)}:
         return [f"the members do not follow one live leader, but {', '.join(sorted(leaders))}"]

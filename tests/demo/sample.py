@@ -11,7 +11,7 @@ from testbed.demo import scene
 from testbed.demo.apply import Outcome
 from testbed.demo.client import Stream
 from testbed.demo.director import UnavailableError, describe_buttons
-from testbed.demo.snapshot import PodView, Snapshot
+from testbed.demo.snapshot import BindView, PodView, Snapshot
 from testbed.demo.state import Chapter, Exhibit, State
 from testbed.demo.tour.injection import describe_workload
 
@@ -47,7 +47,7 @@ HEALTHY = Snapshot(
     pods=(
         sample_pod("db A", leads=True),
         sample_pod("db B"),
-        sample_pod("web A", binds={"database": "db.default"}, greeting="Hello"),
+        sample_pod("web A", binds={"database": BindView(group="db.default")}, greeting="Hello"),
     ),
     images={scene.WEB: "registry.example.com/demo/web:1.0.0", scene.DATABASE: "registry.example.com/demo/db:2.0.0"},
     greeting="Hello",

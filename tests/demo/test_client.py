@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from testbed.demo.client import PROXY_SYNC_SECONDS, Counts, Stream, WriteLedger
+from testbed.demo.client import PROXY_SYNC_SECONDS, Counts, Route, Stream, WriteLedger
 from testbed.samples.clusters import sample_ring
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.service import HEALTHY, Service
@@ -23,13 +23,13 @@ def test_ledger_counts_each_write_that_the_next_leader_lacks_once() -> None:
     assert ledger.add(5, service_with(1, 4, 5)) == 0
 
 
-def test_stream_applies_a_second_change_of_endpoints_only_after_a_delay() -> None:
+def test_route_applies_a_second_change_of_endpoints_only_after_a_delay() -> None:
     first, second = sample_ring(redis=2)
-    stream = Stream("Writes", "leader")
-    assert stream.next_endpoint([first], 0) is first
-    assert stream.next_endpoint([], 5) is None
-    assert stream.next_endpoint([second], 5.1) is None
-    assert stream.next_endpoint([second], 5 + PROXY_SYNC_SECONDS) is second
+    route = Route()
+    assert route.next_endpoint([first], 0) is first
+    assert route.next_endpoint([], 5) is None
+    assert route.next_endpoint([second], 5.1) is None
+    assert route.next_endpoint([second], 5 + PROXY_SYNC_SECONDS) is second
 
 
 def test_stream_measures_an_outage_from_its_failures() -> None:

@@ -77,8 +77,10 @@ def assert_tools_agree(run: Run, exit_code: int = 0) -> None:
 def test_scene_starts_with_a_bound_web_service_and_traffic(run: Run) -> None:
     parts = run.follow(lambda parts: is_idle(parts) and all(stream["served"] for stream in parts["traffic"]))
     assert {step["state"] for step in parts["cluster"]["steps"]} == {"done"}
-    assert sorted(pod["nickname"] for pod in parts["pods"]) == ["db A", "db B", "db C", "web A", "web B"]
-    assert [pod["binds"] for pod in parts["pods"] if pod["group"] == "web.default"] == [{"database": "db.default"}] * 2
+    names = ["db A", "db B", "db C", "proxy A", "proxy B", "web A", "web B"]
+    assert sorted(pod["nickname"] for pod in parts["pods"]) == names
+    binds = {(pod["group"], b["service"], b["group"]) for pod in parts["pods"] for b in pod["binds"].values()}
+    assert binds == {("proxy.default", scene.WEB, "web.default"), ("web.default", "", "db.default")}
     assert parts["story"][0]["succeeded"]
     assert_tools_agree(run)
 
@@ -110,6 +112,18 @@ def test_config_change_reaches_running_pods_and_the_editor(run: Run) -> None:
     assert 'greeting = "Bonjour"' in parts["manifest"]
     assert entry["pages_failed"] == 0
     run.assert_works(entry["command"])
+
+
+def test_proxy_keeps_the_address_of_the_service_in_a_rollout_of_web(run: Run) -> None:
+    def uids(group: str) -> set[str]:
+        return {pod["uid"] for pod in run.follow(is_idle)["pods"] if pod["group"] == group}
+
+    proxies, providers = uids("proxy.default"), uids("web.default")
+    address = run.assert_works(f"kubectl get service {scene.WEB} -o jsonpath='{{.spec.clusterIP}}'").strip()
+    entry = perform(run, "roll-out-web")
+    assert (entry["pages"] > 0, entry["pages_failed"]) == (True, 0)
+    assert any(f"has kept the address {address}," in line["text"] for line in entry["lines"])
+    assert (uids("proxy.default"), uids("web.default") & providers) == (proxies, set())
 
 
 def test_broken_release_stops_and_no_page_request_fails(run: Run) -> None:
@@ -237,9 +251,10 @@ def test_once_begins_with_the_webhook_and_tells_the_story() -> None:
     assert completed.returncode == 0, completed.stdout + completed.stderr
     headings = re.findall(r"^── (\S+ \w+)", completed.stdout, re.MULTILINE)
     tour = ["1. Label", "2. Annotate", "The pods", "A mistake", "3. Set"]
-    expected = ["Start a", *tour, "Change the", "Roll out", "Roll back", "Turn off"]
+    expected = ["Start a", *tour, "Roll out", "Turn off"]
     assert [heading for heading in headings if heading != "Other changes"] == expected
-    assert [lost for *_, lost in _SUMMARY.findall(" ".join(completed.stdout.split()))] == ["0"] * 4
+    assert [lost for *_, lost in _SUMMARY.findall(" ".join(completed.stdout.split()))] == ["0"] * 2
+    assert "so the proxy needed no restart" in " ".join(completed.stdout.split())
 
 
 WITHOUT_PROGRAMS = f"{GUARD_VARIABLE}=none"

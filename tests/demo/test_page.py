@@ -11,6 +11,7 @@ from selenium.webdriver.common.keys import Keys
 
 from testbed.browser import Page, resize, start_browser
 from testbed.demo import scene
+from testbed.demo.snapshot import BindView
 from testbed.demo.web import create_demo_app
 from testbed.processes.command_line import policy
 from tests.demo.sample import EXPORT_LINE, HEALTHY, STEPS, TOUR, SampleDemo, with_pod
@@ -136,7 +137,8 @@ def test_page_marks_a_ready_pod_that_status_reports(page: LivePage, demo: Sample
 
 
 def test_page_shows_the_ring_of_the_newest_entry(page: LivePage, demo: SampleDemo) -> None:
-    other = {"ring": "habitat-demo/shop", "phase": "waiting", "waits_for": "db.default", "binds": {"db": "db.default"}}
+    binds = {"db": BindView(group="db.default")}
+    other = {"ring": "habitat-demo/shop", "phase": "waiting", "waits_for": "db.default", "binds": binds}
     demo.show(with_pod(HEALTHY, "shop A", **other))
     page.until(lambda: page.texts("#ring-tabs button") == ["demo", "shop"])
     demo.state.start_entry("Apply", ring="habitat-demo/shop")

@@ -73,7 +73,7 @@ export class Stage {
       const cards = element("div", "pods", ...groups.get(name).map((pod) => this.#podCard(pod, groups.get(name))));
       const group = element("div", "group", element("h3", "", name), cards, ...this.#holdNotice(name));
       group.dataset.id = name;
-      content.push(group, ...bindsOf(name).map(([bind, target]) => bindArrow(name, bind, target, groups.has(target), names[index + 1])));
+      content.push(group, ...bindsOf(name).map(([bind, target]) => bindArrow(name, bind, target, groups.has(target.group), names[index + 1])));
     });
     return content;
   }
@@ -113,9 +113,12 @@ function ringName(id) {
   return id === "outside" ? "no ring" : id.replace(/^habitat-demo\//, "");
 }
 
+// A Service may lead to pods outside the ring, so only a bind to a group that does not exist is shown as missing.
 function bindArrow(group, name, target, exists, next) {
-  const text = exists ? [" to ", element("strong", "", target)] : [` to ${target}, which no pod in this ring runs`];
-  const arrow = element("p", `bind${exists ? "" : " missing"}${target === next ? " adjacent" : ""}`, element("span", "", "Bind ", element("code", "", name), ...text));
+  const isMissing = !exists && !target.service;
+  const label = target.service ? `Service ${target.service}` : target.group;
+  const text = isMissing ? [` to ${label}, which no pod in this ring runs`] : [" to ", element("strong", "", label)];
+  const arrow = element("p", `bind${isMissing ? " missing" : ""}${target.group === next ? " adjacent" : ""}`, element("span", "", "Bind ", element("code", "", name), ...text));
   arrow.dataset.id = `${group} ${name}`;
   return arrow;
 }

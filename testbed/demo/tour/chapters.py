@@ -63,7 +63,8 @@ class Tour:
             for pod in map(ring_pod, self._pods(selector))
         )
         exhibit = Exhibit(
-            "The file also has a database. All Supervisors form a ring, in which they gossip and elect leaders."
+            "The file also has a database, and a proxy that binds to the Service of the web pods."
+            " All Supervisors form a ring, in which they gossip and elect leaders."
             f" The controller has created the headless Service {name}, which selects these pods:",
             output=format_table(rows),
         )

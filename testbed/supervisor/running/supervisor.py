@@ -322,10 +322,6 @@ class Supervisor(Gossip):
             return None
         return BindData(leader or next(iter(entries.values())), leader, members)
 
-    def bound_services(self, group: str) -> list[Service]:
-        """Return the services of a group that are in the census, and that this pod can reach."""
-        return list(filter(None, map(self._service_of, self._members_of(group))))
-
     def _members_of(self, group: str) -> list[str]:
         live = (identity for identity, known in self.members.items() if known.health <= SUSPECT)
         return [identity for identity in live if group in self.rumors.get(identity, ())]
