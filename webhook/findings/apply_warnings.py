@@ -149,15 +149,12 @@ class ApplyWarning(FindingKind, Enum):
     LEADER_CAN_LOSE_DATA = (
         "LeaderCanLoseData",
         Severity.NOTE,
-        (
-            "topology leader: rollouts can lose all data: add a readiness command, or set "
-            "habitat.sh/checks-replication or /stateless"
-        ),
+        "topology leader: rollouts can lose all data: add a readiness command that checks replication",
         (
             "A new pod may be Ready before it has copied the data, even if it has a volume. Add a readiness probe "
             "whose [command checks replication](leaders.md#run-a-group-that-keeps-data). If the package's "
             '`health-check` hook or your HTTP probe already does, set `habitat.sh/checks-replication: "true"`. If the '
-            'group keeps no data, set `habitat.sh/stateless: "true"`.'
+            'group keeps no data, set `habitat.sh/stateless: "true"`, which also turns off the protection of data.'
         ),
     )
     LEADER_PLAN_FAILS = (

@@ -17,7 +17,7 @@ _SUPPLY_EXPORTS = f"{DOCS_URL}/binds.md#supply-exports"
 _OLD_RINGS = f"{DOCS_URL}/rings.md#old-rings"
 _KEEP_DATA = f"{DOCS_URL}/leaders.md#run-a-group-that-keeps-data"
 _LOSES_DATA = f"That loses all data that is not on claims. See {DOCS_URL}/rings.md#rings-without-a-key"
-_IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true".'
+_IF_STATELESS = 'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.'
 
 
 class RingCode(FindingKind, Enum):

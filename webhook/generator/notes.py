@@ -19,7 +19,7 @@ _DATA_LOSS_WARNING = (
     "A rollout or a drain can lose all data of this group: a new pod is Ready before it has copied the data.",
     "Add --ready-command with a command that succeeds only when the pod has caught up with the leader.",
     'If its health-check hook already does that, set the annotation habitat.sh/checks-replication: "true".',
-    'If the group keeps no data, set the annotation habitat.sh/stateless: "true".',
+    'If the group keeps no data, set habitat.sh/stateless: "true", which turns off the protection of data.',
 )
 """The warning for a leader group that has no readiness command."""
 
