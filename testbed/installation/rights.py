@@ -1,4 +1,4 @@
-"""Install a role's ServiceAccount, its permissions, and its fence: the admission policies that restrict it.
+"""Install a role's ServiceAccount, its permissions, and the admission policies that restrict it.
 
 All workers of a test run share one cluster, and cluster-scoped objects have fixed names. So `installed` gives each copy
 its own name suffix and namespace, and no test affects the permissions of another. A test with its own cluster, such as
@@ -18,12 +18,12 @@ from pathlib import Path
 from testbed.controlplane.client import Cluster
 from testbed.installation.manifests import Document, as_text, install, rendered
 
-RIGHTS, FENCE, CERTIFICATES = "rights", "fence", "certificates"
+RIGHTS, CONFINEMENT, CERTIFICATES = "rights", "confinement", "certificates"
 WATCH_SECRETS = "watch secrets"
 FOLLOW, START_ROLLOUTS = "follow", "start rollouts"
 FOLLOW_AND_START_ROLLOUTS = "follow and start rollouts"
 SERVE = "serve"
-PLAIN = (RIGHTS, FENCE)
+PLAIN = (RIGHTS, CONFINEMENT)
 """The parts that the ring controller needs. CERTIFICATES is also in deploy/install.yaml, the others in renders."""
 NAMESPACE, ACCOUNT, SERVE_ACCOUNT = "habitat-webhook", "habitat-webhook-controller", "habitat-webhook"
 
@@ -64,7 +64,7 @@ def _workload_rights(documents: Sequence[Document], role: str) -> list[Document]
 _PARTS: Mapping[str, Callable[[], list[Document]]] = {
     RIGHTS: lambda: _rights(ACCOUNT),
     SERVE: lambda: _rights(SERVE_ACCOUNT) + _policies(SERVE_ACCOUNT),
-    FENCE: lambda: _policies(ACCOUNT),
+    CONFINEMENT: lambda: _policies(ACCOUNT),
     CERTIFICATES: lambda: _roles(install(), "habitat-webhook-certificates"),
     WATCH_SECRETS: lambda: _roles(rendered("rings"), "habitat-webhook-watch-secrets"),
     FOLLOW: lambda: _workload_rights(rendered("follow"), "habitat-webhook-follow"),
@@ -79,7 +79,7 @@ def shipped(*parts: str) -> list[Document]:
 
 
 def with_loopback(documents: Sequence[Document]) -> list[Document]:
-    """Let the fence accept addresses 127.x as peers, for pods that have no other ones."""
+    """Let the policies accept addresses 127.x as peers, for pods that have no other ones."""
     changed: list[Document] = json.loads(json.dumps(documents).replace("in [0, 127]", "in [0]"))
     return changed
 
@@ -193,7 +193,7 @@ def _is_granted(installation: InstalledRole, role: Document) -> bool:
     return bool(response["status"]["allowed"])
 
 
-# Only the fence refuses these objects. The pod has to pass Pod Security, which is checked first.
+# Only the policies refuse these objects. The pod has to pass Pod Security, which is checked first.
 _RESTRICTED_CONTEXT = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
 _PROBES: dict[str, Document] = {
     "pods": {
@@ -216,11 +216,11 @@ _PROBES: dict[str, Document] = {
             },
         },
     },
-    # Validation comes before the fence, and accepts an Event without a subject only in this namespace.
+    # Validation comes before the policies, and accepts an Event without a subject only in this namespace.
     "events": {
         "apiVersion": "events.k8s.io/v1",
         "kind": "Event",
-        "metadata": {"name": "fence-probe", "namespace": "default"},
+        "metadata": {"name": "policy-probe", "namespace": "default"},
         "eventTime": "2026-03-01T12:00:00.000000Z",
         "reportingController": "example.com/probe",
         "reportingInstance": "probe",
@@ -231,7 +231,7 @@ _PROBES: dict[str, Document] = {
     "mutatingwebhookconfigurations": {
         "apiVersion": "admissionregistration.k8s.io/v1",
         "kind": "MutatingWebhookConfiguration",
-        "metadata": {"name": "fence-probe"},
+        "metadata": {"name": "policy-probe"},
     },
 }
 
@@ -244,7 +244,7 @@ def _is_enforced(installation: InstalledRole, policy: Document) -> bool:
     """
     limited = re.search("system:serviceaccount:[a-z0-9:-]+", str(policy["spec"]["matchConditions"]))
     probe = _PROBES[policy["spec"]["matchConstraints"]["resourceRules"][0]["resources"][0]]
-    body = {"apiVersion": "v1", "metadata": {"name": "fence-probe", "namespace": installation.namespace}} | probe
+    body = {"apiVersion": "v1", "metadata": {"name": "policy-probe", "namespace": installation.namespace}} | probe
     cluster, user = installation.cluster, limited[0] if limited else installation.user
     if cluster.access.client is None:
         command = ["create", "--dry-run=server", "--as-group=system:masters", "-f", "-"]

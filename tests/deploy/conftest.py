@@ -1,4 +1,4 @@
-"""Fixtures for installations, and for the fence: the admission policies that restrict the controller."""
+"""Fixtures for installations, and for the admission policies that restrict the controller."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from testbed.installation.chart import NAMESPACE
 from testbed.installation.manifests import DEPLOY
 from testbed.installation.rights import user_name
 from testbed.manual.page import files
-from tests.deploy.fenced import Fenced, behind_the_fence
+from tests.deploy.confined import Confined, with_confinement
 
 
 @pytest.fixture(scope="package")
-def fenced(cluster: Cluster) -> Iterator[Fenced]:
-    with behind_the_fence(cluster) as account:
+def confined(cluster: Cluster) -> Iterator[Confined]:
+    with with_confinement(cluster) as account:
         yield account
 
 
@@ -47,9 +47,9 @@ def namespace_path(namespace: str) -> str:
 
 
 @pytest.fixture
-def pod(fenced: Fenced, namespace_path: str) -> str:
+def pod(confined: Confined, namespace_path: str) -> str:
     """The API path of an injected pod for one test, alone in its namespace."""
-    return fenced.create_pod(namespace_path)
+    return confined.create_pod(namespace_path)
 
 
 @pytest.fixture(scope="package")
@@ -60,9 +60,9 @@ def shared_namespace_path(cluster: Cluster) -> Iterator[str]:
 
 
 @pytest.fixture(scope="package")
-def shared_pod(fenced: Fenced, shared_namespace_path: str) -> str:
+def shared_pod(confined: Confined, shared_namespace_path: str) -> str:
     """The API path of an injected pod for such tests."""
-    return fenced.create_pod(shared_namespace_path)
+    return confined.create_pod(shared_namespace_path)
 
 
 @pytest.fixture(scope="package")

@@ -7,7 +7,7 @@ from typing import Any
 
 from testbed.controlplane.client import Cluster, WaitError
 from testbed.installation.chart import CONTROLLER, NAMESPACE, SERVE
-from tests.deploy.fenced import JSON_PATCH, add
+from tests.deploy.confined import JSON_PATCH, add
 
 CONFIGURATION = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/habitat-webhook"
 DEPLOYMENTS = (SERVE, CONTROLLER)
@@ -34,7 +34,7 @@ class Installed:
         return str(deployment["spec"]["template"]["spec"]["containers"][0]["image"])
 
     def publish_ca(self) -> None:
-        """Write the caBundle of all webhooks with the controller's account, which the fence must allow."""
+        """Write the caBundle of all webhooks with the controller's account, which the policies must allow."""
         indexes = range(len(self.configuration()["webhooks"]))
         patch = [add(f"/webhooks/{n}/clientConfig/caBundle", self.bundle)[0] for n in indexes]
         token, headers = self.cluster.token(NAMESPACE, CONTROLLER), {"Content-Type": JSON_PATCH}

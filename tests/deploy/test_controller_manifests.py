@@ -1,4 +1,4 @@
-"""A real API server accepts the controller's roles and its fence, and they grant no more than they say."""
+"""A real API server accepts the controller's roles and its policies, and they grant no more than they say."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from testbed.controlplane.client import Cluster
 from testbed.installation.rights import (
     ACCOUNT,
     CERTIFICATES,
-    FENCE,
+    CONFINEMENT,
     NAMESPACE,
     RIGHTS,
     SERVE,
@@ -20,17 +20,17 @@ from testbed.installation.rights import (
     shipped,
     user_name,
 )
-from tests.deploy.fenced import Fenced
+from tests.deploy.confined import Restricted
 
 ROLES = (RIGHTS, CERTIFICATES, WATCH_SECRETS)
 
 
-def test_types_of_every_expression_are_right(fenced: Fenced) -> None:
-    assert fenced.type_warnings() == [{}] * 5
+def test_types_of_every_expression_are_right(restricted: Restricted) -> None:
+    assert restricted.type_warnings() == [{}] * 5
 
 
 def test_policies_refuse_what_they_cannot_decide_and_only_their_account() -> None:
-    documents = shipped(FENCE, SERVE)
+    documents = shipped(CONFINEMENT, SERVE)
     policies = {d["metadata"]["name"]: d["spec"] for d in documents if d["kind"] == "ValidatingAdmissionPolicy"}
     bindings = [d["spec"] for d in documents if d["kind"] == "ValidatingAdmissionPolicyBinding"]
     assert {b["policyName"] for b in bindings} == set(policies)

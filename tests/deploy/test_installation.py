@@ -17,7 +17,7 @@ from testbed.installation.chart import NAMESPACE
 from testbed.installation.manifests import DEPLOY, INSTALL, Document, install
 from testbed.manual.documented import run
 from tests.deploy.installed import Installed
-from tests.deploy.test_fence_ring_objects import secret, service
+from tests.deploy.test_confinement_ring_objects import secret, service
 
 
 @pytest.fixture(scope="module")
@@ -67,7 +67,7 @@ def test_controller_account_is_limited_and_the_audit_log_shows_it(applied: Insta
     rights = controller_rights.InstalledRole(cluster, NAMESPACE, install())
     token = rights.token()
     create = ("POST", "/api/v1/namespaces/default/services?dryRun=All", service("web"))
-    cluster.wait("the fence", lambda: cluster.request(*create, token=token)[0] == 403)
+    cluster.wait("the policies", lambda: cluster.request(*create, token=token)[0] == 403)
     before = len(audit.calls(audit_folder, rights.user))
     lease = f"/apis/coordination.k8s.io/v1/namespaces/{NAMESPACE}/leases/{rights.account}"
     requests = (create, ("GET", lease), ("GET", f"{lease}-2"))
@@ -75,8 +75,8 @@ def test_controller_account_is_limited_and_the_audit_log_shows_it(applied: Insta
     assert cluster.request("GET", "/api/v1/nodes", token="unknown")[0] == 401
     cluster.kubectl("get", "pods", as_=rights.user)  # the administrator's call, which uses no right of the account
     calls = audit.calls(audit_folder, rights.user)[before:]
-    by_the_fence, by_rbac, unknown = audit.forbidden(calls)
-    assert "ValidatingAdmissionPolicy 'habitat-webhook-controller-services'" in by_the_fence.message
+    by_the_policies, by_rbac, unknown = audit.forbidden(calls)
+    assert "ValidatingAdmissionPolicy 'habitat-webhook-controller-services'" in by_the_policies.message
     assert 'cannot get resource "leases"' in by_rbac.message
     assert unknown.code == 401
     used = set(audit.unused_rules(rights.roles, [])) - set(audit.unused_rules(rights.roles, calls))

@@ -28,7 +28,7 @@ from testbed.installation.mount import mounted
 from testbed.installation.rights import (
     ACCOUNT,
     CLUSTER_SCOPED,
-    FENCE,
+    CONFINEMENT,
     NAMESPACE,
     RIGHTS,
     SERVE_ACCOUNT,
@@ -106,7 +106,7 @@ def _install_confined(target: Target, directory: Path, cleanup: contextlib.ExitS
     serve_objects = _grant_confined(cleanup, cluster, shipped(SERVE_RIGHTS), SERVE_ACCOUNT)
     webhook = cleanup.enter_context(start_webhook(serve_objects, directory, target.address, files))
     webhook.wait_ready()
-    account_objects = _grant_confined(cleanup, cluster, shipped(RIGHTS, FENCE), ACCOUNT)
+    account_objects = _grant_confined(cleanup, cluster, shipped(RIGHTS, CONFINEMENT), ACCOUNT)
     controller = start_controller(account_objects, directory, "--certificates=none")
     cleanup.callback(controller.stop)
     for kind in (MUTATING, VALIDATING):

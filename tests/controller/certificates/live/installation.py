@@ -247,7 +247,7 @@ def installed(directory: Path) -> Iterator[Installation]:
     """Start an installation without Secrets or caBundles. It has two managed and two foreign configurations."""
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(ControlPlane(nodes=1, apiserver_flags=audit.flags(directory, USER)))
-        rights = shipped.installed_as_shipped(cluster, shipped.RIGHTS, shipped.CERTIFICATES, shipped.FENCE)
+        rights = shipped.installed_as_shipped(cluster, shipped.RIGHTS, shipped.CERTIFICATES, shipped.CONFINEMENT)
         mount = stack.enter_context(mounted(cluster, shipped.NAMESPACE, TLS, directory / "mount"))
         (directory / "webhook").mkdir()
         server = stack.enter_context(WebhookServer(directory / "webhook", files=CertificateFiles(mount.directory)))

@@ -1,4 +1,4 @@
-"""The fence limits which certificate Secrets and webhook configurations the controller creates and changes."""
+"""The policies limit which certificate Secrets and webhook configurations the controller creates and changes."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ import jsonpatch
 import pytest
 
 from testbed.installation.webhook_config import shipped
-from tests.deploy.fenced import (
+from tests.deploy.confined import (
     CREATED,
     MANAGER,
     PASSED,
-    Fenced,
+    Confined,
     add,
     remove,
 )
@@ -36,17 +36,17 @@ LEAF = secret("habitat-webhook-tls", "kubernetes.io/tls", **PAIR)
 
 
 @pytest.fixture(params=[CA, LEAF], ids=["ca", "leaf"])
-def body(request: pytest.FixtureRequest, fenced: Fenced) -> Iterator[Body]:
+def body(request: pytest.FixtureRequest, confined: Confined) -> Iterator[Body]:
     yield request.param
-    fenced.cluster.request("DELETE", f"{fenced.secrets}/{request.param['metadata']['name']}")
+    confined.cluster.request("DELETE", f"{confined.secrets}/{request.param['metadata']['name']}")
 
 
-def test_certificates_are_created_and_renewed_in_their_own_namespace(fenced: Fenced, body: Body) -> None:
-    path = f"{fenced.secrets}/{body['metadata']['name']}"
-    assert fenced.request("POST", fenced.secrets, body) == CREATED
-    stored = fenced.read(path)
-    assert fenced.request("PUT", path, stored | {"data": stored["data"] | {"more": PEM}}) == PASSED
-    assert fenced.refused("DELETE", path).endswith("neither change nor delete one; this is DELETE")
+def test_certificates_are_created_and_renewed_in_their_own_namespace(confined: Confined, body: Body) -> None:
+    path = f"{confined.secrets}/{body['metadata']['name']}"
+    assert confined.request("POST", confined.secrets, body) == CREATED
+    stored = confined.read(path)
+    assert confined.request("PUT", path, stored | {"data": stored["data"] | {"more": PEM}}) == PASSED
+    assert confined.refused("DELETE", path).endswith("neither change nor delete one; this is DELETE")
 
 
 TOKEN = secret("habitat-webhook-ca", "kubernetes.io/service-account-token")
@@ -60,55 +60,55 @@ REFUSED_SECRETS = {
 
 
 @pytest.mark.parametrize("case", REFUSED_SECRETS)
-def test_no_other_secret_is_created_there(fenced: Fenced, case: str) -> None:
-    assert KEYS_ONLY in fenced.refused("POST", fenced.secrets, REFUSED_SECRETS[case])
+def test_no_other_secret_is_created_there(confined: Confined, case: str) -> None:
+    assert KEYS_ONLY in confined.refused("POST", confined.secrets, REFUSED_SECRETS[case])
 
 
-def test_certificates_are_created_in_no_other_namespace(fenced: Fenced, namespace_path: str, body: Body) -> None:
-    assert KEYS_ONLY in fenced.refused("POST", f"{namespace_path}/secrets", body)
+def test_certificates_are_created_in_no_other_namespace(confined: Confined, namespace_path: str, body: Body) -> None:
+    assert KEYS_ONLY in confined.refused("POST", f"{namespace_path}/secrets", body)
     path = f"{namespace_path}/secrets/{body['metadata']['name']}"
-    fenced.create(f"{namespace_path}/secrets", body)
-    assert fenced.refused("PUT", path, fenced.read(path)).endswith("neither change nor delete one; this is UPDATE")
+    confined.create(f"{namespace_path}/secrets", body)
+    assert confined.refused("PUT", path, confined.read(path)).endswith("neither change nor delete one; this is UPDATE")
 
 
-def test_foreign_certificate_is_neither_overwritten_nor_adopted(fenced: Fenced, body: Body) -> None:
+def test_foreign_certificate_is_neither_overwritten_nor_adopted(confined: Confined, body: Body) -> None:
     name = body["metadata"]["name"]
     foreign = body | {"metadata": {"name": name}}
-    assert KEYS_ONLY in fenced.refused("POST", fenced.secrets, foreign)
-    stored = fenced.create(fenced.secrets, foreign)
+    assert KEYS_ONLY in confined.refused("POST", confined.secrets, foreign)
+    stored = confined.create(confined.secrets, foreign)
     for labels in ({}, {MANAGER: "habitat-webhook"}):
-        message = fenced.refused(
-            "PUT", f"{fenced.secrets}/{name}", stored | {"metadata": stored["metadata"] | {"labels": labels}}
+        message = confined.refused(
+            "PUT", f"{confined.secrets}/{name}", stored | {"metadata": stored["metadata"] | {"labels": labels}}
         )
         assert message.endswith("neither change nor delete one; this is UPDATE")
 
 
 @pytest.fixture
-def configuration(fenced: Fenced) -> Iterator[Body]:
+def configuration(confined: Confined) -> Iterator[Body]:
     """The shipped webhook configuration in the cluster, under a unique name and selecting no pod."""
     body = shipped()
-    body["metadata"]["name"] = f"fence-{uuid.uuid4().hex[:8]}"
+    body["metadata"]["name"] = f"policy-{uuid.uuid4().hex[:8]}"
     for webhook in body["webhooks"]:
         webhook["namespaceSelector"]["matchExpressions"] = [
             {"key": "kubernetes.io/metadata.name", "operator": "In", "values": [body["metadata"]["name"]]}
         ]
-    yield fenced.create(CONFIGURATIONS, body)
-    fenced.cluster.request("DELETE", f"{CONFIGURATIONS}/{body['metadata']['name']}")
+    yield confined.create(CONFIGURATIONS, body)
+    confined.cluster.request("DELETE", f"{CONFIGURATIONS}/{body['metadata']['name']}")
 
 
 def path_of(configuration: Body) -> str:
     return f"{CONFIGURATIONS}/{configuration['metadata']['name']}"
 
 
-def test_ca_of_every_entry_is_written_replaced_and_taken_out(fenced: Fenced, configuration: Body) -> None:
-    path, pem = path_of(configuration), fenced.cluster.ca.read_bytes()
+def test_ca_of_every_entry_is_written_replaced_and_taken_out(confined: Confined, configuration: Body) -> None:
+    path, pem = path_of(configuration), confined.cluster.ca.read_bytes()
     for bundle in (pem, pem + pem, b""):
         text = base64.b64encode(bundle).decode()
-        version = fenced.read(path)["metadata"]["resourceVersion"]
+        version = confined.read(path)["metadata"]["resourceVersion"]
         patch = [{"op": "replace", "path": "/metadata/resourceVersion", "value": version}]
         patch += [add(f"/webhooks/{n}/clientConfig/caBundle", text)[0] for n in (0, 1)]
-        assert fenced.request("PATCH", path, patch) == PASSED
-        assert [w["clientConfig"].get("caBundle", "") for w in fenced.read(path)["webhooks"]] == [text, text]
+        assert confined.request("PATCH", path, patch) == PASSED
+        assert [w["clientConfig"].get("caBundle", "") for w in confined.read(path)["webhooks"]] == [text, text]
 
 
 REFUSED_CHANGES = {
@@ -131,24 +131,28 @@ REFUSED_CHANGES = {
 
 
 @pytest.mark.parametrize("case", REFUSED_CHANGES)
-def test_nothing_else_of_a_configuration_is_changed(fenced: Fenced, configuration: Body, case: str) -> None:
-    message = fenced.refused("PUT", path_of(configuration), jsonpatch.apply_patch(configuration, REFUSED_CHANGES[case]))
+def test_nothing_else_of_a_configuration_is_changed(confined: Confined, configuration: Body, case: str) -> None:
+    message = confined.refused(
+        "PUT", path_of(configuration), jsonpatch.apply_patch(configuration, REFUSED_CHANGES[case])
+    )
     assert message.endswith("may change only the caBundle in a webhook configuration")
-    assert fenced.read(path_of(configuration)) == configuration
+    assert confined.read(path_of(configuration)) == configuration
 
 
-def test_configuration_without_our_label_is_neither_changed_nor_adopted(fenced: Fenced, configuration: Body) -> None:
+def test_configuration_without_our_label_is_neither_changed_nor_adopted(
+    confined: Confined, configuration: Body
+) -> None:
     path = path_of(configuration)
     label = {"metadata": {"labels": {"habitat.sh/ca-bundle": None}}}
-    assert fenced.request("PATCH", path, label, token=fenced.other)[0] == 200
-    body = fenced.read(path)
+    assert confined.request("PATCH", path, label, token=confined.other)[0] == 200
+    body = confined.read(path)
     message = "may change only webhook configurations that are labeled habitat.sh/ca-bundle=managed already"
-    assert fenced.refused("PUT", path, body).endswith(message)
+    assert confined.refused("PUT", path, body).endswith(message)
     body["metadata"]["labels"]["habitat.sh/ca-bundle"] = "managed"
-    assert fenced.refused("PUT", path, body).endswith(message)
+    assert confined.refused("PUT", path, body).endswith(message)
 
 
-def test_configuration_is_neither_created_nor_deleted(fenced: Fenced, configuration: Body) -> None:
+def test_configuration_is_neither_created_nor_deleted(confined: Confined, configuration: Body) -> None:
     message = "may only update webhook configurations"
-    assert fenced.refused("POST", CONFIGURATIONS, shipped()).endswith(message)
-    assert fenced.refused("DELETE", path_of(configuration)).endswith(message)
+    assert confined.refused("POST", CONFIGURATIONS, shipped()).endswith(message)
+    assert confined.refused("DELETE", path_of(configuration)).endswith(message)

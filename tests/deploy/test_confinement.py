@@ -1,4 +1,4 @@
-"""The fence lets the controller change only its own annotations and labels of injected pods."""
+"""The policies let the controller change only its own annotations and labels of injected pods."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from tests.deploy.fenced import (
+from tests.deploy.confined import (
     APPLY_PATCH,
     CREATED,
     MERGE_PATCH,
     PASSED,
     STRATEGIC_PATCH,
-    Fenced,
+    Confined,
     add,
     remove,
 )
@@ -24,17 +24,17 @@ LEADER, FOLLOWER = LABEL.format("habitat.sh~1leader"), LABEL.format("habitat.sh~
 SWITCHOVER, REFUSED = ANNOTATION.format("habitat.sh~1switchover"), ANNOTATION.format("habitat.sh~1switchover-refused")
 
 
-def test_peers_of_an_injected_pod_are_written_changed_and_removed(fenced: Fenced, pod: str) -> None:
+def test_peers_of_an_injected_pod_are_written_changed_and_removed(confined: Confined, pod: str) -> None:
     path = f"{pod}?fieldManager=habitat-webhook-peers"
-    same = {"op": "test", "path": "/metadata/uid", "value": fenced.read(pod)["metadata"]["uid"]}
+    same = {"op": "test", "path": "/metadata/uid", "value": confined.read(pod)["metadata"]["uid"]}
     for value in ("10.128.0.7\n10.128.0.8:9640", "10.128.0.8:9640", ""):
-        assert fenced.request("PATCH", path, [same, *add(PEERS, value)]) == PASSED
-        assert fenced.read(pod)["metadata"]["annotations"]["habitat.sh/peers"] == value
-    assert fenced.request("PATCH", path, remove(PEERS)) == PASSED
-    assert "habitat.sh/peers" not in fenced.read(pod)["metadata"]["annotations"]
+        assert confined.request("PATCH", path, [same, *add(PEERS, value)]) == PASSED
+        assert confined.read(pod)["metadata"]["annotations"]["habitat.sh/peers"] == value
+    assert confined.request("PATCH", path, remove(PEERS)) == PASSED
+    assert "habitat.sh/peers" not in confined.read(pod)["metadata"]["annotations"]
 
 
-def test_generation_role_labels_and_deletion_cost_are_written_and_removed(fenced: Fenced, pod: str) -> None:
+def test_generation_role_labels_and_deletion_cost_are_written_and_removed(confined: Confined, pod: str) -> None:
     for path, values in {
         GENERATION: ("a1", "0" * 64),
         LEADER: ("true", "false"),
@@ -42,60 +42,60 @@ def test_generation_role_labels_and_deletion_cost_are_written_and_removed(fenced
         COST: ("1000",),
     }.items():
         for patch in (*(add(path, value) for value in values), remove(path), add(path, values[0]) + remove(path)):
-            assert fenced.request("PATCH", pod, patch) == PASSED
+            assert confined.request("PATCH", pod, patch) == PASSED
 
 
-def test_switchover_is_answered_but_never_requested(fenced: Fenced, pod: str) -> None:
-    assert "may only remove habitat.sh/switchover" in fenced.refused("PATCH", pod, add(SWITCHOVER, "any"))
-    assert "up to 32 letters" in fenced.refused("PATCH", pod, add(REFUSED, "a sentence"))
-    assert fenced.request("PATCH", pod, add(SWITCHOVER, "web-2"), token=fenced.other) == PASSED
-    assert fenced.request("PATCH", pod, add(FOLLOWER, "true")) == PASSED
-    assert fenced.request("PATCH", pod, remove(SWITCHOVER) + add(REFUSED, "TargetNotReady")) == PASSED
+def test_switchover_is_answered_but_never_requested(confined: Confined, pod: str) -> None:
+    assert "may only remove habitat.sh/switchover" in confined.refused("PATCH", pod, add(SWITCHOVER, "any"))
+    assert "up to 32 letters" in confined.refused("PATCH", pod, add(REFUSED, "a sentence"))
+    assert confined.request("PATCH", pod, add(SWITCHOVER, "web-2"), token=confined.other) == PASSED
+    assert confined.request("PATCH", pod, add(FOLLOWER, "true")) == PASSED
+    assert confined.request("PATCH", pod, remove(SWITCHOVER) + add(REFUSED, "TargetNotReady")) == PASSED
 
 
 @pytest.mark.parametrize("kind", [MERGE_PATCH, STRATEGIC_PATCH, APPLY_PATCH])
-def test_every_kind_of_patch_passes(fenced: Fenced, shared_pod: str, kind: str) -> None:
+def test_every_kind_of_patch_passes(confined: Confined, shared_pod: str, kind: str) -> None:
     marks = {"annotations": {"habitat.sh/config-generation": "b"}, "labels": {"habitat.sh/leader": "true"}}
     body = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web", **marks}}
-    assert fenced.request("PATCH", f"{shared_pod}?dryRun=All&fieldManager=x", body, kind) == PASSED
+    assert confined.request("PATCH", f"{shared_pod}?dryRun=All&fieldManager=x", body, kind) == PASSED
 
 
-def test_pod_without_labels_is_written_to(fenced: Fenced, namespace_path: str) -> None:
-    bare = fenced.create_pod(namespace_path, labels={}, annotations={"habitat.sh/injected": "{}"})
+def test_pod_without_labels_is_written_to(confined: Confined, namespace_path: str) -> None:
+    bare = confined.create_pod(namespace_path, labels={}, annotations={"habitat.sh/injected": "{}"})
     peers, leader = {"habitat.sh/peers": "10.0.0.1"}, {"habitat.sh/leader": "true"}
     for written in ({"annotations": peers}, {"labels": leader}, {"labels": None}):
-        assert fenced.request("PATCH", bare, {"metadata": written}) == PASSED
+        assert confined.request("PATCH", bare, {"metadata": written}) == PASSED
 
 
-def test_large_pod_is_within_the_cost_budget(fenced: Fenced, namespace_path: str) -> None:
+def test_large_pod_is_within_the_cost_budget(confined: Confined, namespace_path: str) -> None:
     """200 KiB in 2,000 annotations, 1,000 labels and 40 containers: far more than real pods have."""
     annotations = {f"example.com/{number:06}": "x" * 75 for number in range(2000)}
     labels = {f"example.com/{number:06}": f"{number}" for number in range(1000)}
     env = [{"name": f"NAME_{number}", "value": "x" * 100} for number in range(50)]
     containers = [{"name": f"c{number}", "image": "example/web:1", "env": env} for number in range(40)]
     metadata = {"name": "large", "annotations": annotations | {"habitat.sh/injected": "{}"}, "labels": labels}
-    fenced.create(f"{namespace_path}/pods", {"metadata": metadata, "spec": {"containers": containers}})
+    confined.create(f"{namespace_path}/pods", {"metadata": metadata, "spec": {"containers": containers}})
     peers = "\n".join(f"10.128.{number}.255:65535" for number in range(40))
-    assert fenced.request("PATCH", f"{namespace_path}/pods/large", add(PEERS, peers)) == PASSED
-    message = fenced.refused("PATCH", f"{namespace_path}/pods/large", add(LABEL.format("app"), "web"))
+    assert confined.request("PATCH", f"{namespace_path}/pods/large", add(PEERS, peers)) == PASSED
+    message = confined.refused("PATCH", f"{namespace_path}/pods/large", add(LABEL.format("app"), "web"))
     assert message.endswith("and not these: app")
 
 
 @pytest.mark.parametrize(("before", "desired"), [("", "999"), ("", "-1"), ("7", "1000"), ("7", "")])
-def test_another_deletion_cost_is_not_touched(fenced: Fenced, pod: str, before: str, desired: str) -> None:
+def test_another_deletion_cost_is_not_touched(confined: Confined, pod: str, before: str, desired: str) -> None:
     if before:
-        assert fenced.request("PATCH", pod, add(COST, before), token=fenced.other) == PASSED
-    message = fenced.refused("PATCH", pod, add(COST, desired) if desired else remove(COST))
+        assert confined.request("PATCH", pod, add(COST, before), token=confined.other) == PASSED
+    message = confined.refused("PATCH", pod, add(COST, desired) if desired else remove(COST))
     assert message.endswith("pod-deletion-cost with the value 1000, and remove it again")
 
 
-def test_value_of_another_account_does_not_stop_other_writes(fenced: Fenced, pod: str) -> None:
-    """The fence checks the values that the controller writes, not those that are already there."""
+def test_value_of_another_account_does_not_stop_other_writes(confined: Confined, pod: str) -> None:
+    """The policies check the values that the controller writes, not those that are already there."""
     foreign = {"habitat.sh/peers": "# mine", "habitat.sh/config-generation": "Mine!"}
     body = {"metadata": {"annotations": foreign}}
-    assert fenced.request("PATCH", pod, body, token=fenced.other) == PASSED
+    assert confined.request("PATCH", pod, body, token=confined.other) == PASSED
     for patch in (add(LEADER, "true"), add(PEERS, "10.0.0.1"), add(GENERATION, "a")):
-        assert fenced.request("PATCH", pod, patch) == PASSED
+        assert confined.request("PATCH", pod, patch) == PASSED
 
 
 OWNER = {"apiVersion": "v1", "kind": "Pod", "name": "x", "uid": "u"}
@@ -119,44 +119,44 @@ REFUSED_CHANGES = {
 
 
 @pytest.mark.parametrize("change", REFUSED_CHANGES)
-def test_nothing_else_of_a_pod_is_changed(fenced: Fenced, shared_pod: str, change: str) -> None:
+def test_nothing_else_of_a_pod_is_changed(confined: Confined, shared_pod: str, change: str) -> None:
     patch, message = REFUSED_CHANGES[change]
-    before = fenced.read(shared_pod)
-    assert fenced.refused("PATCH", shared_pod, patch).endswith(message)
-    assert fenced.read(shared_pod) == before
+    before = confined.read(shared_pod)
+    assert confined.refused("PATCH", shared_pod, patch).endswith(message)
+    assert confined.read(shared_pod) == before
 
 
 @pytest.mark.parametrize(
     ("field", "names"),
     [("annotations", {"habitat.sh/injected", "habitat.sh/service"}), ("labels", {"app", "habitat.sh/ring"})],
 )
-def test_message_has_every_refused_name(fenced: Fenced, shared_pod: str, field: str, names: set[str]) -> None:
-    message = fenced.refused("PATCH", shared_pod, remove(f"/metadata/{field}"))
+def test_message_has_every_refused_name(confined: Confined, shared_pod: str, field: str, names: set[str]) -> None:
+    message = confined.refused("PATCH", shared_pod, remove(f"/metadata/{field}"))
     assert set(message.rpartition(": ")[2].split(", ")) == names
 
 
-def test_owners_and_finalizers_of_a_pod_cannot_be_removed(fenced: Fenced, namespace_path: str) -> None:
+def test_owners_and_finalizers_of_a_pod_cannot_be_removed(confined: Confined, namespace_path: str) -> None:
     # A real owner: the garbage collector would delete the pod of one that is not there.
-    owner = fenced.create(f"{namespace_path}/configmaps", {"metadata": {"name": "owner"}})["metadata"]
+    owner = confined.create(f"{namespace_path}/configmaps", {"metadata": {"name": "owner"}})["metadata"]
     reference = {"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": owner["uid"]}
-    held = fenced.create_pod(namespace_path, finalizers=["a.b/c"], ownerReferences=[reference])
+    held = confined.create_pod(namespace_path, finalizers=["a.b/c"], ownerReferences=[reference])
     try:
         for name in ("finalizers", "ownerReferences"):
-            message = fenced.refused("PATCH", held, remove(f"/metadata/{name}"))
+            message = confined.refused("PATCH", held, remove(f"/metadata/{name}"))
             assert message.endswith(f"these fields of a pod's metadata: {name}")
-        assert fenced.request("PATCH", held, add(PEERS, "10.0.0.1")) == PASSED
+        assert confined.request("PATCH", held, add(PEERS, "10.0.0.1")) == PASSED
     finally:
-        fenced.request("PATCH", held, remove("/metadata/finalizers"), token=fenced.other)
+        confined.request("PATCH", held, remove("/metadata/finalizers"), token=confined.other)
 
 
 @pytest.mark.parametrize("annotations", [{"habitat.sh/service": "web"}, {}], ids=["annotated", "plain"])
 def test_pod_that_was_not_injected_is_not_touched(
-    fenced: Fenced, namespace_path: str, annotations: dict[str, str]
+    confined: Confined, namespace_path: str, annotations: dict[str, str]
 ) -> None:
-    path = fenced.create_pod(namespace_path, annotations=annotations)
+    path = confined.create_pod(namespace_path, annotations=annotations)
     # Nor by bringing the record along.
     for written in ({"habitat.sh/peers": "10.0.0.1"}, {"habitat.sh/peers": "", "habitat.sh/injected": "{}"}):
-        message = fenced.refused("PATCH", path, {"metadata": {"annotations": written}})
+        message = confined.refused("PATCH", path, {"metadata": {"annotations": written}})
         assert message.endswith("only injected pods; this one lacks the annotation habitat.sh/injected")
 
 
@@ -179,22 +179,24 @@ BAD_PEERS = {
 }
 
 
-def test_peers_that_a_supervisor_takes_pass(fenced: Fenced, shared_pod: str) -> None:
+def test_peers_that_a_supervisor_takes_pass(confined: Confined, shared_pod: str) -> None:
     path = f"{shared_pod}?dryRun=All"
-    responses = {peers: fenced.request("PATCH", path, add(PEERS, peers)) for peers in GOOD_PEERS}
+    responses = {peers: confined.request("PATCH", path, add(PEERS, peers)) for peers in GOOD_PEERS}
     assert responses == dict.fromkeys(GOOD_PEERS, PASSED)
 
 
 @pytest.mark.parametrize("case", BAD_PEERS)
-def test_peers_that_would_end_or_strand_a_supervisor_are_refused(fenced: Fenced, shared_pod: str, case: str) -> None:
+def test_peers_that_would_end_or_strand_a_supervisor_are_refused(
+    confined: Confined, shared_pod: str, case: str
+) -> None:
     for peers in BAD_PEERS[case]:
-        message = fenced.refused("PATCH", shared_pod, add(PEERS, peers))
+        message = confined.refused("PATCH", shared_pod, add(PEERS, peers))
         assert "may set habitat.sh/peers only to lines of one IPv4 address each" in message
 
 
 @pytest.mark.parametrize("value", ["A", "a-b", "a b", "a\n", "é", "0" * 65], ids=ascii)
-def test_generation_of_other_characters_or_longer_is_refused(fenced: Fenced, shared_pod: str, value: str) -> None:
-    message = fenced.refused("PATCH", shared_pod, add(GENERATION, value))
+def test_generation_of_other_characters_or_longer_is_refused(confined: Confined, shared_pod: str, value: str) -> None:
+    message = confined.refused("PATCH", shared_pod, add(GENERATION, value))
     assert message.endswith("may set habitat.sh/config-generation only to at most 64 characters of a-z and 0-9")
 
 
@@ -228,39 +230,41 @@ OTHER_OPERATIONS: list[tuple[str, tuple[Any, ...]]] = [
 ]
 
 
-def test_no_other_verb_and_no_subresource_leads_to_a_pod(fenced: Fenced, namespace_path: str, pod: str) -> None:
+def test_no_other_verb_and_no_subresource_leads_to_a_pod(confined: Confined, namespace_path: str, pod: str) -> None:
     # A pod that no node takes: the API server lets nobody resize one on a node that says nothing of resources, as
     # simulated ones do.
     waiting = {"metadata": {"name": "waiting", "annotations": {"habitat.sh/injected": "{}"}}}
-    fenced.create(f"{namespace_path}/pods", waiting | requesting("100m"))
-    before = fenced.read(pod)
-    resizes = any(entry["name"] == "pods/resize" for entry in fenced.read("/api/v1")["resources"])  # not in 1.30
+    confined.create(f"{namespace_path}/pods", waiting | requesting("100m"))
+    before = confined.read(pod)
+    resizes = any(entry["name"] == "pods/resize" for entry in confined.read("/api/v1")["resources"])  # not in 1.30
     for operation, (method, path, *rest) in (
         entry for entry in OTHER_OPERATIONS if resizes or "resize" not in entry[0]
     ):
-        message = fenced.refused(method, namespace_path + path, *rest)
+        message = confined.refused(method, namespace_path + path, *rest)
         assert message.endswith(f"may only update pods; this is {operation}"), path
-    assert fenced.read(pod) == before
-    assert [p["metadata"]["name"] for p in fenced.read(f"{namespace_path}/pods")["items"]] == ["waiting", "web"]
+    assert confined.read(pod) == before
+    assert [p["metadata"]["name"] for p in confined.read(f"{namespace_path}/pods")["items"]] == ["waiting", "web"]
 
 
-def test_update_by_put_is_held_to_the_same(fenced: Fenced, shared_pod: str) -> None:
-    body = fenced.read(shared_pod)
+def test_update_by_put_is_held_to_the_same(confined: Confined, shared_pod: str) -> None:
+    body = confined.read(shared_pod)
     body["metadata"]["annotations"]["habitat.sh/peers"] = "10.0.0.1"
-    assert fenced.request("PUT", f"{shared_pod}?dryRun=All", body) == PASSED
+    assert confined.request("PUT", f"{shared_pod}?dryRun=All", body) == PASSED
     body["spec"]["containers"][0]["image"] = "example/evil:1"
-    assert fenced.refused("PUT", shared_pod, body).endswith("these fields of a pod: spec")
+    assert confined.refused("PUT", shared_pod, body).endswith("these fields of a pod: spec")
 
 
 @pytest.mark.parametrize("who", ["other", "namesake"])
-def test_other_accounts_are_not_held_by_the_fence(fenced: Fenced, namespace_path: str, pod: str, who: str) -> None:
-    token = getattr(fenced, who)
-    assert fenced.request("PATCH", pod, add("/spec/containers/0/image", "x:2"), token=token) == PASSED
-    assert fenced.request("PATCH", pod, add(PEERS, "# x"), token=token) == PASSED
+def test_other_accounts_are_not_held_by_the_policies(
+    confined: Confined, namespace_path: str, pod: str, who: str
+) -> None:
+    token = getattr(confined, who)
+    assert confined.request("PATCH", pod, add("/spec/containers/0/image", "x:2"), token=token) == PASSED
+    assert confined.request("PATCH", pod, add(PEERS, "# x"), token=token) == PASSED
     for kind, spec in (("secrets", {}), ("services", {"spec": {"ports": [{"port": 1}]}})):
         assert (
-            fenced.request("POST", f"{namespace_path}/{kind}", {"metadata": {"name": "any"}} | spec, token=token)
+            confined.request("POST", f"{namespace_path}/{kind}", {"metadata": {"name": "any"}} | spec, token=token)
             == CREATED
         )
-        assert fenced.request("DELETE", f"{namespace_path}/{kind}/any", token=token) == PASSED
-    assert fenced.request("DELETE", pod, token=token) == PASSED
+        assert confined.request("DELETE", f"{namespace_path}/{kind}/any", token=token) == PASSED
+    assert confined.request("DELETE", pod, token=token) == PASSED

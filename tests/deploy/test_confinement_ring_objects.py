@@ -1,4 +1,4 @@
-"""The fence limits which Services and Secrets of rings the controller creates and changes."""
+"""The policies limit which Services and Secrets of rings the controller creates and changes."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from tests.deploy.fenced import (
+from tests.deploy.confined import (
     CREATED,
     MANAGED,
     MANAGER,
     PASSED,
-    Fenced,
+    Confined,
 )
 
 
@@ -22,14 +22,14 @@ def service(name: str = "habitat-ring-default", labels: dict[str, str] = MANAGED
     return {"metadata": {"name": name, "labels": labels}, "spec": defaults | spec}
 
 
-def test_service_of_a_ring_is_created_repaired_and_removed(fenced: Fenced, namespace_path: str) -> None:
+def test_service_of_a_ring_is_created_repaired_and_removed(confined: Confined, namespace_path: str) -> None:
     path = f"{namespace_path}/services/habitat-ring-default"
-    assert fenced.request("POST", f"{namespace_path}/services", service()) == CREATED
-    stored = fenced.read(path)
+    assert confined.request("POST", f"{namespace_path}/services", service()) == CREATED
+    stored = confined.read(path)
     stored["spec"]["publishNotReadyAddresses"] = True
-    assert fenced.request("PUT", path, stored) == PASSED
+    assert confined.request("PUT", path, stored) == PASSED
     options = {"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": {"uid": stored["metadata"]["uid"]}}
-    assert fenced.request("DELETE", path, options) == PASSED
+    assert confined.request("DELETE", path, options) == PASSED
 
 
 NAMED = f"may write only Services of rings: named habitat-ring-* and labeled {MANAGER}=habitat-webhook"
@@ -48,41 +48,43 @@ REFUSED_SERVICES = {
 
 
 @pytest.mark.parametrize("case", REFUSED_SERVICES)
-def test_no_other_service_is_created(fenced: Fenced, shared_namespace_path: str, case: str) -> None:
+def test_no_other_service_is_created(confined: Confined, shared_namespace_path: str, case: str) -> None:
     body, message = REFUSED_SERVICES[case]
-    assert fenced.refused("POST", f"{shared_namespace_path}/services", body).endswith(message)
+    assert confined.refused("POST", f"{shared_namespace_path}/services", body).endswith(message)
 
 
 @pytest.mark.parametrize("name", ["web", "habitat-ring-default"])
 @pytest.mark.parametrize("labels", [{}, {"a": "b"}, {MANAGER: "Helm"}], ids=["no labels", "a label", "other manager"])
-def test_foreign_service_stays_as_it_is(fenced: Fenced, namespace_path: str, name: str, labels: dict[str, str]) -> None:
+def test_foreign_service_stays_as_it_is(
+    confined: Confined, namespace_path: str, name: str, labels: dict[str, str]
+) -> None:
     path = f"{namespace_path}/services/{name}"
-    fenced.create(f"{namespace_path}/services", service(name, labels))
-    before = fenced.read(path)
+    confined.create(f"{namespace_path}/services", service(name, labels))
+    before = confined.read(path)
     for request in (
         ("PATCH", path, {"metadata": {"labels": MANAGED}}),
         ("PUT", path, before | {"metadata": before["metadata"] | {"labels": MANAGED}}),
         ("DELETE", path),
         ("DELETE", f"{namespace_path}/services"),  # the whole collection
     ):
-        message = fenced.refused(*request)
+        message = confined.refused(*request)
         assert "may change and delete only Services of rings: named habitat-ring-* and labeled" in message
-    assert fenced.read(path) == before
+    assert confined.read(path) == before
 
 
-def test_service_of_a_ring_stays_one(fenced: Fenced, namespace_path: str) -> None:
+def test_service_of_a_ring_stays_one(confined: Confined, namespace_path: str) -> None:
     path = f"{namespace_path}/services/habitat-ring-default"
-    assert fenced.request("POST", f"{namespace_path}/services", service()) == CREATED
-    before = fenced.read(path)
+    assert confined.request("POST", f"{namespace_path}/services", service()) == CREATED
+    before = confined.read(path)
     for change, message in (
         ({"metadata": {"labels": {MANAGER: None}}}, NAMED),
         ({"metadata": {"labels": {MANAGER: "Helm"}}}, NAMED),
         ({"spec": {"externalIPs": ["192.0.2.1"]}}, HEADLESS),
     ):
-        assert fenced.refused("PATCH", path, change).endswith(message)
-    assert fenced.refused("PATCH", f"{path}/status", {}).endswith("this is UPDATE services/status")
-    assert fenced.refused("GET", f"{path}/proxy/").endswith("this is CONNECT services/proxy")
-    assert fenced.read(path) == before
+        assert confined.refused("PATCH", path, change).endswith(message)
+    assert confined.refused("PATCH", f"{path}/status", {}).endswith("this is UPDATE services/status")
+    assert confined.refused("GET", f"{path}/proxy/").endswith("this is CONNECT services/proxy")
+    assert confined.read(path) == before
 
 
 def secret(name: str = "habitat-ring-default-key", labels: dict[str, str] = MANAGED, **parts: Any) -> dict[str, Any]:
@@ -92,19 +94,21 @@ def secret(name: str = "habitat-ring-default-key", labels: dict[str, str] = MANA
 
 
 @pytest.mark.parametrize("name", ["habitat-ring-default-key", "habitat-ring-shared.infra-key"])
-def test_key_of_a_ring_is_created_and_asked_for_by_a_dry_run(fenced: Fenced, namespace_path: str, name: str) -> None:
+def test_key_of_a_ring_is_created_and_asked_for_by_a_dry_run(
+    confined: Confined, namespace_path: str, name: str
+) -> None:
     dry_run = ("POST", f"{namespace_path}/secrets?dryRun=All", secret(name))
-    assert fenced.request(*dry_run) == CREATED
-    assert fenced.request("POST", f"{namespace_path}/secrets", secret(name)) == CREATED
-    status, message = fenced.request(*dry_run)
+    assert confined.request(*dry_run) == CREATED
+    assert confined.request("POST", f"{namespace_path}/secrets", secret(name)) == CREATED
+    status, message = confined.request(*dry_run)
     assert (status, "already exists" in message) == (409, True)
-    # The fence decides before the name is checked, so a dry run has to have the form of a key.
-    assert fenced.refused(*dry_run[:2], secret(name, stringData={})).endswith(OPAQUE)
+    # The policies decide before the name is checked, so a dry run has to have the form of a key.
+    assert confined.refused(*dry_run[:2], secret(name, stringData={})).endswith(OPAQUE)
 
 
-def test_gateway_token_is_created(fenced: Fenced, namespace_path: str) -> None:
+def test_gateway_token_is_created(confined: Confined, namespace_path: str) -> None:
     body = secret(GATEWAY, stringData={"token": "x"})
-    assert fenced.request("POST", f"{namespace_path}/secrets", body) == CREATED
+    assert confined.request("POST", f"{namespace_path}/secrets", body) == CREATED
 
 
 GATEWAY = "habitat-ring-default-gateway-token"
@@ -140,9 +144,9 @@ REFUSED_SECRETS = {
 
 
 @pytest.mark.parametrize("case", REFUSED_SECRETS)
-def test_no_other_secret_is_created(fenced: Fenced, shared_namespace_path: str, case: str) -> None:
+def test_no_other_secret_is_created(confined: Confined, shared_namespace_path: str, case: str) -> None:
     body, message = REFUSED_SECRETS[case]
-    assert fenced.refused("POST", f"{shared_namespace_path}/secrets", body).endswith(message)
+    assert confined.refused("POST", f"{shared_namespace_path}/secrets", body).endswith(message)
 
 
 def master(name: str = "habitat-webhook-ring-keys", **parts: Any) -> dict[str, Any]:
@@ -150,16 +154,16 @@ def master(name: str = "habitat-webhook-ring-keys", **parts: Any) -> dict[str, A
     return secret(name, **({"stringData": {"master": "x", "made": "20260301120000"}} | parts))
 
 
-def test_master_key_is_created_in_the_controller_s_own_namespace_alone(fenced: Fenced, namespace_path: str) -> None:
-    path = f"{fenced.secrets}/habitat-webhook-ring-keys"
+def test_master_key_is_created_in_the_controller_s_own_namespace_alone(confined: Confined, namespace_path: str) -> None:
+    path = f"{confined.secrets}/habitat-webhook-ring-keys"
     try:
-        assert fenced.request("POST", fenced.secrets, master()) == CREATED
-        assert fenced.request("GET", path) == PASSED
-        assert fenced.refused("PUT", path, fenced.read(path))
-        assert fenced.refused("DELETE", path)
+        assert confined.request("POST", confined.secrets, master()) == CREATED
+        assert confined.request("GET", path) == PASSED
+        assert confined.refused("PUT", path, confined.read(path))
+        assert confined.refused("DELETE", path)
     finally:
-        fenced.cluster.request("DELETE", path)
-    assert fenced.refused("POST", f"{namespace_path}/secrets", master()).endswith(KEY)
+        confined.cluster.request("DELETE", path)
+    assert confined.refused("POST", f"{namespace_path}/secrets", master()).endswith(KEY)
 
 
 @pytest.mark.parametrize(
@@ -167,20 +171,20 @@ def test_master_key_is_created_in_the_controller_s_own_namespace_alone(fenced: F
     [master(immutable=False), master(type="example.com/other"), master(labels={}), master("other")],
     ids=["mutable", "another type", "foreign", "another name"],
 )
-def test_no_other_secret_is_created_under_the_name_of_the_master_key(fenced: Fenced, body: dict[str, Any]) -> None:
-    assert fenced.refused("POST", fenced.secrets, body).endswith(KEY)
+def test_no_other_secret_is_created_under_the_name_of_the_master_key(confined: Confined, body: dict[str, Any]) -> None:
+    assert confined.refused("POST", confined.secrets, body).endswith(KEY)
 
 
-def test_key_is_neither_overwritten_nor_deleted(fenced: Fenced, namespace_path: str) -> None:
+def test_key_is_neither_overwritten_nor_deleted(confined: Confined, namespace_path: str) -> None:
     path = f"{namespace_path}/secrets/habitat-ring-default-key"
-    assert fenced.request("POST", f"{namespace_path}/secrets", secret()) == CREATED
-    before = fenced.read(path)
+    assert confined.request("POST", f"{namespace_path}/secrets", secret()) == CREATED
+    before = confined.read(path)
     for operation, request in (
         ("UPDATE", ("PUT", path, before)),
         ("UPDATE", ("PATCH", path, {"metadata": {"annotations": {"a": "b"}}})),
         ("DELETE", ("DELETE", path)),
         ("DELETE", ("DELETE", f"{namespace_path}/secrets")),  # the whole collection
     ):
-        message = fenced.refused(*request)
+        message = confined.refused(*request)
         assert message.endswith(f"may create Secrets, and neither change nor delete one; this is {operation}")
-    assert fenced.read(path) == before
+    assert confined.read(path) == before

@@ -1,7 +1,7 @@
-"""Send requests as the controller to a real API server that enforces the fence: the shipped admission policies.
+"""Send requests as the controller to a real API server that enforces the shipped admission policies.
 
-RBAC would refuse much of what these tests try, and so hide whether the fence works. The account therefore gets a broad
-ClusterRole in addition to its own, and only the fence can refuse a request.
+RBAC would refuse much of what these tests try, and so hide whether the policies work. The account therefore gets a
+broad ClusterRole in addition to its own, and only the policies can refuse a request.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ PASSED, CREATED = (200, ""), (201, "")
 
 _RBAC = "rbac.authorization.k8s.io"
 _CONFIGURATIONS = ["mutatingwebhookconfigurations", "validatingwebhookconfigurations"]
-# More than the shipped roles have: every verb on what the fence guards.
+# More than the shipped roles have: every verb on what the policies guard.
 _BROAD = [
     {
         "apiGroups": [""],
@@ -41,8 +41,8 @@ _BROAD = [
 
 
 @dataclass(frozen=True, slots=True)
-class Fenced:
-    """The controller's account, and two other accounts with the same broad role that the fence does not restrict."""
+class Confined:
+    """The controller's account, and two other accounts with the same broad role that the policies do not restrict."""
 
     rights: InstalledRole
     token: str = field(repr=False)
@@ -66,7 +66,7 @@ class Fenced:
         return status, str(response["message"]) if status >= 400 else ""
 
     def refused(self, *request: Any) -> str:
-        """Assert that the fence refuses a request of the controller, and return its message."""
+        """Assert that the policies refuse a request of the controller, and return its message."""
         status, message = self.request(*request)
         assert (status, "ValidatingAdmissionPolicy 'habitat-webhook-controller-" in message) == (403, True), message
         return message.partition("denied request: ")[2]
@@ -105,7 +105,7 @@ def _ready(pod: dict[str, Any]) -> bool:
 
 
 @contextlib.contextmanager
-def behind_the_fence(cluster: Cluster, *parts: str) -> Iterator[Fenced]:
+def with_confinement(cluster: Cluster, *parts: str) -> Iterator[Confined]:
     role = f"broad-{uuid.uuid4().hex[:8]}"
     with installed(cluster, *parts) as rights, cluster.namespace() as elsewhere:
         cluster.kubectl("create", "serviceaccount", "other", "-n", rights.namespace)
@@ -120,10 +120,10 @@ def behind_the_fence(cluster: Cluster, *parts: str) -> Iterator[Fenced]:
         with cluster.temporary(
             *(document | {"apiVersion": f"{_RBAC}/v1", "metadata": {"name": role}} for document in rbac)
         ):
-            fenced = Fenced(rights, *(cluster.token(*account) for account in accounts))
+            confined = Confined(rights, *(cluster.token(*account) for account in accounts))
             foreign_secrets = "/api/v1/namespaces/default/secrets"
-            cluster.wait("the broad role", lambda: fenced.request("GET", foreign_secrets)[0] == 200)
-            yield fenced
+            cluster.wait("the broad role", lambda: confined.request("GET", foreign_secrets)[0] == 200)
+            yield confined
 
 
 def add(path: str, value: Any) -> list[dict[str, Any]]:

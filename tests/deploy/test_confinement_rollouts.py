@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from testbed.installation.rights import FOLLOW_AND_START_ROLLOUTS, RIGHTS, START_ROLLOUTS
-from tests.deploy.fenced import PASSED, add, behind_the_fence, remove
-from tests.deploy.test_fence_workloads import KINDS, LABEL, NEW, REFUSED, STATUS, image, workload
+from tests.deploy.confined import PASSED, add, remove, with_confinement
+from tests.deploy.test_confinement_workloads import KINDS, LABEL, NEW, REFUSED, STATUS, image, workload
 from webhook.controller.rings.reconcile.config_rollouts import CHECKSUM
 from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER
 
@@ -25,8 +25,8 @@ def part(request):
 
 @pytest.fixture(scope="module")
 def controller(cluster, part):
-    with behind_the_fence(cluster, RIGHTS, part) as fenced:
-        yield fenced
+    with with_confinement(cluster, RIGHTS, part) as confined:
+        yield confined
 
 
 def create(controller, namespace, resource="deployments", source="habitat.sh/config-map"):

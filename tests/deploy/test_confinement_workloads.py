@@ -1,6 +1,6 @@
-"""The fence lets the controller change only the release in the tag of one image of a workload.
+"""The policies let the controller change only the release in the tag of one image of a workload.
 
-RBAC gives the account every verb here, so only the fence can refuse a request.
+RBAC gives the account every verb here, so only the policies can refuse a request.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ import pytest
 
 from testbed.controlplane.client import Cluster
 from testbed.installation.rights import FOLLOW, RIGHTS
-from tests.deploy.fenced import (
+from tests.deploy.confined import (
     PASSED,
-    Fenced,
+    Confined,
     add,
-    behind_the_fence,
     remove,
+    with_confinement,
 )
 
 KINDS = {"deployments": "Deployment", "statefulsets": "StatefulSet", "daemonsets": "DaemonSet"}
@@ -28,10 +28,10 @@ STATUS, LABEL = "/metadata/annotations/habitat.sh~1follow-status", "/metadata/la
 
 
 @pytest.fixture(scope="module")
-def follower(cluster: Cluster) -> Iterator[Fenced]:
-    """The controller with the rights and the fence of follow.enabled, and a broad role beside them."""
-    with behind_the_fence(cluster, RIGHTS, FOLLOW) as fenced:
-        yield fenced
+def follower(cluster: Cluster) -> Iterator[Confined]:
+    """The controller with the rights and the policies of follow.enabled, and a broad role beside them."""
+    with with_confinement(cluster, RIGHTS, FOLLOW) as confined:
+        yield confined
 
 
 def workload(kind: str, name: str = "web", **parts: Any) -> dict[str, Any]:
@@ -53,7 +53,7 @@ def namespace_path(cluster: Cluster) -> Iterator[str]:
 
 
 @pytest.fixture(scope="module")
-def deployment(follower: Fenced, namespace_path: str) -> str:
+def deployment(follower: Confined, namespace_path: str) -> str:
     """For tests in which everything is refused."""
     follower.create(f"{namespace_path}/deployments", workload("Deployment", "common"))
     return f"{namespace_path}/deployments/common"
@@ -64,7 +64,7 @@ def image(index: int, new: str, kind: str = "containers") -> list[dict[str, Any]
 
 
 @pytest.mark.parametrize("resource", KINDS)
-def test_release_changes_forth_and_back(follower: Fenced, namespace_path: str, resource: str) -> None:
+def test_release_changes_forth_and_back(follower: Confined, namespace_path: str, resource: str) -> None:
     follower.create(f"{namespace_path}/{resource}", workload(KINDS[resource]))
     path = f"{namespace_path}/{resource}/web"
     for new in (NEW, OLD):
@@ -105,12 +105,12 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("change", REFUSED)
-def test_nothing_else_of_a_workload_is_changed(follower: Fenced, deployment: str, change: str) -> None:
+def test_nothing_else_of_a_workload_is_changed(follower: Confined, deployment: str, change: str) -> None:
     patch, message = REFUSED[change]
     assert message in follower.refused("PATCH", f"{deployment}?dryRun=All", patch)
 
 
-def test_workload_that_follows_nothing_is_not_changed(follower: Fenced, namespace_path: str) -> None:
+def test_workload_that_follows_nothing_is_not_changed(follower: Confined, namespace_path: str) -> None:
     follower.create(f"{namespace_path}/deployments", workload("Deployment", "plain", metadata={"name": "plain"}))
     for patch in (image(0, NEW), add("/metadata/annotations", {"habitat.sh/follow": "stable"})):
         message = follower.refused("PATCH", f"{namespace_path}/deployments/plain?dryRun=All", patch)
@@ -118,7 +118,7 @@ def test_workload_that_follows_nothing_is_not_changed(follower: Fenced, namespac
 
 
 def test_workloads_are_neither_created_scaled_nor_deleted(
-    follower: Fenced, namespace_path: str, deployment: str
+    follower: Confined, namespace_path: str, deployment: str
 ) -> None:
     follower.create(f"{namespace_path}/statefulsets", workload("StatefulSet", "stays"))
     scale = {"spec": {"replicas": 0}}
@@ -132,7 +132,7 @@ def test_workloads_are_neither_created_scaled_nor_deleted(
         assert follower.refused(*request).endswith(f"this is {message}")
 
 
-def test_large_workload_is_within_the_cost_budget(follower: Fenced, namespace_path: str) -> None:
+def test_large_workload_is_within_the_cost_budget(follower: Confined, namespace_path: str) -> None:
     """40 containers with 50 variables each, and 200 KiB of annotations: far more than real workloads have."""
     large = workload("Deployment", "large")
     large["metadata"]["annotations"] |= {f"example.com/{number:06}": "x" * 75 for number in range(2000)}
@@ -147,5 +147,5 @@ def test_large_workload_is_within_the_cost_budget(follower: Fenced, namespace_pa
     assert follower.refused("PATCH", f"{namespace_path}/deployments/large", last).endswith(ONE_IMAGE)
 
 
-def test_types_of_every_expression_are_right(follower: Fenced) -> None:
+def test_types_of_every_expression_are_right(follower: Confined) -> None:
     assert follower.type_warnings() == [{}]
