@@ -15,7 +15,7 @@ from testbed.compatibility.situations import REGISTRY
 from testbed.controlplane import paths
 from testbed.controlplane.client import Cluster
 from testbed.installation.manifests import Document, parse
-from testbed.servers.push_registry import FakePushRegistry
+from testbed.servers.fake_registry import FakeRegistry
 
 Result = dict[str, str]
 
@@ -34,7 +34,7 @@ def describe_archive(file: Path) -> Result:
     return _describe_image(" ".join(manifest["RepoTags"]), files[manifest["Config"]], layers)
 
 
-def describe_pushed(registry: FakePushRegistry) -> Result:
+def describe_pushed(registry: FakeRegistry) -> Result:
     """Describe the image that a registry has under a tag, if there is one."""
     tagged = {name: json.loads(text) for name, text in registry.manifests.items() if ":sha256" not in name}
     if not tagged:

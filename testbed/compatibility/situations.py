@@ -17,8 +17,7 @@ from pathlib import Path
 from testbed.compatibility.scenarios import INPUTS, running_scenarios
 from testbed.samples.harts import BUSYBOX, CACERTS, GLIBC, HAB, LAUNCHER, REDIS, SERVICE, SUP, Origins, supervisor
 from testbed.servers.depot import FakeDepot, fake_depot
-from testbed.servers.pull_registry import PASSWORD, USER
-from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
+from testbed.servers.fake_registry import PASSWORD, USER, FakeRegistry, fake_registry
 
 REGISTRY = "registry.example.com"
 
@@ -85,7 +84,7 @@ class Surroundings:
     """The servers that all runs share."""
 
     directory: Path
-    registry: FakePushRegistry
+    registry: FakeRegistry
     depots: Mapping[str, FakeDepot]
     unreachable_url: str
     kubeconfig: str
@@ -145,7 +144,7 @@ def surroundings(directory: Path) -> Iterator[Surroundings]:
     """Start a registry, a stub API server, and a Builder for each variant of the package."""
     with ExitStack() as stack:
         _, variables = stack.enter_context(running_scenarios(directory))
-        registry, closed_port = stack.enter_context(fake_push_registry()), stack.enter_context(socket.socket())
+        registry, closed_port = stack.enter_context(fake_registry()), stack.enter_context(socket.socket())
         closed_port.bind(("127.0.0.1", 0))
         depots = {name: stack.enter_context(_builder(directory, *package)) for name, package in _PACKAGES.items()}
         unreachable_url = f"http://127.0.0.1:{closed_port.getsockname()[1]}"

@@ -1,4 +1,4 @@
-"""A fake registry that accepts pushes. It can inject the errors and quirks that a real one shows only rarely.
+"""A fake registry with its token service. It can inject the errors and quirks that a real one shows only rarely.
 
 It follows https://github.com/opencontainers/distribution-spec/blob/v1.1.1/spec.md#push and
 https://distribution.github.io/distribution/spec/auth/token/
@@ -16,23 +16,35 @@ from dataclasses import dataclass, field
 from urllib.parse import parse_qs, urlsplit
 
 from testbed.installation.tls import CertificateFiles
-from testbed.servers.pull_registry import BASIC
 from testbed.servers.scripted import Request, ScriptedServer, scripted
 from webhook.images.oci.image import digest
+
+USER, PASSWORD = "robot", "s3cret"
+BASIC = "Basic " + b64encode(f"{USER}:{PASSWORD}".encode()).decode()
 
 Fault = Callable[[Request], None]
 """Handles a request instead of the registry."""
 
+_INDEX = "application/vnd.oci.image.index.v1+json"
 _STORES = ("blobs", "manifests", "_by_digest")
 
 
 @dataclass
-class FakePushRegistry:
-    """A registry that requires a token. The keys of `blobs` are repository/digest."""
+class FakeRegistry:
+    """A registry that requires a token, and for pushes USER and PASSWORD. The keys of `blobs` are repository/digest."""
 
     server: ScriptedServer = field(init=False)
     blobs: dict[str, bytes] = field(default_factory=dict)
     manifests: dict[str, bytes] = field(default_factory=dict)
+    images: set[str] = field(default_factory=set)
+    """The multi-platform images that exist without a push, as repository:tag."""
+
+    private: set[str] = field(default_factory=set)
+    """The repositories that require USER and PASSWORD for pulls, too."""
+
+    realm: str = ""
+    """The URL of another token service, or "" for the built-in one."""
+
     faults: list[tuple[str, str, Fault]] = field(default_factory=list)
     """Each fault handles the next request that has its method, and its text in the path."""
 
@@ -58,6 +70,12 @@ class FakePushRegistry:
     @property
     def host(self) -> str:
         return f"127.0.0.1:{self.server.server_port}"
+
+    @property
+    def asked(self) -> list[str]:
+        """The images that clients have requested with a token."""
+        paths = (request.path for request in self.server.requests if "Authorization" in request.headers)
+        return [path.removeprefix("/v2/").replace("/manifests/", ":") for path in paths if "/manifests/" in path]
 
     def dump(self) -> dict[str, dict[str, str]]:
         """Return the content of the registry as JSON values."""
@@ -97,16 +115,23 @@ class FakePushRegistry:
         url = urlsplit(request.path)
         query = {name: values[0] for name, values in parse_qs(url.query).items()}
         if url.path == "/token":
-            allowed = request.headers.get("Authorization") == BASIC
             scopes = parse_qs(url.query)["scope"]
+            is_public = query.get("service") == "stand-in" and all(map(self._is_public, scopes))
+            allowed = is_public or request.headers.get("Authorization") == BASIC
             request.send(200 if allowed else 401, {"token": "+".join(scopes), "expires_in": 300} if allowed else {})
             return
         if url.path == "/v2/":
             request.send(401, b"")
             return
         repository, kind, rest = re.split("/(blobs|manifests)/", url.path.removeprefix("/v2/"), maxsplit=1)
-        if f"repository:{repository}:pull,push" not in request.headers.get("Authorization", ""):
-            request.send(401, b"", **{"WWW-Authenticate": f'Bearer realm="{self.server.url}/token",service="stand-in"'})
+        only_reads = request.command in ("GET", "HEAD") and not rest.startswith("uploads/")
+        scope = f"repository:{repository}:{'pull' if only_reads else 'pull,push'}"
+        if scope not in request.headers.get("Authorization", ""):
+            realm = self.realm or f"{self.server.url}/token"
+            request.send(401, b"", **{"WWW-Authenticate": f'Bearer realm="{realm}",service="stand-in"'})
+        elif kind == "manifests" and only_reads and f"{repository}:{rest}" in self.images:
+            # A registry finds only the kinds of manifests that the client accepts.
+            request.send(200 if _INDEX in request.headers.get("Accept", "") else 404, b"")
         elif kind == "manifests" and request.command != "PUT":
             self._read(request, self.manifests.get(f"{repository}:{rest}") or self._by_digest.get(rest))
         elif kind == "manifests" and self.immutable and ":" not in rest and f"{repository}:{rest}" in self.manifests:
@@ -119,6 +144,10 @@ class FakePushRegistry:
             self._read(request, self.blobs.get(f"{repository}/{rest}"))
         else:
             self._upload(request, repository, rest.removeprefix("uploads/"), query)
+
+    def _is_public(self, scope: str) -> bool:
+        match = re.fullmatch("repository:(.+):pull", scope)
+        return match is not None and match[1] not in self.private
 
     def _read(self, request: Request, content: bytes | None) -> None:
         request.send(404 if content is None else 200, content if content and request.command == "GET" else b"")
@@ -147,8 +176,8 @@ class FakePushRegistry:
 
 
 @contextlib.contextmanager
-def fake_push_registry(tls: CertificateFiles | None = None) -> Iterator[FakePushRegistry]:
-    registry = FakePushRegistry()
+def fake_registry(tls: CertificateFiles | None = None) -> Iterator[FakeRegistry]:
+    registry = FakeRegistry()
     with scripted(registry.handle, tls) as server:
         registry.server = server
         yield registry

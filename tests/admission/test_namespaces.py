@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import io
-import threading
 from collections.abc import Iterator
 from concurrent.futures import Future
-from typing import Any
 
 import pytest
 
 from testbed.samples.reviews import encode_json, pod, review
+from tests.support.fake_client import FakeClient
 from webhook.admission import namespaces as module
 from webhook.admission.context import ContextBuilder
 from webhook.admission.lookups import NamespaceError, NamespacePending
@@ -24,29 +23,6 @@ from webhook.runtime.log import Log
 
 ENABLED = {INJECTION_LABEL: "enabled"}
 TIMEOUT = 20.0
-
-
-class FakeClient:
-    """An API client that has some namespaces and records its calls. While `gate` is cleared, its calls block."""
-
-    def __init__(self, **labels: dict[str, str]) -> None:
-        self.labels = labels
-        self.calls: list[str] = []
-        self.gate = threading.Event()
-        self.gate.set()
-        self.unreachable = False
-
-    def get(self, path: str, *, metadata_only: bool, seconds: float) -> dict[str, Any]:
-        assert metadata_only
-        assert seconds == module.LOOKUP_TIMEOUT_SECONDS
-        self.calls.append(path)
-        assert self.gate.wait(TIMEOUT)
-        name = path.rpartition("/")[2]
-        if self.unreachable:
-            raise ApiError(NO_RESPONSE, "ConnectTimeoutError", "no route", call=f"GET {path}")
-        if name not in self.labels:
-            raise ApiError(404, "NotFound", "not found", call=f"GET {path}")
-        return {"metadata": {"name": name, "labels": self.labels[name]}}
 
 
 class CacheHarness:
@@ -87,7 +63,9 @@ class CacheHarness:
 
 @pytest.fixture
 def harness() -> Iterator[CacheHarness]:
-    harness = CacheHarness(FakeClient(shop=ENABLED))
+    client = FakeClient()
+    client.objects["namespaces"]["/shop"] = {"metadata": {"name": "shop", "labels": ENABLED}}
+    harness = CacheHarness(client)
     yield harness
     harness.client.gate.set()
     harness.namespaces.stop()
@@ -97,7 +75,8 @@ def test_unknown_namespace_is_read_once_for_all_reviews(harness: CacheHarness) -
     waiting = harness.pending(*["shop"] * 10)
     harness.client.gate.set()
     assert {namespace.name for lookup in waiting if (namespace := lookup.result(TIMEOUT))} == {"shop"}
-    assert (harness.client.calls, harness.results) == (["/api/v1/namespaces/shop"], ["found"])
+    assert (harness.client.calls, harness.results) == (["get namespaces /shop"], ["found"])
+    assert harness.client.get_options == [{"metadata_only": True, "seconds": module.LOOKUP_TIMEOUT_SECONDS}]
     assert harness.namespaces.get("shop") == Namespace("shop", ENABLED, {})
     assert len(harness.client.calls) == 1
 
@@ -117,13 +96,13 @@ def test_lookup_is_cached_briefly_even_if_the_namespace_is_absent(harness: Cache
 
 
 def test_failed_lookup_raises_and_is_retried_soon(harness: CacheHarness) -> None:
-    harness.client.unreachable = True
+    harness.client.refusals["get"] = ApiError(NO_RESPONSE, "ConnectTimeoutError", "no route")
     with pytest.raises(NamespaceError, match=r"namespace shop or its label is new.*no route"):
         harness.get_blocking("shop")
     with pytest.raises(NamespaceError):
         harness.namespaces.get("shop")
     assert harness.results == ["failed"]
-    harness.client.unreachable = False
+    harness.client.refusals.clear()
     harness.clock += FAILURE_TTL_SECONDS + 0.1
     assert harness.get_blocking("shop") == Namespace("shop", ENABLED, {})
 

@@ -9,7 +9,8 @@ import pytest
 from testbed.controlplane.client import wait_for
 from tests.controller.follow.clock import Clock
 from tests.kube.conftest import CapturedLog
-from webhook.kube.client import ApiError, Client
+from tests.support.fake_client import FakeClient
+from webhook.kube.client import Client
 from webhook.kube.election import LeaseElection
 from webhook.kube.errors import none_on_status
 
@@ -70,34 +71,9 @@ def test_election_respects_changes_to_the_lease(client: Client, namespace: str, 
     assert terms[-1] == "stopped"
 
 
-class FakeLeaseApi:
-    """An in-memory Lease with optimistic locking, whose responses can be delayed or lost."""
-
-    def __init__(self) -> None:
-        self.lease: dict[str, Any] | None = None
-        self.version = 0
-        self.lost = False
-        self.hold = threading.Event()
-        self.hold.set()
-
-    def get(self, path: str, *, seconds: float) -> dict[str, Any]:
-        self.hold.wait(120)
-        if self.lease is None:
-            raise ApiError(404, "NotFound", "no lease")
-        return self.lease
-
-    def create(self, path: str, body: dict[str, Any], *, seconds: float) -> dict[str, Any]:
-        return self.replace(path, body, seconds=seconds)
-
-    def replace(self, path: str, body: dict[str, Any], *, seconds: float) -> dict[str, Any]:
-        self.hold.wait(120)
-        if self.lease and body["metadata"].get("resourceVersion") != str(self.version):
-            raise ApiError(409, "Conflict", "changed meanwhile")
-        self.version += 1
-        self.lease = body | {"metadata": body["metadata"] | {"resourceVersion": str(self.version)}}
-        if self.lost:
-            raise ApiError(0, "ReadTimeoutError", "the response was lost")
-        return self.lease
+def lease_spec(api: FakeClient) -> dict[str, Any]:
+    (lease,) = api.objects["leases"].values()
+    return lease["spec"]
 
 
 @pytest.fixture
@@ -108,35 +84,35 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 
 def test_election_ends_the_term_while_a_call_hangs(log: CapturedLog, clock: Clock) -> None:
-    api, terms = FakeLeaseApi(), []
+    api, terms = FakeClient(versioned=True), []
     with Candidate(api, "shop", "me", log, terms, renew_deadline=0.2, retry_period=0.02) as candidate:
         wait_for("the leader", lambda: terms)
-        api.hold.clear()
-        wait_for("a call that hangs", lambda: api.hold._cond._waiters)
+        api.gate.clear()
+        wait_for("a call that hangs", lambda: api.gate._cond._waiters)
         clock.sleep(0.2)
         wait_for("the deadline", lambda: terms == TERM)
         assert not candidate.election.leading
-        api.hold.set()
+        api.gate.set()
         wait_for("the next term", lambda: len(terms) == 3)
-        api.hold.clear()
-        wait_for("a call that hangs", lambda: api.hold._cond._waiters)
-    api.hold.set()
+        api.gate.clear()
+        wait_for("a call that hangs", lambda: api.gate._cond._waiters)
+    api.gate.set()
     assert (terms, candidate.election.leading) == (TERM * 2, False)
-    assert api.lease["spec"]["holderIdentity"] == "me", "a late renewal could follow a release"
+    assert lease_spec(api)["holderIdentity"] == "me", "a late renewal could follow a release"
 
 
 def test_election_does_not_count_a_renewal_whose_response_was_lost(log: CapturedLog, clock: Clock) -> None:
-    api, terms = FakeLeaseApi(), []
+    api, terms = FakeClient(versioned=True), []
     with Candidate(api, "shop", "me", log, terms, renew_deadline=0.2, retry_period=0.02):
         wait_for("the leader", lambda: terms)
-        api.lost = True
+        api.loses_responses = True
         for _ in range(2):  # each time less than the deadline, with renewals in between
             clock.sleep(0.15)
             wait_for("two renewals", lambda before=api.version: api.version > before + 1)
         wait_for("the end of the work", lambda: terms == TERM)
-        api.lost = False
+        api.loses_responses = False
         wait_for("the next term", lambda: len(terms) == 3)
-    assert (api.lease["spec"]["holderIdentity"], api.lease["spec"]["leaseTransitions"]) == ("", 0)
+    assert (lease_spec(api)["holderIdentity"], lease_spec(api)["leaseTransitions"]) == ("", 0)
     assert (
         len(log.with_message("the lease cannot be read or written"))
         == len(log.with_message("the lease can be written again"))
@@ -145,7 +121,7 @@ def test_election_does_not_count_a_renewal_whose_response_was_lost(log: Captured
 
 
 def test_election_releases_the_lease_if_the_work_cannot_start(log: CapturedLog) -> None:
-    api, terms, stop = FakeLeaseApi(), [], threading.Event()
+    api, terms, stop = FakeClient(versioned=True), [], threading.Event()
 
     def fail() -> None:
         terms.append("started")
@@ -155,25 +131,25 @@ def test_election_releases_the_lease_if_the_work_cannot_start(log: CapturedLog) 
 
     Candidate(api, "shop", "me", log, terms, on_started_leading=fail).election.run(stop)
     assert terms == TERM * 2
-    assert (api.lease["spec"]["holderIdentity"], api.lease["spec"]["leaseTransitions"]) == ("", 1)
+    assert (lease_spec(api)["holderIdentity"], lease_spec(api)["leaseTransitions"]) == ("", 1)
     assert len(log.with_message("starting the leader's work failed")) == 2
 
 
 def test_election_replaces_a_suspended_leader_after_its_duration(log: CapturedLog, clock: Clock) -> None:
-    api = FakeLeaseApi()
+    api = FakeClient(versioned=True)
     one = Candidate(api, "shop", "one", log, [], duration=60).election
     two = Candidate(api, "shop", "two", log, []).election
     one._try_acquire_or_renew()
-    first = api.lease["spec"]
+    first = lease_spec(api)
     assert (first["holderIdentity"], first["leaseDurationSeconds"]) == ("one", 60)
     two._try_acquire_or_renew()
     clock.now = 100
     one._try_acquire_or_renew()
-    assert first["renewTime"] == api.lease["spec"]["acquireTime"] != api.lease["spec"]["renewTime"]
+    assert first["renewTime"] == lease_spec(api)["acquireTime"] != lease_spec(api)["renewTime"]
     for now, leaders in {100: [one], 101.9: [one], 102: [], 159.9: [], 160: [two]}.items():
         clock.now = now
         two._try_acquire_or_renew()
         assert [election for election in (one, two) if election.leading] == leaders
     for _ in range(2):  # it wakes up, tries to renew, and then reads
         one._try_acquire_or_renew()
-        assert (one.leading, api.lease["spec"]["holderIdentity"]) == (False, "two")
+        assert (one.leading, lease_spec(api)["holderIdentity"]) == (False, "two")

@@ -11,6 +11,7 @@ import pytest
 
 from testbed.controlplane.client import Cluster, wait_for
 from tests.kube.conftest import CapturedLog
+from tests.support.fake_client import FakeClient
 from webhook.findings.event_reasons import EventReason
 from webhook.findings.ring_codes import RingCode
 from webhook.kube.client import ApiError, Client
@@ -109,47 +110,28 @@ def counts(client: Client, namespace: str) -> list[int]:
 # With a fake client that records the writes
 
 
-class FakeEventApi:
-    def __init__(self, *failures: Exception, hangs: bool = False) -> None:
-        self.created: list[dict[str, Any]] = []
-        self.patched: list[int] = []
-        self.failures = list(failures)
-        self.hold = threading.Event()
-        if not hangs:
-            self.hold.set()
-
-    def create(self, path: str, body: dict[str, Any], *, seconds: float) -> None:
-        self._respond()
-        self.created.append(body)
-
-    def patch(self, path: str, body: dict[str, Any], *, seconds: float) -> None:
-        self._respond()
-        self.patched.append(body["series"]["count"])
-
-    def _respond(self) -> None:
-        self.hold.wait(SECONDS)
-        if self.failures:
-            raise self.failures.pop(0)
+def patched_counts(api: FakeClient) -> list[int]:
+    return [body["series"]["count"] for _, [body] in api.patches]
 
 
 def test_recorder_delays_repeats_during_and_after_a_write(log: CapturedLog) -> None:
-    api = FakeEventApi(hangs=True)
+    api = FakeClient(hangs=True)
     with recording(api, log) as (recorder, dropped):
         recorder.event(service("shop"), EventReason.RING_HEALED, "during")
         wait_for("the write that hangs", lambda: not recorder._heap)
         for note in ("during", "after", "last"):
             recorder.event(service("shop"), EventReason.RING_HEALED, note)
-        api.hold.set()
+        api.gate.set()
         wait_for("the events", lambda: len(api.created) == 3)
         for note in ["after"] * 2000 + ["overtakes the repeats"]:
             recorder.event(service("shop"), EventReason.RING_HEALED, note)
         wait_for("the new event", lambda: len(api.created) == 4)
-        assert api.patched == []
-    assert (api.patched, dropped) == ([2, 2001], [])  # written when it was stopped
+        assert patched_counts(api) == []
+    assert (patched_counts(api), dropped) == ([2, 2001], [])  # written when it was stopped
 
 
 def test_recorder_never_blocks_and_drops_events_beyond_the_limit(log: CapturedLog) -> None:
-    api = FakeEventApi(hangs=True)
+    api = FakeClient(hangs=True)
     with recording(api, log, max_waiting=10) as (recorder, dropped):
         recorder.event(service("shop"), EventReason.RING_HEALED, "under way")
         wait_for("the write that hangs", lambda: not recorder._heap)
@@ -158,7 +140,7 @@ def test_recorder_never_blocks_and_drops_events_beyond_the_limit(log: CapturedLo
         assert sum(dropped) == 15
         recorder.event(service("shop"), EventReason.RING_HEALED, "number 3")
         assert sum(dropped) == 15
-        api.hold.set()
+        api.gate.set()
     assert len(api.created) == 11
     assert [body["series"]["count"] for body in api.created if "series" in body] == [2]
     recorder.event(service("shop"), EventReason.RING_HEALED, "after the end")
@@ -166,12 +148,12 @@ def test_recorder_never_blocks_and_drops_events_beyond_the_limit(log: CapturedLo
 
 
 def test_namespace_with_many_events_leaves_room_for_those_of_others(log: CapturedLog) -> None:
-    api = FakeEventApi(hangs=True)
+    api = FakeClient(hangs=True)
     with recording(api, log, writes_per_second=1e6) as (recorder, _):
         for number in range(1200):
             recorder.event(service("evil"), RingCode.NOT_SHARED, f"number {number}")
         recorder.event(service("bank"), EventReason.RING_FORMED, "new")
-        api.hold.set()
+        api.gate.set()
         wait_for("the other's", lambda: [body for body in api.created if body["metadata"]["namespace"] == "bank"])
         assert len(api.created) < 110
         recorder.event(service("evil"), RingCode.NOT_SHARED, "there is room again")
@@ -183,7 +165,7 @@ UNREACHABLE = ApiError(0, "NewConnectionError", "refused")
 
 @pytest.mark.parametrize("failures", [[UNREACHABLE] * 8, [ApiError(403, "Forbidden", "no right")], [RuntimeError()]])
 def test_recorder_drops_after_lasting_failures_and_retries_others(log: CapturedLog, failures: list[Exception]) -> None:
-    api = FakeEventApi(*failures, UNREACHABLE, ApiError(503, "ServiceUnavailable", "starting"))
+    api = FakeClient(*failures, UNREACHABLE, ApiError(503, "ServiceUnavailable", "starting"))
     with recording(api, log, initial_retry_seconds=0.001) as (recorder, dropped):
         recorder.event(service("shop"), EventReason.RING_HEALED, "again")
         [line] = wait_for("it to be dropped", lambda: log.with_message("event dropped"))
@@ -195,7 +177,7 @@ def test_recorder_drops_after_lasting_failures_and_retries_others(log: CapturedL
 
 
 def test_recorder_limits_the_rate_of_writes(log: CapturedLog) -> None:
-    api = FakeEventApi()
+    api = FakeClient()
     with recording(api, log, writes_per_second=0.001) as (recorder, _):
         for number in range(200):
             recorder.event(service("shop"), EventReason.RING_HEALED, f"number {number}")
@@ -205,25 +187,25 @@ def test_recorder_limits_the_rate_of_writes(log: CapturedLog) -> None:
 
 
 def test_old_events_are_forgotten(log: CapturedLog) -> None:
-    api = FakeEventApi()
+    api = FakeClient()
     with recording(api, log, window_seconds=0.01, max_waiting=5) as (recorder, _):
         for number in range(3):
             recorder.event(service("shop"), EventReason.RING_HEALED, "again")
             wait_for("the event", lambda number=number: len(api.created) == number + 1)
             threading.Event().wait(0.02)
     assert len(recorder._entries) == 1
-    assert api.patched == []
+    assert patched_counts(api) == []
 
 
 def test_pending_events_are_written_at_the_end_after_a_fork(log: CapturedLog) -> None:
     """The gunicorn arbiter creates the recorder, and a forked worker uses it."""
-    api = FakeEventApi(hangs=True)
+    api = FakeClient(hangs=True)
     recorder = Recorder(api, controller=CONTROLLER, instance="pod-0", log=log, dropped=print)
     child = os.fork()
     if not child:
         recorder.start()
         recorder.event(service("shop"), EventReason.INJECTION_WARNING, "something will surprise")
-        threading.Timer(0.3, api.hold.set).start()
+        threading.Timer(0.3, api.gate.set).start()
         recorder.stop(SECONDS)
         os._exit(len(api.created))
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 1

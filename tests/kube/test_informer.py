@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import contextlib
-import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -11,6 +10,7 @@ import pytest
 
 from testbed.controlplane.client import wait_for
 from tests.kube.conftest import CapturedLog
+from tests.support.fake_client import FakeClient
 from webhook.kube.client import ApiError, Client
 from webhook.kube.informer import Informer
 
@@ -39,48 +39,6 @@ def raw(name: str, value: str = "", *, uid: str = "", version: int = 1) -> dict[
 
 
 # With a scripted client
-
-
-class ScriptedClient:
-    """Returns scripted lists and watches. After the script, a watch lasts until it is stopped."""
-
-    def __init__(self, lists: list[Any], watches: list[Any]) -> None:
-        self.lists = lists
-        self.watches = watches
-        self.versions: list[str] = []
-        self.seconds: list[int] = []
-
-    def list(self, path: str, **selection: Any) -> Iterator[tuple[list[dict[str, Any]], str]]:
-        for page in self.lists.pop(0):
-            if isinstance(page, Exception):
-                raise page
-            yield page, "100"
-
-    def watch(self, path: str, version: str, *, seconds: int, **selection: Any) -> ScriptedWatch:
-        self.versions.append(version)
-        self.seconds.append(seconds)
-        script = self.watches.pop(0) if self.watches else None
-        if isinstance(script, Exception):
-            raise script
-        return ScriptedWatch(script)
-
-
-class ScriptedWatch(contextlib.AbstractContextManager):
-    def __init__(self, events: list[Any] | None) -> None:
-        self.events = events
-        self.stopped = threading.Event()
-        self.stop = self.stopped.set
-
-    def __exit__(self, *error: object) -> None:
-        pass
-
-    def __iter__(self) -> Iterator[tuple[str, dict[str, Any]]]:
-        for event in self.events or []:
-            if isinstance(event, Exception):
-                raise event
-            yield event
-        if self.events is None:
-            self.stopped.wait(SECONDS)
 
 
 def expired() -> ApiError:
@@ -113,9 +71,9 @@ def run(
     log: CapturedLog, lists: list[Any], watches: list[Any], **options: Any
 ) -> tuple[Informer[Projection], list[Change]]:
     """Run an informer until the script has ended."""
-    client, last = ScriptedClient(lists, watches), len(watches) + 1
+    client, last = FakeClient(lists=lists, watches=watches), len(watches) + 1
     with running(client, log, **options) as (informer, changes):
-        wait_for("the watch after the script", lambda: len(client.versions) == last)
+        wait_for("the watch after the script", lambda: len(client.watch_versions) == last)
     assert not client.lists
     return informer, changes
 
@@ -150,14 +108,14 @@ def test_events_change_the_store_before_they_are_reported(log: CapturedLog) -> N
         ("DELETED", raw("never-seen", version=107)),
         ("BOOKMARK", {"metadata": {"resourceVersion": "110"}}),
     ]
-    client = ScriptedClient([[[raw("a")]]], [script])
+    client = FakeClient(lists=[[[raw("a")]]], watches=[script])
     stored_keys: list[set[str]] = []
     with running(client, log, lambda informer, _: stored_keys.append(set(informer.store))) as (_, changes):
-        wait_for("the second watch", lambda: len(client.versions) == 2)
+        wait_for("the second watch", lambda: len(client.watch_versions) == 2)
     assert values(changes) == ["+a=", "+b=1", "-b=1 +b=2", "-b=2", "+b=3", "-b=3", "+b=3", "-a="]
     both = {"shop/a", "shop/b"}
     assert stored_keys == [{"shop/a"}, both, both, {"shop/a"}, both, {"shop/a"}, both, {"shop/b"}]
-    assert client.versions == ["100", "110"]
+    assert client.watch_versions == ["100", "110"]
 
 
 def test_relist_after_410_reports_only_what_differs_and_deletions_first(log: CapturedLog) -> None:
@@ -179,13 +137,13 @@ def test_410_during_a_watch_or_a_list_causes_a_relist(log: CapturedLog) -> None:
 
 def test_broken_watch_resumes_from_the_last_version(log: CapturedLog) -> None:
     broken = ApiError(0, "ProtocolError", "Connection broken")
-    client = ScriptedClient(
-        [[[]]], [[("ADDED", raw("a", version=101)), broken], broken, [("ADDED", raw("b", version=102))]]
+    client = FakeClient(
+        lists=[[[]]], watches=[[("ADDED", raw("a", version=101)), broken], broken, [("ADDED", raw("b", version=102))]]
     )
     with running(client, log) as (informer, changes):
-        wait_for("the last watch", lambda: len(client.versions) == 4)
+        wait_for("the last watch", lambda: len(client.watch_versions) == 4)
     assert values(changes) == ["+a=", "+b="]
-    assert client.versions == ["100", "101", "101", "102"]
+    assert client.watch_versions == ["100", "101", "101", "102"]
     assert informer.relists == 0
     assert [line["failures"] for line in log.with_message("informer interrupted")] == [1, 2]
     assert len(log.with_message("informer recovered")) == 1
@@ -204,7 +162,7 @@ def test_watch_that_ends_at_once_causes_no_busy_loop(log: CapturedLog) -> None:
 
 @pytest.mark.parametrize(("requested", "waited"), [(40.0, 40), (86400.0, 60)])
 def test_retry_after_is_obeyed_up_to_a_minute(log: CapturedLog, requested: float, waited: int) -> None:
-    client = ScriptedClient([[ApiError(429, "TooManyRequests", "later", retry_after=requested)]], [])
+    client = FakeClient(lists=[[ApiError(429, "TooManyRequests", "later", retry_after=requested)]], watches=[])
     with running(client, log) as (informer, _):
         [line] = wait_for("the refusal", lambda: log.with_message("informer interrupted"))
     assert (line["retry_in"], informer.synced) == (waited, False)
@@ -238,19 +196,19 @@ def test_malformed_response_does_not_end_the_thread(log: CapturedLog) -> None:
 
 
 def test_resync_reports_every_object_without_a_list(log: CapturedLog) -> None:
-    client = ScriptedClient([[[raw("a"), raw("b")]]], [[]] * 12)
+    client = FakeClient(lists=[[[raw("a"), raw("b")]]], watches=[[]] * 12)
     with running(client, log, resync=0.02) as (informer, changes):
         wait_for("two rounds", lambda: len(changes) >= 6)
     assert values(changes[2:6]) == ["-a= +a=", "-b= +b="] * 2
     assert informer.relists == 0
-    assert set(client.seconds) == {1}
+    assert set(client.watch_seconds) == {1}
 
 
 def test_store_can_be_read_while_it_changes(log: CapturedLog) -> None:
     numbers = range(3000)
     events = [("ADDED", raw(f"n{number}", version=number)) for number in numbers]
     events += [("DELETED", raw(f"n{number}", version=number)) for number in numbers]
-    client = ScriptedClient([[[]]], [events])
+    client = FakeClient(lists=[[[]]], watches=[events])
     with running(client, log) as (informer, changes):
         while len(changes) < 2 * len(numbers):
             assert all(isinstance(seen, Projection) for seen in informer.store.values())
@@ -261,7 +219,7 @@ def test_store_can_be_read_while_it_changes(log: CapturedLog) -> None:
 
 
 def test_informer_can_be_stopped_without_a_start(log: CapturedLog) -> None:
-    Informer(ScriptedClient([], []), "/api/v1/pods", project, print, name="x", log=log).stop()
+    Informer(FakeClient(lists=[], watches=[]), "/api/v1/pods", project, print, name="x", log=log).stop()
 
 
 # With a real API server

@@ -12,11 +12,19 @@ from typing import Any
 from testbed.controlplane.cluster import ControlPlane, RunningControlPlane
 from testbed.installation import audit
 from testbed.installation.manifests import as_text
-from testbed.installation.rights import FENCE, FOLLOW, NAMESPACE, RIGHTS, InstalledRole, installed_as_shipped, user_name
+from testbed.installation.rights import (
+    CONFINEMENT,
+    FOLLOW,
+    NAMESPACE,
+    RIGHTS,
+    InstalledRole,
+    installed_as_shipped,
+    user_name,
+)
 from testbed.processes.command_line import run
 from testbed.processes.controller import FAST_LEASE_FLAGS, ControllerProcess, controller
 from testbed.servers.builder import TOKEN, FakeBuilder, fake_builder
-from testbed.servers.pull_registry import PASSWORD, USER, FakePullRegistry, fake_pull_registry
+from testbed.servers.fake_registry import PASSWORD, USER, FakeRegistry, fake_registry
 from webhook.images.follow_record import FollowRecord
 
 OLD, NEW, BROKEN = "1.3.2-20261020083000", "1.4.0-20261201101500", "1.5.0-20261231666666"
@@ -42,7 +50,7 @@ class Lab:
     cluster: RunningControlPlane
     rights: InstalledRole
     builder: FakeBuilder
-    registry: FakePullRegistry
+    registry: FakeRegistry
     directory: Path
 
     @contextlib.contextmanager
@@ -165,13 +173,13 @@ def running_lab(directory: Path) -> Iterator[Lab]:
     with (
         ControlPlane(nodes=2, apiserver_flags=audit.flags(directory, user_name(NAMESPACE))) as cluster,
         fake_builder() as builder,
-        fake_pull_registry() as registry,
+        fake_registry() as registry,
     ):
         broken = f"!object.spec.containers.exists(c, c.image.endsWith('{BROKEN}'))"
         cluster.apply(admission_policy("broken", "", "pods", "CREATE", broken))
         locked = "object.metadata.name != 'locked-deployment' || object.spec == oldObject.spec"
         cluster.apply(admission_policy("locked", "apps", "deployments", "UPDATE", locked))
-        rights = installed_as_shipped(cluster, RIGHTS, FENCE, FOLLOW)
+        rights = installed_as_shipped(cluster, RIGHTS, CONFINEMENT, FOLLOW)
         probe = {"metadata": {"name": "probe"}, "spec": {"containers": [{"name": "a", "image": f"a:{BROKEN}"}]}}
         path = "/api/v1/namespaces/default/pods?dryRun=All"
         cluster.wait("broken releases to be refused", lambda: cluster.request("POST", path, probe)[0] == 422)

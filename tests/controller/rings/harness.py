@@ -3,19 +3,17 @@
 from __future__ import annotations
 
 import time
-from collections import defaultdict
-from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from testbed.rings.model.pods import RING
 from tests.kube.conftest import CapturedLog
+from tests.support.fake_client import FakeClient
 from webhook.annotations.ring_names import Ring
 from webhook.controller.manager import ControllerContext
 from webhook.controller.rings.controller import RingController
 from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.rings.reconcile import ReconcileResult
 from webhook.controller.settings import ControllerSettings
-from webhook.kube.client import ApiError
 from webhook.kube.queue import WorkQueue
 from webhook.rings import service
 from webhook.rings.pods import RingPod
@@ -23,66 +21,8 @@ from webhook.rings.pods import RingPod
 Object = dict[str, Any]
 
 
-class Api:
-    """An API server in memory.
-
-    `objects` is keyed by resource and then by "namespace/name". `calls` records each call as a string such as "create
-    secrets shop/key", and a call that contains a key of `refusals` raises that error. `patches` has the pod name and
-    the operations of each successful patch.
-    """
-
-    def __init__(self) -> None:
-        self.objects: dict[str, dict[str, Object]] = defaultdict(dict)
-        self.refusals: dict[str, ApiError] = {}
-        self.calls: list[str] = []
-        self.patches: list[tuple[str, list[Object]]] = []
-
-    def _call(self, verb: str, path: str, name: str = "") -> tuple[dict[str, Object], str]:
-        namespace, resource, name, *_ = *path.partition("/namespaces/")[2].split("/"), name
-        self.calls.append(call := f"{verb} {resource} {namespace}/{name}")
-        for text, error in self.refusals.items():
-            if text in call:
-                raise error
-        return self.objects[resource], f"{namespace}/{name}"
-
-    def get(self, path: str) -> Object:
-        objects, key = self._call("get", path)
-        if key not in objects:
-            raise ApiError(404, "NotFound", key)
-        return objects[key]
-
-    def list(self, path: str, *, fields: str, **_: bool) -> Iterator[tuple[Any, str]]:
-        objects, key = self._call("list", path, fields.removeprefix("metadata.name="))
-        yield [objects[key]] if key in objects else [], ""
-
-    def create(self, path: str, body: Object, *, dry_run: bool = False, **_: str) -> Object:
-        objects, key = self._call("probe" if dry_run else "create", path, body["metadata"]["name"])
-        if key in objects:
-            raise ApiError(409, "AlreadyExists", key)
-        if not dry_run:
-            objects[key] = body = body | {"metadata": body["metadata"] | {"uid": "1"}}
-        return body
-
-    def replace(self, path: str, body: Object, **_: str) -> Object:
-        objects, key = self._call("replace", path)
-        objects[key] = body
-        return body
-
-    def delete(self, path: str, *, uid: str) -> None:
-        objects, key = self._call("delete", path)
-        assert objects.pop(key)["metadata"]["uid"] == uid
-
-    def patch(self, path: str, operations: Any, **_: str) -> Object:
-        """Record a patch. A test of the resourceVersion can fail only for a pod that is in `objects`."""
-        objects, key = self._call("patch", path)
-        if isinstance(operations, dict):
-            self.patches.append((key.partition("/")[2], [operations]))
-            return {"metadata": {"uid": "1"}}
-        tested = [o["value"] for o in operations if o["path"] == "/metadata/resourceVersion"]
-        if key in objects and tested not in ([], [objects[key]["metadata"]["resourceVersion"]]):
-            raise ApiError(422, "Invalid", key)
-        self.patches.append((key.partition("/")[2], operations))
-        return {}
+class Api(FakeClient):
+    """Adds shortcuts for the Services of rings."""
 
     def add_service(self, ring: Ring, annotations: dict[str, str] | None = None) -> Object:
         created = self.objects["services"][f"{ring.namespace}/{ring.service}"] = service.desired_service(ring)

@@ -8,8 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from testbed.servers.pull_registry import PASSWORD, USER
-from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
+from testbed.servers.fake_registry import PASSWORD, USER, FakeRegistry, fake_registry
 from testbed.servers.registry import docker_registry as registry_process
 
 _PASSWORD_HASH = "$2b$04$pfAOlzJvKGVRi.iDj5HqWelfVPjd1HCgOKGu590NR3OtrwiqEXXOu"
@@ -34,9 +33,9 @@ def log_in(home: Path, host: str) -> None:
 
 
 @pytest.fixture
-def registry(home: Path) -> Iterator[FakePushRegistry]:
+def registry(home: Path) -> Iterator[FakeRegistry]:
     """Start a fake registry, and log in to it."""
-    with fake_push_registry() as fake:
+    with fake_registry() as fake:
         log_in(home, fake.host)
         yield fake
 

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from testbed.installation.tls import CertificateFiles
-from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
+from testbed.servers.fake_registry import FakeRegistry, fake_registry
 from tests.images.oci.conftest import log_in
 from tests.images.random_images import random_image
 from webhook.images.oci.errors import RegistryError
@@ -61,16 +61,16 @@ SERVER, CLIENT = issue("server", INTERMEDIATE, is_ca=False), issue("client", ROO
 
 
 @pytest.fixture
-def secure(home: Path, tmp_path: Path) -> Iterator[FakePushRegistry]:
+def secure(home: Path, tmp_path: Path) -> Iterator[FakeRegistry]:
     files = CertificateFiles(tmp_path)
     files.certificate.write_bytes(SERVER.pem + INTERMEDIATE.pem)
     files.key.write_bytes(SERVER.key_pem)
-    with fake_push_registry(files) as registry:
+    with fake_registry(files) as registry:
         log_in(home, registry.host)
         yield registry
 
 
-def push_with(files: dict[str, bytes], registry: FakePushRegistry, home: Path) -> None:
+def push_with(files: dict[str, bytes], registry: FakeRegistry, home: Path) -> None:
     folder = home / ".config/containers/certs.d" / registry.host
     folder.mkdir(parents=True, exist_ok=True)
     for name, content in files.items():
@@ -88,12 +88,12 @@ def push_with(files: dict[str, bytes], registry: FakePushRegistry, home: Path) -
     ],
     ids=["two-files", "intermediate", "server", "saved-on-windows"],
 )
-def test_registry_is_trusted(files: dict[str, bytes], secure: FakePushRegistry, home: Path) -> None:
+def test_registry_is_trusted(files: dict[str, bytes], secure: FakeRegistry, home: Path) -> None:
     push_with(files, secure, home)
 
 
 def test_authority_without_key_usage_is_trusted_under_the_defaults_of_python_3_13(
-    secure: FakePushRegistry, home: Path, monkeypatch: pytest.MonkeyPatch
+    secure: FakeRegistry, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def strict() -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -104,7 +104,7 @@ def test_authority_without_key_usage_is_trusted_under_the_defaults_of_python_3_1
     push_with({"ca.crt": ROOT.pem}, secure, home)
 
 
-def test_client_certificate_is_presented(secure: FakePushRegistry, home: Path) -> None:
+def test_client_certificate_is_presented(secure: FakeRegistry, home: Path) -> None:
     secure.server.socket.context.verify_mode = ssl.CERT_REQUIRED
     secure.server.socket.context.load_verify_locations(cadata=ROOT.pem.decode())
     with pytest.raises(RegistryError, match=r"has no key; add client\.key next to it"):
@@ -117,6 +117,6 @@ def test_client_certificate_is_presented(secure: FakePushRegistry, home: Path) -
     [(UNRELATED.pem, "is not trusted"), (b"text", "ca.crt is not a usable certificate")],
     ids=["other", "text"],
 )
-def test_wrong_authority_is_reported(content: bytes, message: str, secure: FakePushRegistry, home: Path) -> None:
+def test_wrong_authority_is_reported(content: bytes, message: str, secure: FakeRegistry, home: Path) -> None:
     with pytest.raises(RegistryError, match=message):
         push_with({"ca.crt": content}, secure, home)

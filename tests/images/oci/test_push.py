@@ -8,8 +8,7 @@ from pathlib import Path
 import pytest
 
 from testbed.installation.tls import CertificateFiles
-from testbed.servers.pull_registry import BASIC, PASSWORD
-from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
+from testbed.servers.fake_registry import BASIC, PASSWORD, FakeRegistry, fake_registry
 from testbed.servers.scripted import Request, scripted
 from tests.images.oci.conftest import log_in
 from tests.images.random_images import random_image
@@ -19,7 +18,7 @@ from webhook.images.oci.mounts import MountCache
 from webhook.images.oci.push import push
 
 
-def test_transient_errors_are_retried(registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_transient_errors_are_retried(registry: FakeRegistry, tmp_path: Path) -> None:
     registry.faults += [
         ("HEAD", "/blobs/", lambda request: request.send(429, b"", **{"Retry-After": "0"})),
         ("POST", "/uploads/", lambda request: request.send(503, b"")),
@@ -30,7 +29,7 @@ def test_transient_errors_are_retried(registry: FakePushRegistry, tmp_path: Path
     assert registry.manifests["core/redis:1"] == random_image(tmp_path, 1, 2).manifest()
 
 
-def test_interrupted_layer_continues_where_it_ended(registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_interrupted_layer_continues_where_it_ended(registry: FakeRegistry, tmp_path: Path) -> None:
     image = random_image(tmp_path, 1)
     registry.faults.append(("PUT", image.layers[0].digest.replace(":", "%3A"), registry.lose_half))
     progress: list[int] = []
@@ -39,7 +38,7 @@ def test_interrupted_layer_continues_where_it_ended(registry: FakePushRegistry, 
     assert registry.received == sum(map(len, registry.blobs.values()))
 
 
-def test_layer_is_not_sent_again_if_only_the_response_was_lost(registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_layer_is_not_sent_again_if_only_the_response_was_lost(registry: FakeRegistry, tmp_path: Path) -> None:
     image = random_image(tmp_path, 1)
 
     def lose_response(request: Request) -> None:
@@ -52,7 +51,7 @@ def test_layer_is_not_sent_again_if_only_the_response_was_lost(registry: FakePus
 
 
 def test_layer_is_sent_in_parts_if_it_is_too_long_for_one_request(
-    registry: FakePushRegistry, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    registry: FakeRegistry, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(upload, "_MIN_REQUEST_BYTES", 1000)
     registry.max_request_bytes = 30_000
@@ -71,7 +70,7 @@ def test_layer_is_sent_in_parts_if_it_is_too_long_for_one_request(
     ids=["deleted", "short"],
 )
 def test_file_that_has_changed_is_reported(
-    damage: Callable[[Path], object], message: str, registry: FakePushRegistry, tmp_path: Path
+    damage: Callable[[Path], object], message: str, registry: FakeRegistry, tmp_path: Path
 ) -> None:
     image = random_image(tmp_path, 1, 2)
     damage(image.layers[1].file)
@@ -80,7 +79,7 @@ def test_file_that_has_changed_is_reported(
     assert not registry.manifests
 
 
-def test_layer_that_cannot_be_mounted_is_sent(registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_layer_that_cannot_be_mounted_is_sent(registry: FakeRegistry, tmp_path: Path) -> None:
     image = random_image(tmp_path, 1)
     layer = image.layers[0].digest
     MountCache(registry.host).add([layer], "core/other")
@@ -90,7 +89,7 @@ def test_layer_that_cannot_be_mounted_is_sent(registry: FakePushRegistry, tmp_pa
     assert f"core/redis/{layer}" in registry.blobs
 
 
-def test_password_reaches_only_the_token_service(registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_password_reaches_only_the_token_service(registry: FakeRegistry, tmp_path: Path) -> None:
     """The registry directs uploads to another host, which must receive neither the password nor the token."""
     with scripted(lambda request: request.send(201, b"")) as storage:
         registry.upload_prefix = f"{storage.url.replace('127.0.0.1', 'localhost')}/"
@@ -105,7 +104,7 @@ def test_password_reaches_only_the_token_service(registry: FakePushRegistry, tmp
 def test_upload_without_tls_is_refused(home: Path, tmp_path: Path) -> None:
     files = CertificateFiles(tmp_path)
     files.issue()
-    with fake_push_registry(files) as registry:
+    with fake_registry(files) as registry:
         log_in(home, registry.host)
         with pytest.raises(RegistryError, match=r"has a certificate that is not trusted.*add its CA to SSL_CERT_FILE"):
             push(random_image(tmp_path, 1), f"{registry.host}/core/redis:1")
@@ -132,7 +131,7 @@ def test_upload_without_tls_is_refused(home: Path, tmp_path: Path) -> None:
     ],
 )
 def test_refusal_has_the_reason_of_the_registry(
-    status: int, code: str, message: str, registry: FakePushRegistry, tmp_path: Path
+    status: int, code: str, message: str, registry: FakeRegistry, tmp_path: Path
 ) -> None:
     body = {"errors": [{"code": code}]}
     registry.faults += [("POST", "", lambda request: request.send(status, body))] * 9
@@ -149,7 +148,7 @@ def test_refusal_has_the_reason_of_the_registry(
         *("{}99/core/redis:1", "me@{}/core/redis:1"),
     ],
 )
-def test_invalid_image_name_is_rejected(name: str, registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_invalid_image_name_is_rejected(name: str, registry: FakeRegistry, tmp_path: Path) -> None:
     with pytest.raises(RegistryError, match="is not a valid push destination"):
         push(random_image(tmp_path, 1), name.format(registry.host))
     assert registry.server.requests == []

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from testbed.servers.pull_registry import BASIC, PASSWORD, USER, FakePullRegistry, fake_pull_registry
+from testbed.servers.fake_registry import BASIC, PASSWORD, USER, FakeRegistry, fake_registry
 from testbed.servers.scripted import Request, RequestHandler, scripted
 from webhook.images.http import HttpClient
 from webhook.images.oci.challenge import realm_is_trusted
@@ -18,13 +18,13 @@ from webhook.objects.image_reference import ImageReference
 
 
 @pytest.fixture
-def registry() -> Iterator[FakePullRegistry]:
-    with fake_pull_registry() as fake:
+def registry() -> Iterator[FakeRegistry]:
+    with fake_registry() as fake:
         fake.images |= {"acme/web:1.0-1", "library/web:1.0-1"}
         yield fake
 
 
-def checker_for(registry: FakePullRegistry, config: str = "", *trusted: str) -> ImageChecker:
+def checker_for(registry: FakeRegistry, config: str = "", *trusted: str) -> ImageChecker:
     return ImageChecker(load_allowed_registries([registry.server.url, *trusted], config), HttpClient())
 
 
@@ -44,7 +44,7 @@ def write_config(folder: Path, auths: dict[str, dict[str, str]]) -> str:
     return str(folder / "config.json")
 
 
-def test_image_is_found_with_a_token_and_checked_once(registry: FakePullRegistry) -> None:
+def test_image_is_found_with_a_token_and_checked_once(registry: FakeRegistry) -> None:
     images = checker_for(registry)
     for _ in range(3):
         assert images.problem(f"{registry.host}/acme/web:1.0-1") == ""
@@ -57,7 +57,7 @@ def test_image_is_found_with_a_token_and_checked_once(registry: FakePullRegistry
 )
 @pytest.mark.parametrize("server", ["{}", "http://{}/v2/"])
 def test_private_image_needs_the_credential(
-    entry: dict[str, str], server: str, registry: FakePullRegistry, tmp_path: Path
+    entry: dict[str, str], server: str, registry: FakeRegistry, tmp_path: Path
 ) -> None:
     registry.private.add("acme/web")
     image = f"{registry.host}/acme/web:1.0-1"
@@ -68,7 +68,7 @@ def test_private_image_needs_the_credential(
     assert checker_for(registry, config).problem(image) == ""
 
 
-def test_only_listed_registries_are_contacted(registry: FakePullRegistry) -> None:
+def test_only_listed_registries_are_contacted(registry: FakeRegistry) -> None:
     images = ImageChecker(load_allowed_registries(["docker.io", "ghcr.io"]), HttpClient())
     message = images.problem(f"{registry.host}/acme/web:1.0-1")
     assert message == f'the registry "{registry.host}" is not allowed (follow.registries has docker.io, ghcr.io)'
@@ -76,21 +76,21 @@ def test_only_listed_registries_are_contacted(registry: FakePullRegistry) -> Non
 
 
 @pytest.mark.parametrize("path", ["acme/../../v1/secret", "acme/web?x=", "acme/web#", "acme//web", "Acme/web", "a b"])
-def test_invalid_image_name_is_not_requested(path: str, registry: FakePullRegistry) -> None:
+def test_invalid_image_name_is_not_requested(path: str, registry: FakeRegistry) -> None:
     assert "is not the name of an image" in checker_for(registry).problem(f"{registry.host}/{path}:1.0-1")
     assert registry.server.requests == []
 
 
-def test_redirects_are_not_followed(registry: FakePullRegistry) -> None:
+def test_redirects_are_not_followed(registry: FakeRegistry) -> None:
     message, _ = check_against(lambda request: request.send(307, b"", Location=f"{registry.server.url}/v2/"))
     assert message == "HOST returned 307 Temporary Redirect for acme/web"
     assert registry.server.requests == []
 
 
-def test_credential_goes_elsewhere_only_if_that_is_listed(registry: FakePullRegistry, tmp_path: Path) -> None:
+def test_credential_goes_elsewhere_only_if_that_is_listed(registry: FakeRegistry, tmp_path: Path) -> None:
     config = write_config(tmp_path, {registry.host: {"username": USER, "password": PASSWORD}})
     image = f"{registry.host}/acme/web:1.0-1"
-    with scripted(lambda request: request.send(200, {"token": "for-acme/web"})) as other:
+    with scripted(lambda request: request.send(200, {"token": "repository:acme/web:pull"})) as other:
         registry.realm = other.url.replace("127.0.0.1", "localhost")
         message = checker_for(registry, config).problem(image)
         assert message.endswith("which is not on its domain; if you trust it, add its host to follow.registries")

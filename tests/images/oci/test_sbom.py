@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from testbed.servers.push_registry import FakePushRegistry
+from testbed.servers.fake_registry import FakeRegistry
 from tests.images.random_images import random_image
 from webhook.images.oci.push import push
 
 
 @pytest.mark.parametrize("has_referrers_api", [False, True], ids=["no-referrers", "referrers"])
-def test_image_has_an_sbom(has_referrers_api: bool, registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_image_has_an_sbom(has_referrers_api: bool, registry: FakeRegistry, tmp_path: Path) -> None:
     """Registries that predate version 1.1 of the specification have no referrers API, so the client keeps an index."""
     registry.referrers = has_referrers_api
     image = random_image(tmp_path, 1, 2)
@@ -29,7 +29,7 @@ def test_image_has_an_sbom(has_referrers_api: bool, registry: FakePushRegistry, 
     assert [package["name"] for package in document["packages"]] == ["core/redis", "p1", "p2"]
 
 
-def test_image_is_pushed_even_if_its_sbom_is_rejected(registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_image_is_pushed_even_if_its_sbom_is_rejected(registry: FakeRegistry, tmp_path: Path) -> None:
     body = {"errors": [{"code": "MANIFEST_INVALID"}]}
     registry.faults.append(("PUT", "/manifests/sha256:", lambda request: request.send(400, body)))
     assert (
@@ -39,7 +39,7 @@ def test_image_is_pushed_even_if_its_sbom_is_rejected(registry: FakePushRegistry
     assert "core/redis:1" in registry.manifests
 
 
-def test_image_without_known_packages_has_no_sbom(registry: FakePushRegistry, tmp_path: Path) -> None:
+def test_image_without_known_packages_has_no_sbom(registry: FakeRegistry, tmp_path: Path) -> None:
     image = random_image(tmp_path, 1)
     unknown = replace(image, layers=[replace(layer, packages=()) for layer in image.layers])
     assert push(unknown, f"{registry.host}/core/redis:1").sbom_problem == ""

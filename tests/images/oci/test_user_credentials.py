@@ -13,7 +13,7 @@ import pytest
 from testbed.installation.tls import CertificateFiles
 from testbed.processes.command_line import run
 from testbed.samples.harts import Origins
-from testbed.servers.push_registry import FakePushRegistry, fake_push_registry
+from testbed.servers.fake_registry import FakeRegistry, fake_registry
 from testbed.servers.scripted import Request
 from tests.images.oci.conftest import log_in
 from webhook.images.http import HttpClient
@@ -118,7 +118,7 @@ def test_unusable_login_is_reported(content: str, message: str, home: Path) -> N
     assert "c2VjcmV0" not in str(error.value)
 
 
-def test_identity_token_is_exchanged(registry: FakePushRegistry, home: Path) -> None:
+def test_identity_token_is_exchanged(registry: FakeRegistry, home: Path) -> None:
     """Azure's registry gives such a token to `docker login`, instead of keeping a password."""
     write(
         home / ".docker/config.json",
@@ -166,7 +166,7 @@ def test_token_service_on_another_domain_gets_the_login_only_if_named(origins: O
     files = CertificateFiles(home)
     home.mkdir()
     files.issue()
-    with fake_push_registry(files) as registry:
+    with fake_registry(files) as registry:
         log_in(home, registry.host)
         service = registry.host.replace("127.0.0.1", "localhost")
 

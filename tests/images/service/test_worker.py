@@ -10,7 +10,7 @@ import pytest
 from testbed.samples.harts import BUSYBOX, GLIBC, REDIS, SERVICE
 from testbed.servers.builder import TOKEN
 from testbed.servers.depot import FakeDepot
-from testbed.servers.push_registry import fake_push_registry
+from testbed.servers.fake_registry import fake_registry
 from webhook.images.cache import evict_oldest_packages
 from webhook.images.habitat.builder_client import BuilderError
 from webhook.images.habitat.errors import PackageError
@@ -52,7 +52,7 @@ def test_release_of_another_channel_is_not_built(
 def test_request_outside_the_settings_is_refused(
     worker: ImageBuildWorker, redis: ImageRequest, docker_registry: str, depot: FakeDepot
 ) -> None:
-    with fake_push_registry() as other:
+    with fake_registry() as other:
         refused = [
             ("images.origins has core", replace(redis, package=REDIS.replace("core", "acme"))),
             (f"follow.registries has {docker_registry}", replace(redis, image=f"{other.host}/core/redis:{TAG}")),
