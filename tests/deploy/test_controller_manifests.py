@@ -20,13 +20,13 @@ from testbed.installation.rights import (
     shipped,
     user_name,
 )
-from tests.deploy.confined import Restricted
+from tests.deploy.confined import Confined
 
 ROLES = (RIGHTS, CERTIFICATES, WATCH_SECRETS)
 
 
-def test_types_of_every_expression_are_right(restricted: Restricted) -> None:
-    assert restricted.type_warnings() == [{}] * 5
+def test_types_of_every_expression_are_right(confined: Confined) -> None:
+    assert confined.type_warnings() == [{}] * 5
 
 
 def test_policies_refuse_what_they_cannot_decide_and_only_their_account() -> None:

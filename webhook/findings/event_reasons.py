@@ -115,8 +115,8 @@ class EventReason(FindingKind, Enum):
     CA_PUBLISHED = ("CaPublished", Severity.NOTE, "The next CA is added to the caBundles.", "")
     CA_SIGNS = ("CaSigns", Severity.NOTE, "The next CA now signs the webhook's certificate.", "")
     CA_RETIRED = ("CaRetired", Severity.NOTE, "A former CA is removed from the caBundles.", "")
-    CA_KEPT = ("CaKept", Severity.NOTE, "A CA that is still in use stays trusted.", "")
-    CA_WITHDRAWN = ("CaWithdrawn", Severity.NOTE, "The next CA is withdrawn before it has signed.", "")
+    CA_KEPT = ("CaKept", Severity.NOTE, "The CA of the certificate in use stays trusted.", "")
+    CA_WITHDRAWN = ("CaWithdrawn", Severity.NOTE, "The next CA has expired before it was used.", "")
     LEAF_ISSUED = ("LeafIssued", Severity.NOTE, "The webhook has a new certificate.", "")
     CERTIFICATES_REFUSED = (
         "CertificatesRefused",

@@ -5,8 +5,8 @@
 
 The other modules also use what the Supervisors report. `gossip` encodes and decodes their protocol, and `observation`
 keeps track of their reports. `leadership` decides who leads, `delivery` what binds need, and `healing` puts these
-together: start reading at `healing/healer.py`. `reporting` summarizes the result for Events and `status`.
-`leader_label` and `follower_label` then plan the labels that Services select.
+together: start reading at `healing/healer.py`. `leader_label` and `follower_label` then plan the labels that Services
+select, and `reporting` summarizes the result for Events and `status`.
 
 `webhook.controller.rings` does the I/O. Tests run the same code against simulated Supervisors, in virtual time.
 
