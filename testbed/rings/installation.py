@@ -1,4 +1,4 @@
-"""Install the webhook, the fence, and the controller's roles on a real control plane."""
+"""Install the webhook, the admission policies, and the controller's roles on a real control plane."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from testbed.controlplane.cluster import ControlPlane, RunningControlPlane
 from testbed.controlplane.suspension import suspended
 from testbed.installation import audit
 from testbed.installation.manifests import as_text
-from testbed.installation.rights import FENCE, RIGHTS, SERVE, SERVE_ACCOUNT, WATCH_SECRETS, shipped
+from testbed.installation.rights import CONFINEMENT, RIGHTS, SERVE, SERVE_ACCOUNT, WATCH_SECRETS, shipped
 from testbed.installation.webhook_config import registration
 from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.server import WebhookServer
@@ -29,7 +29,7 @@ NAMESPACE = "habitat-webhook"
 ACCOUNT = "habitat-webhook-controller"
 USER = f"system:serviceaccount:{NAMESPACE}:{ACCOUNT}"
 SHARED = "shared.infra"
-PARTS = (RIGHTS, WATCH_SECRETS, FENCE)
+PARTS = (RIGHTS, WATCH_SECRETS, CONFINEMENT)
 CLIENTS = ("kube-controller-manager", "kube-scheduler", "kubelet")
 ENABLED = {"habitat.sh/injection": "enabled"}
 LEASE = ("--lease-duration=15", "--lease-renew=10", "--lease-retry=1")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from testbed.installation.manifests import as_text
-from testbed.installation.rights import FENCE, FOLLOW, WATCH_SECRETS, shipped, with_loopback
+from testbed.installation.rights import CONFINEMENT, FOLLOW, WATCH_SECRETS, shipped, with_loopback
 from testbed.kubelet.api import KubeletClient
 from testbed.rings.installation import Installation, installed
 from testbed.simulation.nodes import SupervisorNodes
@@ -22,7 +22,7 @@ _KEEP_POD_HISTORY = ("--watch-cache-sizes=pods#0", "--etcd-compaction-interval=0
 def simulated(directory: Path) -> Iterator[Simulated]:
     """Start the installation and three simulated nodes. `directory` must be empty."""
     with installed(directory, nodes=0, apiserver_flags=_KEEP_POD_HISTORY) as rings:
-        rings.cluster.apply(as_text(with_loopback(shipped(FENCE))))
+        rings.cluster.apply(as_text(with_loopback(shipped(CONFINEMENT))))
         rings.cluster.apply(as_text(shipped(FOLLOW)))
         # As by default, the controller may read only the Secrets that it is granted.
         for document in shipped(WATCH_SECRETS):

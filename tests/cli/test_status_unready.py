@@ -161,7 +161,7 @@ def test_mounted_object_that_is_missing_is_an_error(api: FakeApiServer, annotati
 def test_event_about_a_mounted_object_that_exists_counts_only_for_a_key(api: FakeApiServer, cause, expected) -> None:
     pod = creating(config_secret="web")
     message = f'MountVolume.SetUp failed for volume "{CONFIG_VOLUME}" : {cause}'
-    api.update({"secrets/web": {"metadata": {}}, "events": [probe_event(pod, message)]})
+    api.update({"secrets/web": {"metadata": {"name": "web", "uid": "1"}}, "events": [probe_event(pod, message)]})
     assert expected in status(api, [pod], 404)[0].stdout
 
 

@@ -270,7 +270,7 @@ def test_forced_member_must_answer_but_may_miss_a_probe(seconds: float, refusals
 def test_group_says_that_it_waits_for_a_deleted_leader_that_does_not_end() -> None:
     members = leading(terminating_or_finished=True, deletion_deadline=NOW + 40), new(2), new(3)
     held = decide(group(*members), state(1)).state
-    notices = [[n.reason for n in decide(group(*members, after=seconds), held).notices] for seconds in (35, 40)]
+    notices = [[n.kind.code for n in decide(group(*members, after=seconds), held).notices] for seconds in (35, 40)]
     assert notices == [[], ["WaitingForData"]]
 
 
