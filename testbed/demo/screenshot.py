@@ -58,7 +58,7 @@ def take_demo_screenshot(driver: Chrome) -> None:
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as demo:
         assert demo.stdout is not None
         try:
-            resize(driver, 1440, 1280)
+            resize(driver, 1440, 1360)
             driver.get(re.findall(r"http://\S+", demo.stdout.readline())[0])
             wait_for_element("[data-action=roll-out-web][aria-disabled=false]").click()
             time.sleep(_TRAFFIC_SECONDS)
