@@ -6,6 +6,9 @@
 {{- if lt (int $days.caDays) (mul 3 (int $days.leafDays) | int) }}
   {{- fail (printf "certificates.managed.caDays is %d and leafDays is %d: a CA must be valid at least three times as long as the certificate. Set caDays to %d or more, or lower leafDays." (int $days.caDays) (int $days.leafDays) (mul 3 (int $days.leafDays))) }}
 {{- end }}
+{{- if .Values.rings.startRollouts }}
+  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_START_ROLLOUTS" "true" }}
+{{- end }}
 # The controller. The ClusterRole and the Role of the same name have its permissions.
 {{- if .Values.controller.serviceAccount.create }}
 apiVersion: v1
@@ -71,9 +74,6 @@ spec:
             {{- end }}
             {{- if .Values.rings.watchSecrets }}
             - --watch-secrets
-            {{- end }}
-            {{- if .Values.rings.startRollouts }}
-            - --start-rollouts
             {{- end }}
             {{- with .Values.follow }}
             {{- if .enabled }}

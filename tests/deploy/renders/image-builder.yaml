@@ -688,6 +688,7 @@ spec:
               memory: 96Mi
           env:
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
+            - {name: HABITAT_WEBHOOK_START_ROLLOUTS, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -710,7 +711,6 @@ spec:
             - --ca-days=365
             - --leaf-days=30
             - --adopt-keys=default
-            - --start-rollouts
             - --follow
             - --follow-builder=https://bldr.habitat.sh
             - --follow-target=x86_64-linux

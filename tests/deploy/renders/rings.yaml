@@ -637,6 +637,7 @@ spec:
               memory: 96Mi
           env:
             - {name: HABITAT_WEBHOOK_SHORT_LEASE, value: "true"}
+            - {name: HABITAT_WEBHOOK_START_ROLLOUTS, value: "true"}
           # Liveness only checks that the process responds. Readiness needs a certificate (serve) or a filled cache (controller).
           startupProbe:
             httpGet: {path: /livez, port: health}
@@ -662,7 +663,6 @@ spec:
             - --adopt-keys=default
             - --gossip=none
             - --watch-secrets
-            - --start-rollouts
             # The controller does not report pods of these namespaces as not injected.
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --log-level=info
