@@ -16,7 +16,15 @@ from testbed.controlplane.cluster import ControlPlane, RunningControlPlane
 from testbed.controlplane.suspension import suspended
 from testbed.installation import audit
 from testbed.installation.manifests import as_text
-from testbed.installation.rights import CONFINEMENT, RIGHTS, SERVE, SERVE_ACCOUNT, WATCH_SECRETS, shipped
+from testbed.installation.rights import (
+    CONFINEMENT,
+    RIGHTS,
+    SERVE,
+    SERVE_ACCOUNT,
+    START_ROLLOUTS,
+    WATCH_SECRETS,
+    shipped,
+)
 from testbed.installation.webhook_config import registration
 from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.server import WebhookServer
@@ -29,7 +37,7 @@ NAMESPACE = "habitat-webhook"
 ACCOUNT = "habitat-webhook-controller"
 USER = f"system:serviceaccount:{NAMESPACE}:{ACCOUNT}"
 SHARED = "shared.infra"
-PARTS = (RIGHTS, WATCH_SECRETS, CONFINEMENT)
+PARTS = (RIGHTS, WATCH_SECRETS, START_ROLLOUTS, CONFINEMENT)
 CLIENTS = ("kube-controller-manager", "kube-scheduler", "kubelet")
 ENABLED = {"habitat.sh/injection": "enabled"}
 LEASE = ("--lease-duration=15", "--lease-renew=10", "--lease-retry=1")

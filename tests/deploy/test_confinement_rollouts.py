@@ -7,7 +7,7 @@ import pytest
 from testbed.installation.rights import FOLLOW_AND_START_ROLLOUTS, RIGHTS, START_ROLLOUTS
 from tests.deploy.confined import PASSED, add, remove, with_confinement
 from tests.deploy.test_confinement_workloads import KINDS, LABEL, NEW, REFUSED, STATUS, image, workload
-from webhook.controller.rings.reconcile.config_rollouts import CHECKSUM
+from webhook.annotations.keys import CONFIG_CHECKSUM
 from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER
 
 ANNOTATIONS = "/spec/template/metadata/annotations/"
@@ -15,7 +15,7 @@ QUERY = f"?fieldManager={CONFIG_MANAGER}"
 
 
 def checksum(value="0123456789abcdef"):
-    return add(ANNOTATIONS + CHECKSUM.replace("/", "~1"), value)
+    return add(ANNOTATIONS + CONFIG_CHECKSUM.replace("/", "~1"), value)
 
 
 @pytest.fixture(scope="module", params=[START_ROLLOUTS, FOLLOW_AND_START_ROLLOUTS])

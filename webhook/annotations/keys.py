@@ -16,6 +16,9 @@ FOLLOWED = PREFIX + "followed"
 FOLLOW_STATUS = PREFIX + "follow-status"
 """An annotation on the same workloads, for everything else that the controller remembers."""
 
+CONFIG_CHECKSUM = "checksum/habitat-config"
+"""The annotation of a pod template with which the controller starts a rollout. Helm's manual uses the same prefix."""
+
 INJECTED = PREFIX + "injected"
 PEERS = PREFIX + "peers"
 CONFIG_GENERATION = PREFIX + "config-generation"

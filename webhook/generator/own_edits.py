@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from webhook.annotations.keys import PREFIX
+from webhook.annotations.keys import CONFIG_CHECKSUM, PREFIX
 from webhook.generator.existing import StoredWorkload
 from webhook.generator.manifest import is_printed_probe
 from webhook.generator.model import WorkloadOptions, named_ports
@@ -33,7 +33,7 @@ _TEMPLATE = ("spec", "template")
 _ANNOTATIONS = (*_TEMPLATE, "metadata", "annotations")
 _POD = (*_TEMPLATE, "spec")
 _POD_SECURITY = (*_POD, "securityContext")
-_RESTARTED_AT = (*_ANNOTATIONS, "kubectl.kubernetes.io/restartedAt")
+_ROLLOUT_TRIGGERS = {(*_ANNOTATIONS, name) for name in ("kubectl.kubernetes.io/restartedAt", CONFIG_CHECKSUM)}
 _PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")
 
 
@@ -87,7 +87,7 @@ def _live_fields(running: StoredWorkload, applied: Fields, *, is_update: bool) -
             is_applied = path in applied or running.is_applied_on_server(path)
             return path[1] in ("labels", "annotations") and is_applied and path[-1] != LAST_CONFIG_FLAGS
         # The other fields of a Deployment do not exist in a StatefulSet.
-        return path != _RESTARTED_AT and (is_update or path[:2] in (_TEMPLATE, _REPLICAS))
+        return path not in _ROLLOUT_TRIGGERS and (is_update or path[:2] in (_TEMPLATE, _REPLICAS))
 
     return {path: value for path, value in _fields(running).items() if belongs(path)}
 

@@ -200,6 +200,13 @@ def test_own_volumes_resources_and_annotations_stay(new, api):
     assert (printed.spec, printed.annotations) == (running.spec, running.annotations)
 
 
+@pytest.mark.parametrize("annotation", ["kubectl.kubernetes.io/restartedAt", "checksum/habitat-config"])
+def test_annotation_that_has_started_a_rollout_stays_out_of_the_manifest(annotation, new, api):
+    first = new(*REDIS).apply(api)
+    first.annotations[annotation] = "1"
+    assert new(*REDIS).text == first.text
+
+
 def test_probe_from_a_patch_stays(new, api):
     running = new(*REDIS)
     del running.container["readinessProbe"]

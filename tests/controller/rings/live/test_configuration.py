@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
-from testbed.rings.installation import Installation
+from testbed.rings.installation import Installation, deployment
 from testbed.rings.observing import Leader, Request, admin_request, get_object, pod_versions, requests, resource_version
-from webhook.annotations.keys import CONFIG_GENERATION, PEERS
+from webhook.annotations.keys import CONFIG_CHECKSUM, CONFIG_GENERATION, PEERS
 from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER
 from webhook.rings import config_sources
 from webhook.rings.pods import PEERS_MANAGER
@@ -71,3 +73,30 @@ def test_secret_is_followed_with_the_setting_only(rings: Installation, namespace
     leader.restart("--watch-secrets")
     wait_for_generation(rings, namespace, second, 4)
     wait_for_generation(rings, namespace, write(rings, namespace, "settings", "a = 3", "Secret"), 4)
+
+
+def test_controller_starts_rollouts_that_applying_the_manifests_again_does_not_undo(rings, namespace, leader, tmp_path):
+    """Argo CD applies a manifest as `kubectl apply` does, and Flux on the server."""
+    leader.restart("--start-rollouts")
+    kinds, manifest = ("Deployment", "StatefulSet", "DaemonSet"), tmp_path / "workloads.json"
+    workloads = [
+        deployment(namespace, kind.lower(), 1, config_map="settings", config_update="rollout") | {"kind": kind}
+        for kind in kinds
+    ]
+    del workloads[-1]["spec"]["replicas"]
+    manifest.write_text("\n".join(map(json.dumps, workloads)))
+
+    def all_have(generation):
+        return all(set(generations(rings, namespace, kind.lower())) == {generation} for kind in kinds)
+
+    first = write(rings, namespace, "settings", "a = 1")
+    rings.cluster.kubectl("apply", "-f", str(manifest))
+    rings.wait("the first pods", lambda: all_have(first))
+    second = write(rings, namespace, "settings", "a = 2")
+    rings.wait("the new pods", lambda: all_have(second))
+    for flags in ((), ("--server-side", "--force-conflicts", "--field-manager=kustomize-controller")):
+        rings.cluster.kubectl("apply", "-f", str(manifest), *flags)
+    for name in map(str.lower, kinds):
+        template = rings.cluster.get(name, name, "-n", namespace)["spec"]["template"]
+        assert CONFIG_CHECKSUM in template["metadata"]["annotations"]
+        assert len(requests(rings, namespace, "patch", f"{name}s")) == 1

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from webhook.annotations.keys import CONFIG_CHECKSUM
 from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile.context import patch_result
 from webhook.controller.rings.reconcile.steps import Steps
@@ -26,9 +27,6 @@ from webhook.rings import config_sources
 from webhook.rings.config_sources import GENERATION_LENGTH, Versions
 from webhook.rings.pods import Owner, RingPod
 from webhook.text import join_names
-
-CHECKSUM = "checksum/habitat-config"
-"""The annotation of the pod template. Helm's documentation gives such annotations the same prefix."""
 
 DEBOUNCE_SECONDS = 5.0
 """One rollout covers sources that change together, and none starts if the same `helm upgrade` has started one."""
@@ -89,7 +87,7 @@ class RolloutReconciler:
             return wait
         namespace, _, name = pod.workload
         path = path_to("/apis/apps/v1/namespaces", namespace, f"{pod.rollout_kind.lower()}s", name)
-        patch = {"spec": {"template": {"metadata": {"annotations": {CHECKSUM: change.checksum}}}}}
+        patch = {"spec": {"template": {"metadata": {"annotations": {CONFIG_CHECKSUM: change.checksum}}}}}
         changed = join_names([f"the {source}" for source in config_sources.outdated_sources(pod, versions)])
         try:
             raw = self.context.write(
