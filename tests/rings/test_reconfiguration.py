@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
+from tests.rings.delivery.application import Application
 from webhook.rings.gossip.reported import Crashes, Process, SupervisorIdentity
 from webhook.rings.gossip.reported_services import LoadedService
-from webhook.rings.observation.reconfiguration import Reconfiguration
+from webhook.rings.observation.reconfiguration import Outcome, Reconfiguration
 
 
 def report(digest, pid, crashed_at=None):
@@ -35,3 +38,24 @@ def test_outcome_in_each_second(reports, outcomes):
         seen += change.outcome.value[0]
         assert (change.next_check(second) is not None) == seen.endswith("p")
     assert seen == outcomes
+
+
+def test_healer_reports_a_crash_after_a_change_although_the_pod_stays_ready():
+    application = Application()
+    application.lab.clock.epoch = application.now
+    address = application.provider(config_generation="good")
+    application.run(30)
+    service = application.lab.listening[address].service
+
+    def change(port, exits_after):
+        service.package = replace(service.package, exits_after=exits_after, hooks=frozenset())
+        application.configs[address] = f"port = {port}"
+        application.change(address, config_generation=str(port))
+        outcomes = []
+        for _ in range(20):
+            application.run(1)
+            outcomes += [supervisor.reconfiguration for supervisor in application.result.supervisors]
+        return list(dict.fromkeys(outcomes))
+
+    assert change(1, exits_after=3) == [Outcome.PENDING, Outcome.CRASHED]
+    assert change(2, exits_after=None) == [Outcome.PENDING, Outcome.UP]

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum
 
-from webhook.rings.gossip.reported import SupervisorIdentity
+from webhook.rings.gossip.reported import Crashes, SupervisorIdentity
 
 _DELIVERY_SECONDS = 10.0
 """A Supervisor loads a change after about two seconds. If it has not after this long, no setting has changed."""
@@ -38,27 +38,27 @@ class Reconfiguration:
     digest: int | None
     """The digest of the service's configuration before the change."""
     pid: int | None
+    earlier_crashes: Crashes | None
+    """What the Supervisor had reported when it loaded the change. No times are compared, because clocks differ."""
     outcome: Outcome = Outcome.PENDING
-    _loaded_at: float | None = None
+    _is_loaded: bool = False
     _up_at: float = 0.0
     """When the service has been up for long enough, unless its process changes."""
 
     @classmethod
     def begin(cls, before: SupervisorIdentity, now: float) -> Reconfiguration:
-        return cls(now, before.service.digest if before.service else None, _pid(before))
+        return cls(now, before.service.digest if before.service else None, _pid(before), before.crashes)
 
     def record(self, identity: SupervisorIdentity, now: float) -> None:
         """Update the outcome. Crashes before the Supervisor has loaded the change belong to the old configuration."""
         if identity.service and identity.service.digest != self.digest:
-            self.digest, self._loaded_at = identity.service.digest, now
+            self.digest, self.earlier_crashes, self._is_loaded = identity.service.digest, identity.crashes, True
             self._up_at = max(self._up_at, now + _RELOAD_SECONDS)
-        elif self._loaded_at is None and now - self.began_at >= _DELIVERY_SECONDS:
-            self._loaded_at = self.began_at
         if identity.process and (_pid(identity) is None or _pid(identity) != self.pid):
             self.pid, self._up_at = _pid(identity), now + _RESTART_SECONDS
-        if self._loaded_at is None:
+        if not self._is_loaded and now - self.began_at < _DELIVERY_SECONDS:
             return
-        if identity.crashes and identity.crashes.last_at >= self._loaded_at:
+        if identity.crashes not in (None, self.earlier_crashes):
             self.outcome = Outcome.CRASHED
         else:
             self.outcome = Outcome.UP if now >= self._up_at else Outcome.PENDING
