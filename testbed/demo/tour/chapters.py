@@ -63,9 +63,8 @@ class Tour:
             for pod in map(ring_pod, self._pods(selector))
         )
         exhibit = Exhibit(
-            "The file also has a database, and a proxy that binds to the Service of the web pods."
-            " All Supervisors form a ring, in which they gossip and elect leaders."
-            f" The controller has created the headless Service {name}, which selects these pods:",
+            "The file also has a proxy and a database. All Supervisors form a ring, in which they gossip and elect"
+            f" leaders. The controller's headless Service {name} selects these pods:",
             output=format_table(rows),
         )
         self.state.add_chapter(Chapter("The pods find each other", [exhibit]))

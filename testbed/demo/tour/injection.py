@@ -12,6 +12,9 @@ from testbed.installation.manifests import named, parse
 from webhook.annotations.keys import PEERS
 from webhook.diagnosis.explain.parts import injected_parts
 
+_SHOWN_PEERS = 3
+"""This many addresses fit on one line of the terminal."""
+
 
 def web_template(manifest: str) -> dict[str, Any]:
     """Return the pod template of the web Deployment in a manifest."""
@@ -36,7 +39,8 @@ def describe_injection(pod: Mapping[str, Any]) -> Exhibit:
     parts = injected_parts(pod, container["name"])
     added = {part: _summarize(part, items) for part, items in parts.items() if items}
     if peers := pod["metadata"]["annotations"].get(PEERS, "").split():
-        added["peers"] = f"{', '.join(peers)} (written by the controller)"
+        shown = peers if len(peers) <= _SHOWN_PEERS else [*peers[:_SHOWN_PEERS], "…"]
+        added["peers"] = f"{', '.join(shown)} (written by the controller)"
     return Exhibit(
         "To configure the image's Supervisor, Habitat's process manager, the webhook has added to the pod:",
         added=added,
