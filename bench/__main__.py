@@ -7,6 +7,7 @@ import contextlib
 import json
 import signal
 import sys
+from pathlib import Path
 
 from bench import engine, memory, mutate, pod_create, policy
 from bench.errors import BenchError
@@ -15,7 +16,7 @@ from bench.machine import describe_machine
 from bench.process import ProcessGoneError
 from bench.report import Section, document, table
 from bench.run_size import FULL, QUICK
-from bench.servers import ServerLauncher, parse_server_option
+from bench.servers import VAULT_ANNOTATIONS, ServerLauncher, parse_server_option
 from testbed.controlplane.cache import ProgramError
 from testbed.controlplane.client import KubectlError, WaitError
 from testbed.controlplane.cluster import ClusterError
@@ -60,6 +61,7 @@ def _run(arguments: argparse.Namespace) -> list[Section]:
     run_size = QUICK if arguments.quick else FULL
     others = [parse_server_option(text) for text in arguments.server]
     annotations = dict(_parse_annotation(text) for text in arguments.annotation)
+    annotations |= VAULT_ANNOTATIONS if arguments.vault_k8s else {}
     sections = []
     if "a" in parts:
         sections.append(engine.measure(run_size))
@@ -77,7 +79,12 @@ def _run(arguments: argparse.Namespace) -> list[Section]:
             with contextlib.ExitStack() as running:
                 launchers = (launcher.bare, launcher.flask, launcher.ours, launcher.ours_with_two_workers)
                 servers = [running.enter_context(start()) for start in launchers]
-                sections.append(mutate.measure(run_size, binary, [*servers, *others], directory, annotations))
+                servers += [running.enter_context(launcher.earlier(commit)) for commit in arguments.compare]
+                servers += [running.enter_context(launcher.vault(arguments.vault_k8s))] if arguments.vault_k8s else []
+                connections = arguments.connections or mutate.CONNECTIONS
+                sections.append(
+                    mutate.measure(run_size, binary, [*servers, *others], directory, annotations, connections)
+                )
         if "c" in parts:
             with (
                 launcher.ours() as ours,
@@ -106,6 +113,21 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--quick", action="store_true", help="run fewer rounds; the figures are rough")
     parts = "; ".join(f"{letter}: {description}" for letter, description in PARTS.items())
     parser.add_argument("--only", action="append", choices=PARTS, help=f"one part, may be repeated ({parts})")
+    parser.add_argument(
+        "--compare",
+        action="append",
+        default=[],
+        metavar="COMMIT",
+        help="also measure this commit in (b); may be repeated",
+    )
+    parser.add_argument("--vault-k8s", type=Path, metavar="PROGRAM", help="also start and measure this program in (b)")
+    parser.add_argument(
+        "--connections",
+        action="append",
+        type=int,
+        choices=mutate.CONNECTIONS,
+        help="measure (b) only with this number of connections; may be repeated",
+    )
     parser.add_argument(
         "--server",
         action="append",

@@ -13,7 +13,7 @@ from bench.process import CpuClock, memory
 from bench.report import Section, Verdict, at_most
 from bench.reviews import SIZES, reviews
 from bench.run_size import RunSize
-from bench.servers import BARE, FLASK, OURS, OURS_TWO_WORKERS, Server, responds_with_patch
+from bench.servers import BARE, EARLIER, FLASK, OURS, OURS_TWO_WORKERS, Server, responds_with_patch
 from bench.summary import ratios, summarize
 from testbed.controlplane.progress import Progress
 
@@ -58,10 +58,15 @@ def write_bodies(directory: Path, annotations: Mapping[str, str]) -> dict[str, l
 
 
 def measure(
-    run_size: RunSize, binary: Path, servers: Sequence[Server], directory: Path, annotations: Mapping[str, str]
+    run_size: RunSize,
+    binary: Path,
+    servers: Sequence[Server],
+    directory: Path,
+    annotations: Mapping[str, str],
+    connections: Sequence[int],
 ) -> Section:
     """Measure every server in every scenario. The bare handler must be among the servers."""
-    scenarios = [Scenario(size, connections) for size in SIZES for connections in CONNECTIONS]
+    scenarios = [Scenario(size, count) for size in SIZES for count in connections]
     samples: Samples = {}
     with Progress("(b) /mutate") as progress:
         bodies = write_bodies(directory, annotations)
@@ -89,7 +94,7 @@ def measure(
     names = [server.name for server in servers]
     if not _other_injectors(names):
         section.notes.append(
-            "The targets for CPU time and p99 are judged when another injector is given with --server."
+            "The targets for CPU time and p99 are judged when another injector is given with --vault-k8s or --server."
         )
     for scenario in scenarios:
         for name in names:
@@ -158,7 +163,7 @@ _MEDIANS = ("per_second", "p50", "p99", "resident")
 
 
 def _verdicts(scenario: Scenario, samples: Samples, names: Sequence[str]) -> list[Verdict]:
-    """Compare ours with each other injector."""
+    """Compare ours with each other injector, and with earlier commits."""
     if scenario.connections != targets.CONNECTIONS:
         return []
     label, ours, verdicts = f"{scenario.size}, {scenario.connections} conns", samples[scenario, OURS], []
@@ -170,8 +175,13 @@ def _verdicts(scenario: Scenario, samples: Samples, names: Sequence[str]) -> lis
         )
         verdicts.append(at_most(f"CPU per review, {label}", cpu, targets.CPU_TIMES_OTHER[scenario.size], f"× {name}"))
         verdicts.append(at_most(f"p99, {label}", our_p99, their_p99, " ms p99", name))
+    for name in (name for name in names if name.startswith(EARLIER)):
+        cpu = ratios([sample.cpu for sample in ours], [sample.cpu for sample in samples[scenario, name]]).median
+        verdicts.append(at_most(f"CPU per review, {label}", cpu, targets.CPU_TIMES_EARLIER, f"× {name}"))
     return verdicts
 
 
 def _other_injectors(names: Iterable[str]) -> list[str]:
-    return [name for name in names if name not in (BARE, FLASK, OURS, OURS_TWO_WORKERS)]
+    return [
+        name for name in names if name not in (BARE, FLASK, OURS, OURS_TWO_WORKERS) and not name.startswith(EARLIER)
+    ]

@@ -6,7 +6,9 @@ import contextlib
 import http.client
 import json
 import re
+import socket
 import ssl
+import subprocess
 import sys
 import urllib.parse
 from collections.abc import Iterator, Sequence
@@ -25,6 +27,7 @@ from testbed.controlplane.cluster import ControlPlane
 from testbed.controlplane.processes import Process
 from testbed.installation.rights import SERVE, SERVE_ACCOUNT, installed_as_shipped
 from testbed.processes.inpod import MALLOC_ENV, InPod
+from testbed.services.product import tree_of
 from webhook.inject import Operation
 from webhook.inject.decide import INJECTION_LABEL
 
@@ -34,11 +37,19 @@ FLASK = "Flask, fixed patch"
 OURS = "habitat-webhook"
 OURS_TWO_WORKERS = "habitat-webhook, 2 workers"
 OURS_INSTALLED = "habitat-webhook, as installed"
+EARLIER = "commit "
+"""The name of a server that runs another commit of this repository begins with this."""
+VAULT = "vault-k8s"
+VAULT_ANNOTATIONS = {"vault.hashicorp.com/agent-inject": "true", "vault.hashicorp.com/role": "app"}
 
 FIXED_LABEL = "bench.habitat.sh/fixed"
 """The label that the fixed patch of bare/main.go and flask_fixed.py adds to a pod."""
 
 _OURS_PROGRAM = ("env", *MALLOC_ENV, str(Path(sys.executable).with_name("habitat-webhook")))
+_AS_IN_A_POD = (
+    "mount -t tmpfs none /run && folder=/run/secrets/kubernetes.io/serviceaccount && mkdir -p $folder && "
+    'echo none >$folder/token && cp "$0" $folder/ca.crt && exec "$@"'
+)
 _LOOPBACK = "127.0.0.1"
 _FLASK_THREADS = 8
 _KEEP_ALIVE_SECONDS = 120
@@ -123,6 +134,39 @@ class ServerLauncher:
             yield server
 
     @contextlib.contextmanager
+    def earlier(self, commit: str) -> Iterator[Server]:
+        """Run `serve` of another commit in the same way, with the same Python and libraries."""
+        try:
+            tree = tree_of(commit)
+        except subprocess.CalledProcessError:
+            raise BenchError(f"--compare {commit}: this repository has no such commit") from None
+        program = ("env", *MALLOC_ENV, f"PYTHONPATH={tree}", sys.executable, "-m", "webhook")
+        with self._serving(EARLIER + commit, "--namespaces=none", program=program) as server:
+            yield server
+
+    @contextlib.contextmanager
+    def vault(self, program: Path) -> Iterator[Server]:
+        """Run the injector of vault-k8s. It needs the files of a ServiceAccount, so it gets a private /run."""
+        with socket.create_server((_LOOPBACK, 0)) as unused, socket.socket() as no_api_server:
+            no_api_server.bind((_LOOPBACK, 0))  # It refuses connections, and no other program can take its port.
+            port = unused.getsockname()[1]
+            unused.close()
+            command = ["unshare", "--map-root-user", "--mount", "sh", "-c", _AS_IN_A_POD, str(self._ca), "env"]
+            command += [
+                f"KUBERNETES_SERVICE_HOST={_LOOPBACK}",
+                f"KUBERNETES_SERVICE_PORT={no_api_server.getsockname()[1]}",
+            ]
+            command += [str(program.absolute()), "agent-inject", f"-listen={_LOOPBACK}:{port}"]
+            command += [
+                f"-tls-cert-file={self._certificate}",
+                f"-tls-key-file={self._key}",
+                "-vault-address=http://vault",
+            ]
+            with self._running(VAULT, command, r'Listening on "([^"]+)"') as server:
+                wait_for(f"{VAULT} to listen, which it logs too early", lambda: _accepts(port), seconds=_START_SECONDS)
+                yield server
+
+    @contextlib.contextmanager
     def ours_with_two_workers(self) -> Iterator[Server]:
         """Run `serve` as with a CPU limit of two."""
         with self._serving(OURS_TWO_WORKERS, "--namespaces=none", "--workers=2") as server:
@@ -166,6 +210,11 @@ class ServerLauncher:
             process.check()
         finally:
             process.stop(grace_seconds=_STOP_SECONDS)
+
+
+def _accepts(port: int) -> bool:
+    with socket.socket() as connection:
+        return connection.connect_ex((_LOOPBACK, port)) == 0
 
 
 def parse_server_option(text: str) -> Server:
