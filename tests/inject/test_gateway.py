@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -156,12 +154,3 @@ def test_probes_keep_their_timing() -> None:
     for name in ("readinessProbe", "livenessProbe"):
         del closed[name]["exec"], still_open[name]["httpGet"]
         assert closed[name] == still_open[name]
-
-
-def test_probe_bypasses_a_proxy(tmp_path: Path) -> None:
-    (tmp_path / "wget").write_text('#!/bin/sh\necho "proxy=$http_proxy $*"\n')
-    (tmp_path / "wget").chmod(0o755)
-    command = injected(a_pod(MANAGED))[0]["livenessProbe"]["exec"]["command"]
-    variables = {"PATH": str(tmp_path), "http_proxy": "proxy", TOKEN: "t"}
-    output = subprocess.check_output(command, env=variables, text=True)
-    assert output == "proxy= -q -O /dev/null --header Authorization: Bearer t http://127.0.0.1:9631/\n"

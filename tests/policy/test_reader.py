@@ -42,6 +42,7 @@ BY_SCHEMA = {
     "required option unknown": (one_rule("require: [licence]"), "did you mean license?"),
     "bad shared ring": (HEADER + "sharedRings: [shared]\nrules: []\n", "3:15: "),
     "bad sidecar": (HEADER + "sidecars: [Log]\nrules: []\n", "3:12: "),
+    "size without a unit": (HEADER + "emptyDirSizeLimit: 100m\nrules: []\n", "a whole number with Mi"),
     "regular expression": (one_rule("match: {namespaces: ['^shop-.+$']}"), "* stands for any characters"),
     "name with a space": (HEADER + "rules: [{name: a b, inject: never}]\n", "is not a rule name"),
 }

@@ -43,7 +43,9 @@ def result(case: Case) -> tuple[Outcome, Pod]:
 def test_tame_pod_whose_args_can_start_is_injected_into_the_container_that_was_meant(case: Case) -> None:
     assume(isinstance(predict_verdict(licensed(case), case.target, case.image), Ready))
     args = " ".join(container_named(case.pod, case.target).get("args") or [])
-    assume(not ("--local-gossip-mode" in args and "leader" in args))  # It starts, but waits for a quorum forever.
+    annotations = case.pod["metadata"]["annotations"]
+    is_alone = "--local-gossip-mode" in args or annotations.get("habitat.sh/discovery") == "none"
+    assume(not (is_alone and "leader" in args))  # It starts, but waits for a quorum forever.
     outcome = inject(case.pod)
     assert (outcome.reason, outcome.container) == (Reason.INJECTED, case.target), outcome.message()
 

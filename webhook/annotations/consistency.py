@@ -142,8 +142,8 @@ def _check_container(
     if options.discovery == "none" and "HAB_LISTEN_GOSSIP" in env:
         what = "HAB_LISTEN_GOSSIP cannot be used together with --local-gossip-mode"
         add_problem(f"{container.field}.env", what, f"remove the variable, or set {PREFIX}discovery: managed")
-    for name, value in env.items():
-        if value == "" and name in STRICT_ENV:
+    for name in sorted(STRICT_ENV.intersection(env)):
+        if env[name] == "":
             add_problem(f"{container.field}.env", f"{name} is empty", "remove it, or the Supervisor exits with 2")
     if container.command.subcommand == "start":
         for option, flag in FLAG_OPTIONS:

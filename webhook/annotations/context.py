@@ -43,6 +43,12 @@ class EngineSettings:
     ipv6: bool = False
     """Whether the first address of pods, which the kubelet probes, is an IPv6 address."""
 
+    empty_dir_size_limit: str = ""
+    """The `sizeLimit` of injected emptyDirs, or "" for none."""
+
+    inherits_security_context: bool = False
+    """Whether the injected init container gets the securityContext of the target container, instead of its own."""
+
     def __post_init__(self) -> None:
         """Accept the positional arguments of releases without `commit`: `sidecars` fifth, and `shared_rings` sixth."""
         fifth_argument: object = self.commit
@@ -117,3 +123,6 @@ class InjectionContext:
 
     keyless_rings: frozenset[str] = frozenset()
     """The rings that run without a key, each as "name.namespace". Their new pods must not get one."""
+
+    pod_exists: bool = False
+    """Whether the pod was created earlier. What Kubernetes lets others change in it since then is left alone."""

@@ -158,6 +158,9 @@ class _Resolver:
             mode = _DISCOVERY_BY_FLAG[flag]
             if source == POD and requested != mode:
                 self.collector.warn(f"{flag} in args overrides the annotation {PREFIX}discovery")
+            elif (requested or "managed") in RING_DISCOVERY and self.sources.get("peer") in (None, ARGS):
+                what = f"{flag} in args turns off the managed ring and its key"
+                self.collector.advise(f"{what}: remove it, or set {PREFIX}discovery: {mode}")
             if self.sources.get("peer") not in (None, ARGS):
                 self.collector.warn(f"{flag} in args overrides the annotation {PREFIX}peer")
                 del self.values["peer"], self.sources["peer"]

@@ -14,7 +14,7 @@ from webhook.annotations.context import EngineSettings, InjectionContext, Rules
 from webhook.annotations.keys import INJECTED
 from webhook.inject import Outcome, Reason
 from webhook.inject.decide import decide
-from webhook.inject.target import runs_supervisor
+from webhook.inject.signs import runs_supervisor
 from webhook.objects.raw import mapping, sequence
 from webhook.policy.policy import Policy
 from webhook.rings.pod_parser import pod_owner

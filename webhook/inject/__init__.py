@@ -38,6 +38,8 @@ Design decisions:
 - `$` in configuration and flags is written as `$$`. The kubelet expands `$(NAME)` in args and variables.
 - The init container for files has the resources of the target container. Other values could violate quotas or change
   the pod's QoS class.
+- The settings for the rules of a cluster, such as the size of emptyDirs, are in the policy. The webhook and the command
+  line both read it, so they agree.
 - `runAsUser: 42` without a group gets the same as 42:42. Some images give this user group 42. The additional
   emptyDirs do no harm.
 - A Knative Service is checked, and not changed. Knative refuses the injected fields in its template, but passes the

@@ -43,10 +43,11 @@ from webhook.inject.pod_fields import check_pod
 from webhook.inject.reasons import Reason
 from webhook.inject.record import COMMAND_LINE, Record, checksums, command_line_sums
 from webhook.inject.reinject import Merge, operations_between
-from webhook.inject.target import Target, find_target, keeps_entrypoint, runs_supervisor
+from webhook.inject.signs import keeps_entrypoint, runs_supervisor
+from webhook.inject.target import Target, check_other_supervisors, find_target
 from webhook.inject.uninject import name_of, with_current_container, without_injection
 from webhook.inject.wrapped import find_wrapper
-from webhook.objects.raw import annotations_of, containers_of, mapping, sequence
+from webhook.objects.raw import annotations_of, containers_of, mapping, running_containers, sequence
 
 
 def inject(pod: Pod, situation: InjectionContext | None = None) -> Outcome:
@@ -137,12 +138,15 @@ def _inject_again(pod: Pod, stored: Record | None, context: InjectionContext) ->
     desired = dry_run_patch(bare_pod, outcome.operations)
     collector = ProblemCollector([], [*outcome.warnings])
     if earlier:
-        desired = Merge(earlier, outcome.record, collector).merge_pod(unwrapped, desired)
+        desired = Merge(earlier, outcome.record, collector, context.pod_exists).merge_pod(unwrapped, desired)
     if wrapper:
         desired = wrapper.restore(desired, _container_named(desired, choices.container))
     operations = operations_between(pod, desired)
     is_outdated = bool(operations) or stored is None or not stored.matches(outcome.record)
-    operations += _annotation_operations(pod, annotations_of(desired), collector, rewrite_record=is_outdated)
+    annotations = annotations_of(desired)
+    if earlier and context.pod_exists:
+        annotations = eviction.with_later_changes(annotations, annotations_of(pod), earlier, outcome.record)
+    operations += _annotation_operations(pod, annotations, collector, rewrite_record=is_outdated)
     reason = Reason.INJECTED if operations else Reason.ALREADY_CURRENT
     advice = (*outcome.advice, *collector.advice)
     return replace(outcome, reason=reason, operations=operations, warnings=tuple(collector.warnings), advice=advice)
@@ -308,13 +312,17 @@ class _Injection:
 
         # Add what Kubernetes needs to run it.
         ports.write(patch, target, spec, collector)
-        ports.check_neighbors(self.spec, target, spec, collector)
+        if neighbors := [other for other in running_containers(self.spec) if other is not container]:
+            ports.check_neighbors(neighbors, spec, collector)
+            check_other_supervisors(neighbors, collector)
         probes.write(patch, target, spec, collector, pod=self.pod, env=own_settings.env, earlier=self.earlier)
         lifecycle.write(patch, target, self.spec, spec.options, collector, as_command=self.earlier.avoids_sleep_action)
-        volumes.write(patch, target, self.spec, storage, collector)
+        volumes.write(patch, target, self.spec, storage, collector, size_limit=settings.empty_dir_size_limit)
         filesystem.write_fs_group(patch, identity, spec, self.spec)
         membership.write_labels(patch, self.metadata, membership.desired_labels(spec), collector)
-        files.write_copier(patch, self.pod, target, identity, spec, collector)
+        files.write_copier(
+            patch, self.pod, target, identity, spec, collector, inherits=settings.inherits_security_context
+        )
         check_pod(self.spec, spec.options.discovery, collector)
         return eviction.desired_annotations(self.annotations, spec, storage, collector)
 

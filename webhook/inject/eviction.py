@@ -12,6 +12,7 @@ from typing import Any
 from webhook.annotations.keys import EVICTABLE_VOLUMES
 from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
+from webhook.inject.record import Record
 from webhook.inject.volumes import Storage
 
 _EVICTABLE_POD = "cluster-autoscaler.kubernetes.io/safe-to-evict"
@@ -33,6 +34,16 @@ def desired_annotations(
             "safe-to-evict-local-volumes lacks injected emptyDirs, so the cluster autoscaler keeps the node"
         )
     return {}
+
+
+def with_later_changes(
+    desired: Mapping[str, Any], present: Mapping[str, Any], old_record: Record, new_record: Record
+) -> Mapping[str, Any]:
+    """Return the desired annotations of an existing pod, without undoing what was set for the autoscaler since."""
+    if _EVICTABLE_POD in present or old_record.members("annotations") == new_record.members("annotations"):
+        others = {name: value for name, value in desired.items() if name != EVICTABLE_VOLUMES}
+        return others | ({EVICTABLE_VOLUMES: present[EVICTABLE_VOLUMES]} if EVICTABLE_VOLUMES in present else {})
+    return desired
 
 
 def _data_volume(spec: SupervisorSpec, storage: Storage) -> str | None:

@@ -24,8 +24,16 @@ from webhook.text import list_names, quote_value
 COPIER = "habitat-files"
 INHERITED_FIELDS = ("imagePullPolicy", "resources")
 """Fields that the init container copies from the target container."""
-INHERITED_SECURITY_FIELDS = ("runAsUser", "runAsGroup")
-"""Fields of the securityContext that the init container copies from the target container."""
+_USER_FIELDS = ("runAsUser", "runAsGroup")
+SECURITY_FIELDS = (
+    "allowPrivilegeEscalation",
+    "capabilities",
+    "readOnlyRootFilesystem",
+    "runAsNonRoot",
+    "seccompProfile",
+    *_USER_FIELDS,
+)
+"""The fields of the init container's securityContext that the webhook decides."""
 CONFIG_VOLUME = "habitat-config"
 CONFIG_COPY_VOLUME = "habitat-config-copy"
 """Only pods with `config-update: rollout` have this volume."""
@@ -91,12 +99,14 @@ def write_copier(
     identity: Identity,
     spec: SupervisorSpec,
     collector: ProblemCollector,
+    *,
+    inherits: bool,
 ) -> None:
-    """Add the init container that makes the copies. It meets the Pod Security Standard `restricted`."""
+    """Add the init container that makes the copies. `inherits` is `EngineSettings.inherits_security_context`."""
     if not (spec.options.files_secret or _copies_once(spec.options)):
         return
     pod_spec = mapping(pod, "spec")
-    desired = _build_copier(target, identity, spec.options)
+    desired = _build_copier(target, _security_context(target, identity, inherits=inherits), spec.options)
     existing = next(
         (container for container in sequence(pod_spec, "initContainers") if container.get("name") == COPIER), None
     )
@@ -111,12 +121,16 @@ def write_copier(
         patch.append(pod_spec, "/spec", "initContainers", [desired])
 
 
-def _build_copier(target: Target, identity: Identity, options: Options) -> dict[str, Any]:
-    """Return the init container.
+def _security_context(target: Target, identity: Identity, *, inherits: bool) -> dict[str, Any]:
+    """Return a securityContext that meets the Pod Security Standard `restricted`, or that of the target container.
 
-    It uses the application's image, which has a shell and `cp`, and is on the node already.
+    A rule can also forbid what is stricter. OpenShift's `anyuid` allows no seccomp profile at all
+    (openshift/apiserver-library-go, pkg/securitycontextconstraints/seccomp/strategy.go, `validateProfile`).
     """
-    security: dict[str, Any] = {
+    own = mapping(target.container, "securityContext")
+    if inherits:
+        return {name: own[name] for name in SECURITY_FIELDS if own.get(name) is not None}
+    restricted: dict[str, Any] = {
         "allowPrivilegeEscalation": False,
         "capabilities": {"drop": ["ALL"]},
         "readOnlyRootFilesystem": True,
@@ -124,12 +138,15 @@ def _build_copier(target: Target, identity: Identity, options: Options) -> dict[
         "seccompProfile": {"type": "RuntimeDefault"},
     }
     if identity.root:  # every user can write to the emptyDir, and the Supervisor takes ownership as root
-        security |= {"runAsUser": SERVICE_USER, "runAsGroup": SERVICE_USER}
-    else:
-        target_security = mapping(target.container, "securityContext")
-        security |= {
-            name: target_security[name] for name in INHERITED_SECURITY_FIELDS if target_security.get(name) is not None
-        }
+        return restricted | dict.fromkeys(_USER_FIELDS, SERVICE_USER)
+    return restricted | {name: own[name] for name in _USER_FIELDS if own.get(name) is not None}
+
+
+def _build_copier(target: Target, security: dict[str, Any], options: Options) -> dict[str, Any]:
+    """Return the init container.
+
+    It uses the application's image, which has a shell and `cp`, and is on the node already.
+    """
     script, mounts = _COPY_SCRIPT, _copy_mounts(FILES_VOLUME, COPIER) if options.files_secret else []
     if _copies_once(options) and (options.config_secret or options.config_map):
         mounts += _copy_mounts(CONFIG_VOLUME, CONFIG_COPY_VOLUME)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from webhook.annotations.keys import PREFIX
@@ -10,7 +10,7 @@ from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Patch
 from webhook.inject.target import Target
-from webhook.objects.raw import running_containers, sequence
+from webhook.objects.raw import sequence
 
 
 def explicit_ports(spec: SupervisorSpec) -> dict[str, int]:
@@ -53,13 +53,8 @@ def write(patch: Patch, target: Target, spec: SupervisorSpec, collector: Problem
     patch.append(target.container, target.path, "ports", missing)
 
 
-def check_neighbors(
-    pod_spec: Mapping[str, Any], target: Target, spec: SupervisorSpec, collector: ProblemCollector
-) -> None:
+def check_neighbors(neighbors: Iterable[Mapping[str, Any]], spec: SupervisorSpec, collector: ProblemCollector) -> None:
     """Warn if another container declares a port of the Supervisor. All containers of a pod share one network."""
-    neighbors = [container for container in running_containers(pod_spec) if container is not target.container]
-    if not neighbors:
-        return
     supervisor_ports = {(number, protocol): option for _, number, protocol, option in _exposed_ports(spec)}
     supervisor_ports[spec.options.ctl_port, "TCP"] = "ctl-port"
     for neighbor in neighbors:

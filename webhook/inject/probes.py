@@ -2,7 +2,9 @@
 
 The readiness probe checks the health of the service. The liveness probe only checks that the Supervisor responds: while
 a service waits for a quorum or for binds, its health is 500, and a liveness probe would kill the pod. The startup probe
-waits for the service (`startup.py`). Where that check is off, it only waits for the Supervisor.
+waits for the service (`startup.py`). Where that check is off, it only waits for the Supervisor, or for a liveness probe
+of the user's that would kill a waiting pod.
+
 `host` is never set, because the Pod Security Standard `baseline` forbids it since Kubernetes 1.34.
 """
 
@@ -19,7 +21,7 @@ from webhook.annotations.problems import ProblemCollector
 from webhook.annotations.spec import SupervisorSpec
 from webhook.inject import startup
 from webhook.inject.earlier import EarlierChoices
-from webhook.inject.patch import Patch
+from webhook.inject.patch import Patch, covers
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.inject.target import Target
 from webhook.objects.raw import mapping, sequence
@@ -84,18 +86,17 @@ def write(
     has_own_startup = container.get("startupProbe") is not None and "startupProbe" not in earlier.probes
     if names_port and ("startup" not in names or has_own_startup):
         collector.warn(f"{PREFIX}ready-port has no effect, because no startup probe is injected")
+    liveness, is_protected = _early_liveness_probe(container, spec, earlier), container.get("startupProbe") is not None
     for name in names:
         field = f"{name}Probe"
         present = container.get(field)
         if present is None:
             if name == "startup" and (action := startup.action(pod, target, spec, collector, earlier)):
-                timing = startup.TIMING
-            elif spec.has_managed_token:
-                action, timing = _managed_token_action(name, container, spec), _TIMING[name]
+                timing, is_protected = startup.TIMING, True
+            elif name == "startup" and liveness and spec.options.ready_port == "auto" and not target.native_sidecar:
+                (action, timing), is_protected = startup.from_liveness_probe(liveness), True
             else:
-                action = _gateway_action(spec, _health_path(spec) if name == "readiness" else "/", has_token=has_token)
-                saves_cpu = name == "readiness" and "exec" in action and not spec.options.restart_delay
-                timing = _EXEC_READINESS if saves_cpu else _TIMING[name]
+                action, timing = _gateway_probe(name, container, spec, has_token=has_token)
             patch.set_field(container, target.path, field, {**action, **timing})
             patch.parts[field] = [action, timing]
         elif failure := _describe_failure(present, container, spec, has_token=has_token):
@@ -103,6 +104,28 @@ def write(
         elif name != "readiness" and _may_wait_for_peers(spec) and _http_path(present) == _health_path(spec):
             what = "kills a pod that waits for a leader or for binds: use the path /"
             collector.warn(f"the container's {field} {what}")
+    if liveness and not is_protected and "exec" not in liveness:
+        collector.advise(
+            "the container's livenessProbe may kill a pod that waits for a leader or for binds: add a startupProbe"
+        )
+
+
+def _early_liveness_probe(container: Fields, spec: SupervisorSpec, earlier: EarlierChoices) -> Fields:
+    """Return the user's own liveness probe if it can fail while the service waits for other pods, or else {}."""
+    probe = mapping(container, "livenessProbe")
+    if not probe or not _may_wait_for_peers(spec) or _was_injected(probe, earlier):
+        return {}
+    checks_supervisor = uses_gateway_port(mapping(probe, "httpGet"), container, spec)
+    return {} if checks_supervisor and _http_path(probe) != _health_path(spec) else probe
+
+
+def _was_injected(liveness_probe: Fields, earlier: EarlierChoices) -> bool:
+    """Return whether a liveness probe is an injected one that a mesh has rewritten.
+
+    The record lists it only until the next injection. After that, its timing and that of the startup probe show it.
+    """
+    has_timing = covers(liveness_probe, _TIMING["liveness"]) and covers(earlier.startup_probe, _TIMING["startup"])
+    return has_timing or "livenessProbe" in earlier.probes
 
 
 def _may_wait_for_peers(spec: SupervisorSpec) -> bool:
@@ -153,18 +176,21 @@ def _health_path(spec: SupervisorSpec) -> str:
     return f"/services/{spec.group_path}/health"
 
 
-def _gateway_action(spec: SupervisorSpec, route: str, *, has_token: bool) -> dict[str, Any]:
-    """Return an httpGet, or an exec if the kubelet cannot reach the gateway or must not know its token."""
-    if has_token or _gateway_address(spec)[1]:
-        return {"exec": {"command": ["/bin/sh", "-c", _wget_command(spec, route, has_token=has_token)]}}
-    return {"httpGet": {"path": route, "port": spec.options.http_port, "scheme": _scheme(spec).upper()}}
+def _gateway_probe(
+    name: str, container: Fields, spec: SupervisorSpec, *, has_token: bool
+) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the action and the timing of a probe that queries the gateway.
 
-
-def _managed_token_action(name: str, container: Fields, spec: SupervisorSpec) -> dict[str, Any]:
-    """Return a command that sends the token. An httpGet could only send one that is written in the pod."""
-    request = _wget_command(spec, _health_path(spec) if name == "readiness" else "/", has_token=True)
-    shell = startup.expected_shell(container) or "/bin/sh"
-    return {"exec": {"command": [shell, "-c", _WGET_SETUP + request]}}
+    The action is a command if the kubelet cannot reach the gateway, or must not know its token.
+    """
+    route, has_token = _health_path(spec) if name == "readiness" else "/", has_token or spec.has_managed_token
+    if not has_token and not _gateway_address(spec)[1]:
+        request = {"path": route, "port": spec.options.http_port, "scheme": _scheme(spec).upper()}
+        return {"httpGet": request}, _TIMING[name]
+    shell = (spec.has_managed_token and startup.expected_shell(container)) or "/bin/sh"
+    action = {"exec": {"command": [shell, "-c", _WGET_SETUP + _wget_command(spec, route, has_token=has_token)]}}
+    saves_cpu = name == "readiness" and not spec.has_managed_token and not spec.options.restart_delay
+    return action, _EXEC_READINESS if saves_cpu else _TIMING[name]
 
 
 def _wget_command(spec: SupervisorSpec, route: str, *, has_token: bool) -> str:

@@ -23,7 +23,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.problems import ProblemCollector
-from webhook.inject.files import COPIER_PATHS, INHERITED_FIELDS, INHERITED_SECURITY_FIELDS
+from webhook.inject.files import COPIER_PATHS, INHERITED_FIELDS, SECURITY_FIELDS
 from webhook.inject.patch import Operation, Pod, covers
 from webhook.inject.record import Record
 from webhook.inject.uninject import (
@@ -48,6 +48,7 @@ class Merge:
     old_record: Record
     new_record: Record
     collector: ProblemCollector
+    pod_exists: bool
 
     def merge_pod(self, present: Pod, desired: Pod) -> Pod:
         """Return the pod as it should be. `desired` is the original pod with the new injection applied."""
@@ -127,7 +128,11 @@ class Merge:
         """
         old_sum, new_sum = sums
         if name == "initContainers":
+            if self.pod_exists:  # Its settings show in the volumes, too. The target's image and size may have changed.
+                return current
             return _with_seccomp(current, desired) if old_sum == new_sum else _merge_init_container(current, desired)
+        if old_sum == new_sum and "emptyDir" in current and "emptyDir" in desired:
+            return current  # The API server writes a sizeLimit in its own way, and other webhooks lower it.
         is_current = is_same if name == "env" else covers
         if old_sum in (None, new_sum) and is_current(current, desired):
             return current
@@ -139,18 +144,16 @@ class Merge:
 
 def _with_seccomp(current: dict[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
     """Restore the seccomp profile, which Pod Security `restricted` requires, and webhooks from before 1.19 drop."""
-    security = mapping(current, "securityContext")
-    if security.get("seccompProfile"):
+    security, profile = mapping(current, "securityContext"), desired["securityContext"].get("seccompProfile")
+    if security.get("seccompProfile") or not profile:
         return current
-    return {**current, "securityContext": {**security, "seccompProfile": desired["securityContext"]["seccompProfile"]}}
+    return {**current, "securityContext": {**security, "seccompProfile": profile}}
 
 
 def _merge_init_container(current: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
     """Return the desired container with the fields and mounts that other webhooks and the API server have added."""
     kept_fields = {key: value for key, value in current.items() if key not in INHERITED_FIELDS}
-    security = {
-        key: value for key, value in mapping(current, "securityContext").items() if key not in INHERITED_SECURITY_FIELDS
-    }
+    security = {key: value for key, value in mapping(current, "securityContext").items() if key not in SECURITY_FIELDS}
     mounts = [mount for mount in sequence(current, "volumeMounts") if mount["mountPath"] not in COPIER_PATHS]
     return {
         **kept_fields,

@@ -23,7 +23,9 @@ from webhook.annotations.spec import SupervisorSpec
 from webhook.annotations.wrapper import ENTRYPOINT, required_shell
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.mesh import has_proxy
-from webhook.inject.target import Target, keeps_entrypoint
+from webhook.inject.signs import keeps_entrypoint
+from webhook.inject.target import Target
+from webhook.inject.uninject import split_probe
 from webhook.objects.raw import mapping, sequence
 from webhook.text import list_names, quote_value
 
@@ -32,6 +34,9 @@ PROBE_TIMEOUT_SECONDS = 5
 
 TIMING = {"periodSeconds": 1, "timeoutSeconds": PROBE_TIMEOUT_SECONDS, "failureThreshold": 2**31 - 1}
 """The threshold is the largest that Kubernetes accepts, which is 68 years at this period."""
+
+_ACTION_DEFAULTS = {"httpGet": {"path": "/", "scheme": "HTTP"}, "grpc": {"service": ""}}
+"""The fields that the API server would add to a probe of a template, after which it would look edited."""
 
 MIN_UPTIME_SECONDS = 1
 """A process that exits sooner has not started successfully, whether or not it has opened its ports."""
@@ -98,6 +103,18 @@ def action(
             collector.warn(f"the image may have no shell, so Ready does not wait for a port: set {PREFIX}ready-port")
         return None
     return {"exec": {"command": [shell, "-c", script(spec.service, ports)]}}
+
+
+def from_liveness_probe(probe: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Return the action and the timing of a startup probe that waits until the user's liveness probe can pass.
+
+    The script would need a shell, which a pod with its own probes may lack. This action passes in every pod that works.
+    """
+    action, timing = split_probe(probe)
+    for kind, defaults in _ACTION_DEFAULTS.items():
+        if kind in action:
+            action[kind] = {**defaults, **action[kind]}
+    return action, TIMING | {"timeoutSeconds": max(timing.get("timeoutSeconds") or 0, PROBE_TIMEOUT_SECONDS)}
 
 
 def _had_script(earlier: EarlierChoices) -> bool:

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from webhook.annotations.keys import PREFIX
-from webhook.annotations.problems import Problem
-from webhook.annotations.variables import MAX_STRING_BYTES
-from webhook.annotations.wrapper import ENTRYPOINT
-from webhook.objects.raw import sequence
+from webhook.annotations.problems import Problem, ProblemCollector
+from webhook.inject.signs import Container, has_supervisor_args, image_of, shows_supervisor
+from webhook.objects.raw import sequence, string
 from webhook.text import list_names, quote_value
 
 DEFAULT_CONTAINER = "kubectl.kubernetes.io/default-container"
@@ -48,6 +46,11 @@ SIDECARS = frozenset(
 )
 """Names that well-known injectors and charts give to their containers."""
 
+_SIDECAR_PUBLISHERS = frozenset(
+    {"beats", "bitnami", "elastic", "envoyproxy", "fluent", "grafana", "hashicorp", "oauth2-proxy", "otel", "timberio"}
+)
+"""Folders in the names of the usual images of those sidecars that may also be run as Habitat packages."""
+
 
 class Target(NamedTuple):
     """The container that runs the Supervisor."""
@@ -75,20 +78,17 @@ def find_target(
     """Return the target container, or a problem if it is ambiguous.
 
     The first of these that exists is used: the container `requested` by the option `container`, the target of an
-    `earlier` injection, kubectl's default container, and the only container that is not a known sidecar. The earlier
+    `earlier` injection, kubectl's default container, and the container that the pod itself points to. The earlier
     target comes second, so that containers added by other webhooks do not change the result.
     """
-    containers = [container if isinstance(container, dict) else {} for container in sequence(spec, "containers")]
+    containers: list[Container] = [c if isinstance(c, dict) else {} for c in sequence(spec, "containers")]
     names = [str(container.get("name", "")) for container in containers]
     for name in (earlier, annotations.get(DEFAULT_CONTAINER)) if requested is None else (requested,):
         if name in names:
             return _build_target(names.index(name), containers[names.index(name)])
     if requested is None:
-        candidates = [
-            index for index, name in enumerate(names) if len(names) == 1 or not (name in SIDECARS or name in sidecars)
-        ]
-        if len(candidates) == 1:
-            return _build_target(candidates[0], containers[candidates[0]])
+        if (chosen := _choose_unnamed(containers, annotations, sidecars)) is not None:
+            return _build_target(containers.index(chosen), chosen)
         if not containers:
             return Problem("spec.containers", "the pod has no container", "add at least one")
         what = f"the pod has {len(names)} containers, and it is not clear which one runs the Supervisor"
@@ -102,16 +102,50 @@ def find_target(
     return Problem(PREFIX + "container", what, f"set it to one of: {list_names(names)}")
 
 
-_STARTS_SUPERVISOR = re.compile(r"(?<![\w.-])(?:hab-launch|hab-sup|hab\s++(?:sup|run|start))(?![\w./-])")
+def _choose_unnamed(
+    containers: list[Container], annotations: Mapping[str, Any], sidecars: frozenset[str]
+) -> Container | None:
+    """Return the container that the service's name and the known sidecars point to, or None if that is not clear."""
+    if len(containers) == 1:
+        return containers[0]
+    service = _service_name(annotations)
+    allowed = [container for container in containers if container.get("name") not in sidecars]
+    candidates = [container for container in allowed if container.get("name") not in SIDECARS]
+    named = next((c for c in allowed if c.get("name") == service and not _is_real_sidecar(c)), None)
+    by_image = [container for container in candidates if _image_name(container) == service]
+    if len(candidates) == 1:
+        # Earlier releases always chose this container, so it stays the target if anything suggests that it works.
+        [only] = candidates
+        has_wrapper = annotations.get(PREFIX + "entrypoint") == "custom" and only.get("command")
+        may_work = named is None or by_image or has_wrapper or has_supervisor_args(only) or shows_supervisor(only)
+        return only if may_work else named
+    if named is None:
+        return by_image[0] if len(by_image) == 1 else None
+    return named if not by_image or _image_name(named) == service else None
 
 
-def runs_supervisor(container: Mapping[str, Any]) -> bool:
-    """Return whether the container's own command or args start a Supervisor, such as `hab sup run` or `hab-launch`."""
-    words = (*sequence(container, "command"), *sequence(container, "args"))
-    return _STARTS_SUPERVISOR.search(" ".join(map(str, words)), 0, MAX_STRING_BYTES) is not None
+def _service_name(annotations: Mapping[str, Any]) -> str | None:
+    """Return the service that the pod itself names, spelled as the name of a container."""
+    package = string(annotations, PREFIX + "package").split("/", 2)
+    service = string(annotations, PREFIX + "service") or "".join(package[1:2])
+    return service.lower().replace("_", "-") or None
 
 
-def keeps_entrypoint(container: Mapping[str, Any]) -> bool:
-    """Return whether the container uses the image's entrypoint (testbed/supervisor.md#images)."""
-    command = sequence(container, "command")
-    return not command or command == [ENTRYPOINT]
+def _image_name(container: Container) -> str:
+    return image_of(container).name.rpartition("/")[2].replace("_", "-")
+
+
+def _is_real_sidecar(container: Container) -> bool:
+    """Return whether a container with the name of a known sidecar runs that program without a Supervisor."""
+    if container.get("name") not in SIDECARS or shows_supervisor(container):
+        return False
+    has_other_words = container.get("command") or (container.get("args") and not has_supervisor_args(container))
+    return bool(has_other_words) or not _SIDECAR_PUBLISHERS.isdisjoint(image_of(container).path.split("/")[:-1])
+
+
+def check_other_supervisors(neighbors: Iterable[Container], collector: ProblemCollector) -> None:
+    """Warn about another container that starts a Supervisor. It gets no license, key or peers."""
+    for container in neighbors:
+        if shows_supervisor(container):
+            what = f"container {container.get('name')} seems to run a Supervisor, too, and is not injected"
+            collector.advise(f"{what}: move it to a pod of its own")

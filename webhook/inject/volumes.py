@@ -64,9 +64,22 @@ def normalize_path(path: str) -> str:
     return posixpath.normpath("/" + path.lstrip("/")) if needs_work else path
 
 
-def write(patch: Patch, target: Target, spec: Mapping[str, Any], storage: Storage, collector: ProblemCollector) -> None:
-    """Add operations for the volumes and mounts that the pod does not have yet."""
-    patch.append(spec, "/spec", "volumes", _missing_volumes(spec, storage, collector))
+def write(
+    patch: Patch,
+    target: Target,
+    spec: Mapping[str, Any],
+    storage: Storage,
+    collector: ProblemCollector,
+    *,
+    size_limit: str,
+) -> None:
+    """Add operations for the volumes and mounts that the pod does not have yet. `size_limit` is that of emptyDirs."""
+    missing = _missing_volumes(spec, storage, collector)
+    if size_limit:
+        missing = [
+            volume | {"emptyDir": {"sizeLimit": size_limit}} if "emptyDir" in volume else volume for volume in missing
+        ]
+    patch.append(spec, "/spec", "volumes", missing)
     patch.append(target.container, target.path, "volumeMounts", _missing_mounts(target, storage, collector))
 
 

@@ -17,7 +17,7 @@ from webhook.annotations.variables import MAX_STRING_BYTES, TooLongError
 from webhook.annotations.wrapper import ends_with_script
 from webhook.inject.patch import Pod
 from webhook.inject.record import COMMAND_LINE, Record, command_line_sums
-from webhook.inject.target import runs_supervisor
+from webhook.inject.signs import runs_supervisor
 from webhook.inject.uninject import name_of
 from webhook.objects.raw import mapping, sequence
 

@@ -93,3 +93,5 @@ class PolicyDocument:
     rules: tuple[Rule, ...] = ()
     sidecars: frozenset[str] = frozenset()
     shared_rings: frozenset[str] = frozenset()
+    empty_dir_size_limit: str = ""
+    inherits_security_context: bool = False

@@ -269,6 +269,8 @@ def _build_document(values: Mapping[str, Any], nodes: ObjectNodes, collector: Fi
         rules,
         frozenset(filter(None, values.get("sidecars") or ())),
         frozenset(filter(None, values.get("sharedRings") or ())),
+        values.get("emptyDirSizeLimit") or "",
+        values.get("initContainerSecurityContext") == "inherit",
     )
 
 
@@ -294,6 +296,17 @@ DOCUMENT = Object(
             "Rings that pods in other namespaces may join. Also add them to the chart's rings.shared, because the "
             "controller does not read this list.",
             "[shared.infra]",
+        ),
+        "emptyDirSizeLimit": Key(
+            pattern_text("a size", r"[1-9][0-9]{0,5}[MGT]i?", "allowed: a whole number with Mi, Gi, Ti, M, G or T"),
+            "The sizeLimit of every injected emptyDir. The kubelet evicts a pod that exceeds it.",
+            "1Gi",
+        ),
+        "initContainerSecurityContext": Key(
+            OneOf(("restricted", "inherit")),
+            "The securityContext of the injected init container. restricted, the default, meets that Pod Security "
+            "Standard. inherit copies it from the Supervisor's container, which OpenShift's anyuid needs.",
+            "inherit",
         ),
         "rules": Key(
             ListOf(RULE, MAX_RULES, may_be_empty=True),

@@ -47,7 +47,7 @@ class Policy:
         return cls.from_bytes(read_bytes(path), source_of(path))
 
     def settings(self, installed: EngineSettings) -> EngineSettings:
-        """Return the settings of the installation with the policy's sidecars and shared rings."""
+        """Return the settings of the installation together with those of the policy."""
         cached_input, combined = self._settings
         if cached_input is not installed:
             shared = installed.shared_rings
@@ -55,6 +55,9 @@ class Policy:
                 installed,
                 sidecars=installed.sidecars | self.document.sidecars,
                 shared_rings=None if shared is None else shared | self.document.shared_rings,
+                empty_dir_size_limit=self.document.empty_dir_size_limit or installed.empty_dir_size_limit,
+                inherits_security_context=self.document.inherits_security_context
+                or installed.inherits_security_context,
             )
             self._settings = installed, combined
         return combined

@@ -39,6 +39,7 @@ def startup_passes(probe: Mapping[str, Any] | None, supervisor: Supervisor) -> b
         return service.listens
     ports = startup.checked_ports(probe)
     if ports is None:
-        return supervisor.listening
+        repeats_liveness = probe.get("failureThreshold") == startup.TIMING["failureThreshold"]
+        return service.listens if repeats_liveness else supervisor.listening
     waits_for_ports = bool(ports) and not service.listens and service.uptime < startup.OPTIONAL_PORT_SECONDS
     return service.uptime >= startup.MIN_UPTIME_SECONDS and not waits_for_ports

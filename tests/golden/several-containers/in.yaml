@@ -18,5 +18,5 @@ metadata:
   annotations: {habitat.sh/service: web, habitat.sh/license: accept-no-persist}
 spec:
   containers:
-    - {name: web, image: registry.example.com/acme/web:1.0}
+    - {name: shop, image: registry.example.com/acme/shop:1.0}
     - {name: api, image: registry.example.com/acme/api:1.0}

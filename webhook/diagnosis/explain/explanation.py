@@ -6,7 +6,7 @@ This module does no I/O. The caller provides the objects, the webhook entries an
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any, NamedTuple
 
@@ -186,7 +186,7 @@ def explain(
     )
     context = build_context(subject.namespace, namespace, subject.template, subject.claims)
     pod = _without_controller_writes(subject.template)
-    outcome = _run_engine(pod, context)
+    outcome = _run_engine(pod, replace(context, pod_exists=subject.stored))
     conclusion = _conclude(pod_verdicts, outcome)
     if subject.stored and conclusion.result is Result.INJECTED and record.read(annotations_of(pod)) is None:
         conclusion = _slipped_through(pod)
@@ -207,7 +207,7 @@ def explain(
 def compare_with_new_injection(stored_pod: Pod, context: InjectionContext) -> PodComparison:
     """Compare a pod from the API server with what the engine would make of it today."""
     pod = _without_controller_writes(stored_pod)
-    return _compare(pod, _run_engine(pod, context))
+    return _compare(pod, _run_engine(pod, replace(context, pod_exists=True)))
 
 
 def effective_settings(spec: SupervisorSpec) -> list[Setting]:

@@ -69,6 +69,8 @@ def _describe_probe(name: str, probe: Mapping[str, Any]) -> str:
         return f"{name}: GET :{probe['httpGet']['port']}{probe['httpGet']['path']}{period}"
     if "tcpSocket" in probe:
         return f"{name}: connect to :{probe['tcpSocket']['port']}{period}"
+    if "grpc" in probe:
+        return f"{name}: gRPC health of :{probe['grpc']['port']}{period}"
     ports = startup.checked_ports(probe)
     if ports is None:
         return f"{name}: exec {probe['exec']['command'][-1]}{period}"

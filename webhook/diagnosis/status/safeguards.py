@@ -32,7 +32,7 @@ class Safeguards:
     """The ports for which the injected startup script waits, or None if the pod has no such script."""
 
     required_port: int | None = None
-    """The port that habitat.sh/ready-port names."""
+    """The port without which the injected startup probe never passes."""
 
     labels: Mapping[str, str] = field(default_factory=dict)
     """The labels that disruption budgets and Services select."""
