@@ -29,6 +29,7 @@ from testbed.services import (
     availability,
     binds,
     bound_databases,
+    charts,
     configuration,
     cuts,
     data,
@@ -72,7 +73,7 @@ from tools.image.base import ImageBuildError
 from webhook.images.oci.errors import RegistryError
 
 MODULES = (operations, cuts, web, volume, outage, data, availability, fencing, restarts, edits, new_again, upgrade)
-MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age, configuration)
+MODULES += (gateway, orders, postgresql_lifecycle, binds, first, bound_databases, age, configuration, charts)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
