@@ -4,24 +4,40 @@ since-2abf734c:
   switches:
   - rings.startRollouts
   values:
+    controller:
+      objectLabels: &id001 {}
+      objectAnnotations: &id002 {}
+      allowedMetadataKeys: &id003 []
     rings:
       startRollouts: false
 since-2baf9306:
   switches:
   - rings.startRollouts
   values:
+    controller:
+      objectLabels: *id001
+      objectAnnotations: *id002
+      allowedMetadataKeys: *id003
     rings:
       startRollouts: false
 since-5e1d6617:
   switches:
   - rings.startRollouts
   values:
+    controller:
+      objectLabels: *id001
+      objectAnnotations: *id002
+      allowedMetadataKeys: *id003
     rings:
       startRollouts: false
 since-7f94014b:
   switches:
   - rings.startRollouts
   values:
+    controller:
+      objectLabels: *id001
+      objectAnnotations: *id002
+      allowedMetadataKeys: *id003
     rings:
       startRollouts: false
 since-d3daaa0:
@@ -49,6 +65,9 @@ since-d3daaa0:
         minAvailable: ''
         maxUnavailable: ''
     controller:
+      objectLabels: *id001
+      objectAnnotations: *id002
+      allowedMetadataKeys: *id003
       deploymentAnnotations: {}
       serviceAccount:
         create: true
@@ -88,5 +107,9 @@ since-d957f710:
   switches:
   - rings.startRollouts
   values:
+    controller:
+      objectLabels: *id001
+      objectAnnotations: *id002
+      allowedMetadataKeys: *id003
     rings:
       startRollouts: false

@@ -123,6 +123,14 @@ controller:
   extraArgs: []
   # Environment variables, such as HTTPS_PROXY. With a proxy, NO_PROXY must contain the address of the API server.
   env: {}
+  # Additional labels of the Services, Secrets, Events and Lease that the controller creates. Do not use a label by which
+  # Argo CD or another tool prunes objects. See docs/governed-clusters.md.
+  objectLabels: {}
+  # Additional annotations of those objects.
+  objectAnnotations: {}
+  # Keys of labels and annotations that other webhooks set whenever a pod or a workload is updated. Admission policies refuse
+  # an update by the controller that changes any other key than these and its own.
+  allowedMetadataKeys: []
   # Additional annotations of the Deployment.
   deploymentAnnotations: {}
   # Additional annotations of the pods.
@@ -248,7 +256,8 @@ images:
 
 # The cluster-wide policy. See docs/policy.md. Changes take effect within about a minute, without a restart.
 policy:
-  # The policy, with rules, sidecars and sharedRings. The chart writes it to the ConfigMap habitat-webhook-policy.
+  # The policy, with rules, sidecars, sharedRings, emptyDirSizeLimit and initContainerSecurityContext. The chart writes it to
+  # the ConfigMap habitat-webhook-policy.
   document: {rules: []}
   # Name of your own ConfigMap in the webhook's namespace, with the policy in the key policy.yaml. Replaces `document`.
   configMap: ""
@@ -266,17 +275,18 @@ listenAddress: 0.0.0.0
 # Lowest level that is logged.
 logLevel: info
 
-# User and group of the pods. Use null on OpenShift, which assigns them.
+# User and group of the pods. Use null on OpenShift, which assigns them. See docs/governed-clusters.md.
 runAsUser: 65532
 
 # Priority class of the pods, which should start before the pods that they inject. For a system-… class, the chart also
 # creates the ResourceQuota that some clusters require. The image builder never gets such a class.
 priorityClassName: system-cluster-critical
 
-# Additional labels of every object. Labels of habitat.sh and of Pod Security are not allowed.
+# Additional labels of every object of the chart. Labels of habitat.sh and of Pod Security are not allowed. For the objects
+# that the controller creates, set controller.objectLabels.
 commonLabels: {}
 
-# Additional annotations of every object and of the pods.
+# Additional annotations of every object of the chart, and of the pods.
 commonAnnotations: {}
 
 # Prefix of the object names, instead of habitat-webhook. The documentation uses the default. The controller's own

@@ -22,6 +22,7 @@ RIGHTS, CONFINEMENT, CERTIFICATES = "rights", "confinement", "certificates"
 WATCH_SECRETS = "watch secrets"
 FOLLOW, START_ROLLOUTS = "follow", "start rollouts"
 FOLLOW_AND_START_ROLLOUTS = "follow and start rollouts"
+CONFINEMENT_WITH_ALLOWED_KEYS = "confinement with allowed keys"
 SERVE = "serve"
 PLAIN = (RIGHTS, CONFINEMENT)
 """The parts that the ring controller needs. CERTIFICATES is also in deploy/install.yaml, the others in renders."""
@@ -65,6 +66,9 @@ _PARTS: Mapping[str, Callable[[], list[Document]]] = {
     RIGHTS: lambda: _rights(ACCOUNT),
     SERVE: lambda: _rights(SERVE_ACCOUNT) + _policies(SERVE_ACCOUNT),
     CONFINEMENT: lambda: _policies(ACCOUNT),
+    CONFINEMENT_WITH_ALLOWED_KEYS: lambda: [
+        d for d in rendered("rings") if d["metadata"]["name"] == "habitat-webhook-controller-pods"
+    ],
     CERTIFICATES: lambda: _roles(install(), "habitat-webhook-certificates"),
     WATCH_SECRETS: lambda: _roles(rendered("rings"), "habitat-webhook-watch-secrets"),
     FOLLOW: lambda: _workload_rights(rendered("follow"), "habitat-webhook-follow"),

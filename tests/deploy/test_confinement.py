@@ -6,6 +6,8 @@ from typing import Any
 
 import pytest
 
+from testbed.controlplane.client import Cluster
+from testbed.installation.rights import CONFINEMENT_WITH_ALLOWED_KEYS, RIGHTS
 from tests.deploy.confined import (
     APPLY_PATCH,
     CREATED,
@@ -15,6 +17,7 @@ from tests.deploy.confined import (
     Confined,
     add,
     remove,
+    with_confinement,
 )
 
 ANNOTATION, LABEL = "/metadata/annotations/{}", "/metadata/labels/{}"
@@ -96,6 +99,18 @@ def test_value_of_another_account_does_not_stop_other_writes(confined: Confined,
     assert confined.request("PATCH", pod, body, token=confined.other) == PASSED
     for patch in (add(LEADER, "true"), add(PEERS, "10.0.0.1"), add(GENERATION, "a")):
         assert confined.request("PATCH", pod, patch) == PASSED
+
+
+def test_key_that_another_webhook_sets_in_each_update_can_be_allowed(cluster: Cluster, namespace_path: str) -> None:
+    """The policies see the pod after all mutating webhooks, so they cannot tell their changes from the controller's."""
+    with with_confinement(cluster, RIGHTS, CONFINEMENT_WITH_ALLOWED_KEYS) as confined:
+        pod = confined.create_pod(namespace_path)
+        for path in (ANNOTATION, LABEL):
+            assert (
+                confined.request("PATCH", pod, add(LEADER, "true") + add(path.format("example.com~1touched"), "1"))
+                == PASSED
+            )
+            assert "controller.allowedMetadataKeys" in confined.refused("PATCH", pod, add(path.format("other"), "1"))
 
 
 OWNER = {"apiVersion": "v1", "kind": "Pod", "name": "x", "uid": "u"}

@@ -57,6 +57,12 @@ def test_nothing_else_changes_with_the_checksum(controller, namespace):
         assert controller.refused("PATCH", path, checksum() + patch).endswith("change nothing else with it")
 
 
+def test_allowed_key_may_change_with_the_checksum(controller, namespace, part):
+    touched = [add(f"/metadata/{kind}/example.com~1touched", "1")[0] for kind in ("labels", "annotations")]
+    status, _ = controller.request("PATCH", create(controller, namespace) + QUERY, checksum() + touched)
+    assert status == (200 if part == START_ROLLOUTS else 403), "only that render has the value"
+
+
 def test_workload_without_configuration_gets_no_rollout(controller, namespace):
     path = create(controller, namespace, source="example.com/other") + QUERY
     assert "may start a rollout only if" in controller.refused("PATCH", path, checksum())

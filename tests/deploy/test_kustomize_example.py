@@ -1,4 +1,4 @@
-"""The example in deploy/examples/kustomize makes annotations follow the names that kustomize generates."""
+"""Test the examples that use kustomize: annotations that follow generated names, and the component `hardened`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from pathlib import Path
 
 import yaml
 
+from testbed.controlplane.client import Cluster
 from testbed.installation.manifests import DEPLOY, as_text, parse
+from testbed.processes.admission import dry_run
 from webhook.annotations import kinds
 from webhook.annotations.options import REGISTRY
 
@@ -39,3 +41,24 @@ def test_every_annotation_that_names_an_object_follows_it(programs: dict[str, Pa
     objects = [{"apiVersion": "v1", "kind": KINDS.get(o.name, "Secret"), "metadata": {"name": o.name}} for o in options]
     (folder / "deployment.yaml").write_text(as_text([deployment, *objects]))
     assert build(programs, folder)[0] == {option.key: f"staging-{option.name}" for option in options}
+
+
+def test_component_makes_every_example_meet_pod_security(
+    programs: dict[str, Path], cluster: Cluster, tmp_path: Path
+) -> None:
+    paths = [
+        path for folder in ("", "orders", "from-compose") for path in (DEPLOY / "examples" / folder).glob("*.yaml")
+    ]
+    documents = (item for path in paths for item in parse(path.read_text()))
+    workloads = [item for item in documents if item.get("kind") in ("Deployment", "StatefulSet")]
+    renamed = [item | {"metadata": {"name": f"example-{number}"}} for number, item in enumerate(workloads)]
+    shutil.copytree(DEPLOY / "examples" / "hardened", tmp_path / "hardened")
+    (tmp_path / "workloads.yaml").write_text(as_text(renamed))
+    (tmp_path / "kustomization.yaml").write_text("resources: [workloads.yaml]\ncomponents: [hardened]\n")
+    hardened = parse(subprocess.check_output([programs["kubectl"], "kustomize", tmp_path], text=True))
+    assert len(hardened) == len(workloads)
+    with cluster.namespace(labels={"pod-security.kubernetes.io/enforce": "restricted"}) as namespace:
+        for workload in hardened:
+            dry_run(
+                cluster, namespace, {"metadata": workload["metadata"], "spec": workload["spec"]["template"]["spec"]}
+            )

@@ -23,8 +23,11 @@ from testbed.installation.chart import (
     images,
     pods,
     render_with,
+    variables,
 )
 from testbed.installation.manifests import Document, named, parse
+from webhook.controller.settings import ControllerSettings
+from webhook.runtime.settings import environment_variable
 
 pytestmark = pytest.mark.usefixtures("programs")
 
@@ -250,3 +253,11 @@ def test_only_a_default_request_is_lowered_to_the_limit(resources: dict[str, Any
     documents = render_with(**BUILDER, **{f"{role}_resources": resources for role in (*ROLES, "images")})
     rendered = [container(documents, name)["resources"]["requests"] for name in pods(documents)]
     assert [(role["cpu"], role["memory"]) for role in rendered] == [requests] * 3
+
+
+def test_labels_and_annotations_of_created_objects_reach_the_controller() -> None:
+    labels, annotations = {"team": "platform"}, {"example.com/owner": 'ann, "bob"'}
+    documents = render_with(controller_objectLabels=labels, controller_objectAnnotations=annotations)
+    environment = variables(container(documents, CONTROLLER))
+    settings = {name: environment[environment_variable(name)] for name in ("object_labels", "object_annotations")}
+    assert ControllerSettings(**settings).object_metadata() == {"labels": labels, "annotations": annotations}

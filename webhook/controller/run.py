@@ -42,6 +42,7 @@ def run(settings: ControllerSettings) -> None:
     identity = f"{socket.gethostname()}_{uuid.uuid4()}"
     metrics = ControllerMetrics()
     client.on_call = metrics.called
+    client.default_metadata = settings.object_metadata()
     manager = Manager(client, settings, identity=identity, set_leader_metric=metrics.leader.set, log=log)
     context = ControllerContext(
         client, settings, manager.namespace, manager.leading, identity, metrics.exposition, log, manager.lease_is_vacant

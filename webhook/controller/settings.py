@@ -8,8 +8,11 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
+import orjson
+
 from certs.authority import CertificateError, subject_alternative_names
 from certs.rotation import RotationPolicy
+from webhook.annotations.keys import PREFIX
 from webhook.annotations.kinds import URL
 from webhook.annotations.ring_names import shared_rings
 from webhook.images.habitat.defaults import PUBLIC_URL, TARGETS, parse_builder_url, parse_registry_list
@@ -86,6 +89,10 @@ class ControllerSettings:
         "habitat-webhook-keyless-rings",
         "ConfigMap that lists the rings that run without a key. It must exist in the namespace of the Lease.",
     )
+    object_labels: str = setting(
+        "", 'Additional labels of the objects that the controller creates, as JSON, such as {"team": "platform"}.'
+    )
+    object_annotations: str = setting("", "Additional annotations of the objects that the controller creates, as JSON.")
     ring_linger: float = setting(
         300.0, "Seconds after which the Service of an empty ring without a managed key is deleted."
     )
@@ -179,6 +186,7 @@ class ControllerSettings:
                 f"{self.lease_duration:g}: each must be less than the next"
             )
         self.shared()
+        self.object_metadata()
         try:
             self.pace()
         except ValueError as error:
@@ -217,6 +225,11 @@ class ControllerSettings:
         except ValueError as error:
             raise SettingError(f"--shared-rings: {error}") from None
 
+    def object_metadata(self) -> dict[str, dict[str, str]]:
+        """Return the additional "labels" and "annotations" of created objects. Raises SettingError."""
+        texts = {"labels": self.object_labels, "annotations": self.object_annotations}
+        return {name: _parse_metadata(text, f"--object-{name}") for name, text in texts.items() if text}
+
     def adopted(self) -> frozenset[str]:
         """Return the names of the rings whose keys may be read."""
         return frozenset(self.adopt_keys.replace(",", " ").split())
@@ -247,6 +260,18 @@ class ControllerSettings:
             timedelta(days=self.leaf_days),
             timedelta(seconds=self.ca_settle),
         )
+
+
+def _parse_metadata(text: str, source: str) -> dict[str, str]:
+    try:
+        values = orjson.loads(text)
+    except orjson.JSONDecodeError:
+        values = None
+    if not isinstance(values, dict) or not all(isinstance(value, str) for value in values.values()):
+        raise SettingError(f'{source} is {text!r}; allowed: a JSON object of strings, such as {{"team": "platform"}}')
+    if reserved := [key for key in values if key.startswith(PREFIX)]:
+        raise SettingError(f"{source} has the key {reserved[0]}; allowed: keys that do not begin with {PREFIX}")
+    return values
 
 
 _BOUNDS: Bounds = {

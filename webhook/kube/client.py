@@ -15,6 +15,7 @@ from email.utils import parsedate_to_datetime
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any
 from urllib.parse import urlencode
 
@@ -82,6 +83,9 @@ class Client:
 
     A resource may be a subresource, such as "pods/status". The status is 0 if there was no response.
     """
+
+    default_metadata: Mapping[str, Mapping[str, str]] = MappingProxyType({})
+    """The "labels" and "annotations" that every created or replaced object gets, unless it has their keys."""
 
     def __init__(self, load: Callable[[], Access], *, user_agent: str, page_bytes: int = PAGE_BYTES) -> None:
         self._load = load
@@ -209,10 +213,13 @@ class Client:
     ) -> Object:
         """Create an object in a collection, and return it as stored."""
         query = _field_manager_query(manager) | ({"dryRun": "All"} if dry_run else {})
-        return self._request_json("create", "POST", path, query, body=body, seconds=seconds)
+        return self._request_json(
+            "create", "POST", path, query, body=self._with_default_metadata(body), seconds=seconds
+        )
 
     def replace(self, path: str, body: Object, *, manager: str = "", seconds: float = READ_TIMEOUT_SECONDS) -> Object:
         """Replace an object. Fails with 409 if the body has a resourceVersion, and the object has changed since."""
+        body = self._with_default_metadata(body)
         return self._request_json("update", "PUT", path, _field_manager_query(manager), body=body, seconds=seconds)
 
     def patch(self, path: str, body: Body, *, manager: str = "", seconds: float = READ_TIMEOUT_SECONDS) -> Object:
@@ -223,6 +230,13 @@ class Client:
         """Delete an object. If `uid` is given and the object has another one, the request fails with 409."""
         body = {"preconditions": {"uid": uid}} if uid else None
         self._request_json("delete", "DELETE", path, body=body)
+
+    def _with_default_metadata(self, body: Object) -> Object:
+        if not self.default_metadata or "metadata" not in body:  # A review of permissions has none, and must have none.
+            return body
+        metadata = body["metadata"]
+        merged = {name: {**values, **(metadata.get(name) or {})} for name, values in self.default_metadata.items()}
+        return body | {"metadata": metadata | merged}
 
     # Sending requests
 

@@ -74,12 +74,12 @@ app.kubernetes.io/name: habitat-webhook
 app.kubernetes.io/component: {{ .component }}
 {{- end }}
 
-{{/* Metadata of a role's pods. */}}
+{{/* Metadata of a role's pods. The role's template can add podAnnotations. */}}
 {{- define "habitat-webhook.podMetadata" -}}
 {{- $own := fromYaml (include "habitat-webhook.selector" .) -}}
 labels:
   {{- toYaml (merge $own (.role.podLabels | default dict) (.root.Values.commonLabels | default dict)) | nindent 2 }}
-{{- with merge dict (.role.podAnnotations | default dict) (.root.Values.commonAnnotations | default dict) }}
+{{- with merge dict (.podAnnotations | default dict) (.role.podAnnotations | default dict) (.root.Values.commonAnnotations | default dict) }}
 annotations:
   {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -220,7 +220,7 @@ imagePullPolicy: {{ .root.Values.image.pullPolicy }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
-  capabilities: {drop: [ALL]}
+  capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
 resources:
   {{- include "habitat-webhook.resources" .role.resources | nindent 2 }}
 {{- with merge (dict) (.settings | default dict) (.role.env | default dict) }}
@@ -295,6 +295,11 @@ labels:
   # The controller publishes the CA in the caBundle of all entries, and repairs it.
   habitat.sh/ca-bundle: managed
   {{- end }}
+{{- end }}
+
+{{/* A CEL filter that drops the keys of controller.allowedMetadataKeys from a list, or nothing if there are none. */}}
+{{- define "habitat-webhook.withoutAllowedKeys" -}}
+{{- with .Values.controller.allowedMetadataKeys }}.filter(k, !(k in {{ toJson . }})){{ end -}}
 {{- end }}
 
 {{/* Namespaces in which no pod is injected, as a list. */}}

@@ -2,6 +2,12 @@
 {{- $scope := dict "root" . "component" "controller" "role" .Values.controller "name" (printf "%s-controller" $name) }}
 {{- /* The standby has the Lease before a leader on the same dead node has had the time to step down. */}}
 {{- $_ := set $scope "settings" (dict "HABITAT_WEBHOOK_SHORT_LEASE" "true") }}
+{{- with .Values.controller.objectLabels }}
+  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_OBJECT_LABELS" (toJson .) }}
+{{- end }}
+{{- with .Values.controller.objectAnnotations }}
+  {{- $_ := set $scope.settings "HABITAT_WEBHOOK_OBJECT_ANNOTATIONS" (toJson .) }}
+{{- end }}
 {{- $days := .Values.certificates.managed }}
 {{- if lt (int $days.caDays) (mul 3 (int $days.leafDays) | int) }}
   {{- fail (printf "certificates.managed.caDays is %d and leafDays is %d: a CA must be valid at least three times as long as the certificate. Set caDays to %d or more, or lower leafDays." (int $days.caDays) (int $days.leafDays) (mul 3 (int $days.leafDays))) }}

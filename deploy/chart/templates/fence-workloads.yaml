@@ -60,12 +60,12 @@ spec:
         (variables.annotations.filter(k, !(k in variables.oldAnnotations) ||
         variables.annotations[k] != variables.oldAnnotations[k]) +
         variables.oldAnnotations.filter(k, !(k in variables.annotations)))
-        .filter(k, !(k in ['habitat.sh/follow-status', 'deprecated.daemonset.template.generation']))
+        .filter(k, !(k in ['habitat.sh/follow-status', 'deprecated.daemonset.template.generation'])){{ include "habitat-webhook.withoutAllowedKeys" . }}
     - name: foreignLabels
       expression: >-
         (variables.labels.filter(k, !(k in variables.oldLabels) || variables.labels[k] != variables.oldLabels[k]) +
         variables.oldLabels.filter(k, !(k in variables.labels)))
-        .filter(k, k != 'habitat.sh/followed')
+        .filter(k, k != 'habitat.sh/followed'){{ include "habitat-webhook.withoutAllowedKeys" . }}
     - name: foreignMetadata
       expression: >-
         (dyn(object.metadata).filter(f, !(f in dyn(oldObject.metadata)) ||
@@ -134,6 +134,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotation and label
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotation habitat.sh/follow-status and the label ' +
         'habitat.sh/followed of a workload, and not these: ' +
         (variables.foreignAnnotations + variables.foreignLabels).join(', ')
@@ -159,7 +160,8 @@ spec:
         habitat.sh/config-map, habitat.sh/config-secret or habitat.sh/files-secret
     - expression: >-
         !variables.checksum || size(variables.foreignFields + variables.foreignMetadata) == 0 &&
-        variables.labels == variables.oldLabels && size(variables.foreignAnnotations) == 0 &&
+        size(variables.foreignLabels + variables.foreignAnnotations) == 0 &&
+        variables.labels[?'habitat.sh/followed'] == variables.oldLabels[?'habitat.sh/followed'] &&
         variables.annotations[?'habitat.sh/follow-status'] == variables.oldAnnotations[?'habitat.sh/follow-status'] &&
         variables.pod.spec == variables.oldPod.spec &&
         dyn(variables.pod.metadata).all(f, f == 'annotations' || f in dyn(variables.oldPod.metadata) &&

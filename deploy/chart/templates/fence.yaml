@@ -69,12 +69,12 @@ spec:
         variables.annotations[k] != variables.oldAnnotations[k]) +
         variables.oldAnnotations.filter(k, !(k in variables.annotations)))
         .filter(k, !(k in ['habitat.sh/peers', 'habitat.sh/config-generation',
-        'habitat.sh/switchover', 'habitat.sh/switchover-refused', 'controller.kubernetes.io/pod-deletion-cost']))
+        'habitat.sh/switchover', 'habitat.sh/switchover-refused', 'controller.kubernetes.io/pod-deletion-cost'])){{ include "habitat-webhook.withoutAllowedKeys" . }}
     - name: foreignLabels
       expression: >-
         (variables.labels.filter(k, !(k in variables.oldLabels) || variables.labels[k] != variables.oldLabels[k]) +
         variables.oldLabels.filter(k, !(k in variables.labels)))
-        .filter(k, !(k in ['habitat.sh/leader', 'habitat.sh/follower']))
+        .filter(k, !(k in ['habitat.sh/leader', 'habitat.sh/follower'])){{ include "habitat-webhook.withoutAllowedKeys" . }}
     - name: foreignFields
       expression: >-
         (dyn(object).filter(f, !(f in dyn(oldObject)) || dyn(object)[f] != dyn(oldObject)[f]) +
@@ -136,6 +136,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotations
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotations habitat.sh/peers, habitat.sh/config-generation, ' +
         'habitat.sh/switchover, habitat.sh/switchover-refused and controller.kubernetes.io/pod-deletion-cost of a pod, ' +
         'and not these: ' +
@@ -144,6 +145,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own labels
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the labels habitat.sh/leader and habitat.sh/follower of a pod, ' +
         'and not these: ' + variables.foreignLabels.join(', ')
     # A Supervisor exits when it reads any other line (blank, comment, name, bad port), hangs on [IPv6]:port, and stays

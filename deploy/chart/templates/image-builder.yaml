@@ -36,7 +36,9 @@ spec:
   strategy: {type: Recreate}
   template:
     metadata:
-      {{- include "habitat-webhook.podMetadata" $scope | nindent 6 }}
+      {{- /* The cache is an emptyDir, which would keep the cluster autoscaler from removing the node. */}}
+      {{- $evictable := dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "cache" }}
+      {{- include "habitat-webhook.podMetadata" (merge (dict "podAnnotations" $evictable) $scope) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       {{- include "habitat-webhook.pod" $scope | nindent 6 }}

@@ -31,6 +31,7 @@ spec:
             - {name: http, containerPort: 9000}
           resources:
             requests: {cpu: 100m, memory: 128Mi}
+            limits: {memory: 256Mi}
 ---
 apiVersion: v1
 kind: Service

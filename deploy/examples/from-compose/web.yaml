@@ -33,6 +33,7 @@ spec:
             - {name: http, containerPort: 8080}
           resources:
             requests: {cpu: 100m, memory: 128Mi}
+            limits: {memory: 256Mi}
 ---
 apiVersion: v1
 kind: Service

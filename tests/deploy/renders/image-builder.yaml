@@ -679,7 +679,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 512Mi
@@ -768,6 +768,8 @@ spec:
       labels:
         app.kubernetes.io/component: image-builder
         app.kubernetes.io/name: habitat-webhook
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: cache
     spec:
       automountServiceAccountToken: false
       # Variables of the Service (HABITAT_WEBHOOK_SERVICE_HOST, …) would have the same prefix as the settings.
@@ -803,7 +805,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 256Mi
@@ -925,7 +927,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 256Mi
@@ -1389,6 +1391,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotation and label
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotation habitat.sh/follow-status and the label ' +
         'habitat.sh/followed of a workload, and not these: ' +
         (variables.foreignAnnotations + variables.foreignLabels).join(', ')
@@ -1414,7 +1417,8 @@ spec:
         habitat.sh/config-map, habitat.sh/config-secret or habitat.sh/files-secret
     - expression: >-
         !variables.checksum || size(variables.foreignFields + variables.foreignMetadata) == 0 &&
-        variables.labels == variables.oldLabels && size(variables.foreignAnnotations) == 0 &&
+        size(variables.foreignLabels + variables.foreignAnnotations) == 0 &&
+        variables.labels[?'habitat.sh/followed'] == variables.oldLabels[?'habitat.sh/followed'] &&
         variables.annotations[?'habitat.sh/follow-status'] == variables.oldAnnotations[?'habitat.sh/follow-status'] &&
         variables.pod.spec == variables.oldPod.spec &&
         dyn(variables.pod.metadata).all(f, f == 'annotations' || f in dyn(variables.oldPod.metadata) &&
@@ -1566,6 +1570,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotations
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotations habitat.sh/peers, habitat.sh/config-generation, ' +
         'habitat.sh/switchover, habitat.sh/switchover-refused and controller.kubernetes.io/pod-deletion-cost of a pod, ' +
         'and not these: ' +
@@ -1574,6 +1579,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own labels
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the labels habitat.sh/leader and habitat.sh/follower of a pod, ' +
         'and not these: ' + variables.foreignLabels.join(', ')
     # A Supervisor exits when it reads any other line (blank, comment, name, bad port), hangs on [IPv6]:port, and stays

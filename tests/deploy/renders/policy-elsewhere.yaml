@@ -535,7 +535,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 512Mi
@@ -648,7 +648,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 256Mi
@@ -1115,6 +1115,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotations
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotations habitat.sh/peers, habitat.sh/config-generation, ' +
         'habitat.sh/switchover, habitat.sh/switchover-refused and controller.kubernetes.io/pod-deletion-cost of a pod, ' +
         'and not these: ' +
@@ -1123,6 +1124,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own labels
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the labels habitat.sh/leader and habitat.sh/follower of a pod, ' +
         'and not these: ' + variables.foreignLabels.join(', ')
     # A Supervisor exits when it reads any other line (blank, comment, name, bad port), hangs on [IPv6]:port, and stays

@@ -1,6 +1,9 @@
-# Every value about rings: three give the controller more rights, one keeps it away from Supervisors.
+# Every value about rings: three give the controller more rights, one keeps it away from Supervisors. The tests of
+# the admission policies also use this render.
 rings:
   shared: [shared.infra]
   gossip: none
   watchSecrets: true
   startRollouts: true
+controller:
+  allowedMetadataKeys: [example.com/touched]

@@ -628,7 +628,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 512Mi
@@ -745,7 +745,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 256Mi
@@ -1135,12 +1135,12 @@ spec:
         (variables.annotations.filter(k, !(k in variables.oldAnnotations) ||
         variables.annotations[k] != variables.oldAnnotations[k]) +
         variables.oldAnnotations.filter(k, !(k in variables.annotations)))
-        .filter(k, !(k in ['habitat.sh/follow-status', 'deprecated.daemonset.template.generation']))
+        .filter(k, !(k in ['habitat.sh/follow-status', 'deprecated.daemonset.template.generation'])).filter(k, !(k in ["example.com/touched"]))
     - name: foreignLabels
       expression: >-
         (variables.labels.filter(k, !(k in variables.oldLabels) || variables.labels[k] != variables.oldLabels[k]) +
         variables.oldLabels.filter(k, !(k in variables.labels)))
-        .filter(k, k != 'habitat.sh/followed')
+        .filter(k, k != 'habitat.sh/followed').filter(k, !(k in ["example.com/touched"]))
     - name: foreignMetadata
       expression: >-
         (dyn(object.metadata).filter(f, !(f in dyn(oldObject.metadata)) ||
@@ -1209,6 +1209,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotation and label
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotation habitat.sh/follow-status and the label ' +
         'habitat.sh/followed of a workload, and not these: ' +
         (variables.foreignAnnotations + variables.foreignLabels).join(', ')
@@ -1234,7 +1235,8 @@ spec:
         habitat.sh/config-map, habitat.sh/config-secret or habitat.sh/files-secret
     - expression: >-
         !variables.checksum || size(variables.foreignFields + variables.foreignMetadata) == 0 &&
-        variables.labels == variables.oldLabels && size(variables.foreignAnnotations) == 0 &&
+        size(variables.foreignLabels + variables.foreignAnnotations) == 0 &&
+        variables.labels[?'habitat.sh/followed'] == variables.oldLabels[?'habitat.sh/followed'] &&
         variables.annotations[?'habitat.sh/follow-status'] == variables.oldAnnotations[?'habitat.sh/follow-status'] &&
         variables.pod.spec == variables.oldPod.spec &&
         dyn(variables.pod.metadata).all(f, f == 'annotations' || f in dyn(variables.oldPod.metadata) &&
@@ -1319,12 +1321,12 @@ spec:
         variables.annotations[k] != variables.oldAnnotations[k]) +
         variables.oldAnnotations.filter(k, !(k in variables.annotations)))
         .filter(k, !(k in ['habitat.sh/peers', 'habitat.sh/config-generation',
-        'habitat.sh/switchover', 'habitat.sh/switchover-refused', 'controller.kubernetes.io/pod-deletion-cost']))
+        'habitat.sh/switchover', 'habitat.sh/switchover-refused', 'controller.kubernetes.io/pod-deletion-cost'])).filter(k, !(k in ["example.com/touched"]))
     - name: foreignLabels
       expression: >-
         (variables.labels.filter(k, !(k in variables.oldLabels) || variables.labels[k] != variables.oldLabels[k]) +
         variables.oldLabels.filter(k, !(k in variables.labels)))
-        .filter(k, !(k in ['habitat.sh/leader', 'habitat.sh/follower']))
+        .filter(k, !(k in ['habitat.sh/leader', 'habitat.sh/follower'])).filter(k, !(k in ["example.com/touched"]))
     - name: foreignFields
       expression: >-
         (dyn(object).filter(f, !(f in dyn(oldObject)) || dyn(object)[f] != dyn(oldObject)[f]) +
@@ -1386,6 +1388,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotations
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotations habitat.sh/peers, habitat.sh/config-generation, ' +
         'habitat.sh/switchover, habitat.sh/switchover-refused and controller.kubernetes.io/pod-deletion-cost of a pod, ' +
         'and not these: ' +
@@ -1394,6 +1397,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own labels
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the labels habitat.sh/leader and habitat.sh/follower of a pod, ' +
         'and not these: ' + variables.foreignLabels.join(', ')
     # A Supervisor exits when it reads any other line (blank, comment, name, bad port), hangs on [IPv6]:port, and stays

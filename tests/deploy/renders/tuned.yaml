@@ -564,7 +564,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               memory: 512Mi
@@ -687,7 +687,7 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            capabilities: {drop: [ALL, NET_RAW]} # Some rules require NET_RAW by name.
           resources:
             limits:
               cpu: "1"
@@ -1193,6 +1193,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own annotations
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the annotations habitat.sh/peers, habitat.sh/config-generation, ' +
         'habitat.sh/switchover, habitat.sh/switchover-refused and controller.kubernetes.io/pod-deletion-cost of a pod, ' +
         'and not these: ' +
@@ -1201,6 +1202,7 @@ spec:
       reason: Forbidden
       message: the controller of habitat-webhook may change only its own labels
       messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
         'the controller of habitat-webhook may change the labels habitat.sh/leader and habitat.sh/follower of a pod, ' +
         'and not these: ' + variables.foreignLabels.join(', ')
     # A Supervisor exits when it reads any other line (blank, comment, name, bad port), hangs on [IPv6]:port, and stays

@@ -1,8 +1,6 @@
 # A pod with a native sidecar (an init container with restartPolicy Always) and
-# a second container. Only the named container runs the Supervisor. Without
-# habitat.sh/container, the webhook refuses the pod and lists the names to
-# choose from, unless all other containers are well-known sidecars, such as
-# istio-proxy.
+# a second container. Only one container runs the Supervisor. habitat.sh/container
+# names it, which is optional here, because it has the name of the service.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -30,15 +28,24 @@ spec:
         - name: log-shipper
           image: fluent/fluent-bit:3.1.9
           restartPolicy: Always
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL, NET_RAW]}
           resources:
             requests: {cpu: 20m, memory: 32Mi}
+            limits: {memory: 64Mi}
       containers:
         - name: exporter
           image: oliver006/redis_exporter:v1.62.0
           ports:
             - {name: metrics, containerPort: 9121}
+          readinessProbe:
+            tcpSocket: {port: metrics}
+            periodSeconds: 10
           resources:
             requests: {cpu: 20m, memory: 32Mi}
+            limits: {memory: 64Mi}
         - name: redis
           # Built by `habitat-webhook image core/redis`, which prints its tag.
           image: registry.example.com/core/redis:4.0.14-20260101000000
