@@ -95,8 +95,11 @@ def _everyday_edits(document: dict[str, Any]) -> Iterator[dict[str, Any]]:
     for replicas in (0, document["spec"].get("replicas", 1) + 2):
         yield document | {"spec": document["spec"] | {"replicas": replicas}}
     released = copy.deepcopy(document)
-    for container in released["spec"]["template"]["spec"]["containers"]:
-        container["image"] = re.sub(r"(-[0-9]{14})?$", "-20270101000000", container["image"], count=1)
+    template = released["spec"]["template"]
+    target = template["metadata"].get("annotations", {}).get("habitat.sh/container")
+    for container in template["spec"]["containers"]:
+        if target in (None, container["name"]):  # A release in a sidecar's tag would make it a Habitat image.
+            container["image"] = re.sub(r"(-[0-9]{14})?$", "-20270101000000", container["image"], count=1)
     yield released
 
 

@@ -250,7 +250,8 @@ def explain_startup_probe(
         return reason
     is_overdue = now - (log.started_at or container.running_since or now) > PROBE_GRACE_SECONDS
     if port := safeguards.required_port:
-        message = f"the service runs, but port {port}, which the startup probe waits for, accepts no connections"
+        source = "habitat.sh/ready-port or the liveness probe"
+        message = f"the service runs, but port {port}, which {source} names, accepts no connections"
         if is_overdue:
             return UnreadyReason(Cause.STARTUP_PROBE, message)
         return UnreadyReason(Cause.NOT_READY, f"{message} yet")
