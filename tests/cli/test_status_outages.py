@@ -44,6 +44,13 @@ def test_outage_quotes_the_last_failure_of_a_probe_of_the_user(api):
     assert by_code["NotServing"]["healthCheck"] == {"pod": "shop/redis-0", "lines": ["LOADING"]}
 
 
+@pytest.mark.parametrize(("options", "lines"), [({}, ["no connection"]), ({"container": OWN_COMMAND}, None)])
+def test_pod_that_is_not_ready_quotes_the_hook_that_decides_about_that(options, lines, api):
+    hook_output = log(STARTED, f"{HEALTH}no connection")
+    excerpt = findings(api, GroupSummary(), pods=failed_pods(**options), log=hook_output)["NotReady"]["healthCheck"]
+    assert (excerpt and excerpt["lines"]) == lines
+
+
 def test_outage_is_reported_with_permission_only_for_pods(api):
     finding = findings(api, None, pods=failed_pods(), log=403, events=403, services=403)["NotServing"]
     assert (finding["healthCheck"], finding["log"]) == (None, None)

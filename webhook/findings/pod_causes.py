@@ -185,7 +185,7 @@ class Cause(FindingKind, Enum):
     NOT_READY = (
         "NotReady",
         Severity.NOTE,
-        "A pod takes longer than usual to become ready, and neither its status nor its log says why.",
-        "kubectl describe pod shows failing probes, missing volumes and scheduling problems.",
+        "A pod takes longer than usual to become ready. The finding quotes its health-check hook, if that has output.",
+        "Read kubectl logs POD. kubectl describe pod shows failing probes, missing volumes and scheduling problems.",
         Trait.STATUS_ONLY,
     )

@@ -475,7 +475,7 @@ class RingCode(FindingKind, Enum):
         "ConfigurationStalls",
         Severity.ERROR,
         "Services do not stay up with a changed configuration, so the change has stopped at the first pods.",
-        "Read their logs, and revert or correct the change.",
+        "Read kubectl logs POD, and revert or correct the change.",
     )
     CONFIGURATION_OUTDATED = (
         "ConfigurationOutdated",

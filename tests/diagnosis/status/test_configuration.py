@@ -52,6 +52,7 @@ def test_outdated_pods_are_named_with_the_command_that_renews_them(member, comma
 def test_change_is_blamed_only_if_pods_fail_with_it_beside_pods_without_it(mode):
     old, new = pod("a", OLD, mode), pod("b", NEW, mode, template="2")
     assert findings(old, new) == findings(new, crashing=["b"]) == []
+    assert findings(with_fields(old, ready=False), new, crashing=["b"]) == []
     assert findings(old, with_fields(new, ready=False, running_since=190.0)) == []
     for found in (findings(old, new, crashing=["b"]), findings(old, with_fields(new, ready=False))):
         assert [(f.kind.code, f.message) for f in found] == [

@@ -36,7 +36,8 @@ def configuration_findings(
             continue
         older = {pod.uid: _older_sources(pod, versions) for pod in workload}
         changed = sorted({source for found in older.values() for source in found})
-        if changed and (failing := [pod for pod in workload if not older[pod.uid] and is_failing(pod)]):
+        has_worked = any(pod.ready and older[pod.uid] for pod in workload)
+        if has_worked and (failing := [pod for pod in workload if not older[pod.uid] and is_failing(pod)]):
             message = f"{join_names(list(map(name, failing)))}: failing with the current {_describe(changed)}"
             yield Finding(RingCode.CONFIGURATION_STALLS, message, tuple(map(full_name, failing)))
         elif outdated := config_sources.pods_needing_rollout(workload, versions):

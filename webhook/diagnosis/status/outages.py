@@ -10,7 +10,6 @@ from webhook.diagnosis.status.reported import RingService, read_records
 from webhook.diagnosis.status.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
 from webhook.diagnosis.status.services import Evidence
 from webhook.findings.model import Finding, LogExcerpt
-from webhook.plans.protection import ReadinessSource
 from webhook.rings import service
 from webhook.rings.pods import RingPod, full_name
 from webhook.rings.reporting.outages import Outage, find_outages
@@ -41,13 +40,12 @@ def describe_outage(outage: Outage, namespace: str | None, evidence: Evidence) -
 
     since = (pod.unready_since or 0.0) - _DETECTION_SECONDS
     output = () if log.crash_loop(evidence.now) else log.output_since(since)  # ServiceCrashLoop quotes a whole run.
-    health_check = excerpt(_health_output(pod, log, evidence))
+    health_check = excerpt(_health_output(pod, evidence))
     return replace(outage.describe(namespace), health_check=health_check, log=excerpt(output))
 
 
-def _health_output(pod: RingPod, log: ServiceLog, evidence: Evidence) -> Sequence[str]:
+def _health_output(pod: RingPod, evidence: Evidence) -> Sequence[str]:
     """Return what the health-check hook has printed if the pod's readiness depends on it, or else the failed probe."""
-    safeguards = evidence.safeguards.get(pod.uid)
-    if safeguards and safeguards.protection.readiness is ReadinessSource.HEALTH_HOOK and log.health_output:
-        return log.health_output
+    if output := evidence.health_hook_output(pod):
+        return output
     return printable(evidence.probe_failures.get(pod.uid, "").strip().splitlines()[:MAX_OUTPUT_LINES])

@@ -15,6 +15,7 @@ from webhook.findings.pod_causes import Cause
 from webhook.findings.ring_codes import RingCode
 from webhook.objects.selectors import Selector
 from webhook.objects.volumes import data_folder
+from webhook.plans.protection import ReadinessSource
 from webhook.rings.bound_services import BoundService
 from webhook.rings.config_sources import Versions
 from webhook.rings.gossip.reported import HEALTH_HOOK
@@ -70,6 +71,12 @@ class Evidence:
 
     config_versions: Versions = field(default_factory=dict)
 
+    def health_hook_output(self, pod: RingPod) -> tuple[str, ...]:
+        """Return what the health-check hook of a pod has printed, if the pod's readiness depends on it."""
+        safeguards = self.safeguards.get(pod.uid)
+        decides = safeguards and safeguards.protection.readiness is ReadinessSource.HEALTH_HOOK
+        return self.logs.get(pod.uid, ServiceLog()).health_output if decides else ()
+
     def may_keep_data(self, pod: RingPod) -> bool:
         """Return whether a pod is a member of a leader group that is not declared as stateless."""
         return pod.uid in self.safeguards and self.safeguards[pod.uid].protection.is_leader_group_with_data
@@ -121,7 +128,8 @@ class ServiceExaminer:
                 pods_by_reason[reasons[pod.uid]].append(pod)
         for reason, pods in pods_by_reason.items():
             log = self._log_excerpt(pods) if reason.cause is Cause.SERVICE_FAILS else None
-            yield self._finding(reason.cause, pods, reason.message, log)
+            health_check = self._health_excerpt(pods) if reason.cause is Cause.NOT_READY else None
+            yield replace(self._finding(reason.cause, pods, reason.message, log), health_check=health_check)
 
     def _risks(self) -> Iterator[Finding]:
         """Yield notes about groups that work, but that a rollout or a drain can damage."""
@@ -171,6 +179,11 @@ class ServiceExaminer:
             if output := self._evidence.logs.get(pod.uid, ServiceLog()).output:
                 return LogExcerpt(full_name(pod), output)
         return None
+
+    def _health_excerpt(self, pods: Iterable[RingPod]) -> LogExcerpt | None:
+        """Return what the health-check hook has printed in the first pod whose readiness depends on it."""
+        outputs = ((pod, self._evidence.health_hook_output(pod)) for pod in pods)
+        return next((LogExcerpt(full_name(pod), output) for pod, output in outputs if output), None)
 
     def _with_safeguards(self, pods: Iterable[RingPod], predicate: Callable[[Safeguards], bool]) -> list[RingPod]:
         safeguards = self._evidence.safeguards
