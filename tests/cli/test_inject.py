@@ -291,3 +291,17 @@ def test_namespace_option_applies_only_to_objects_without_a_namespace() -> None:
     first, second = (document["spec"]["template"] for document in parse_yaml_stream(result.stdout))
     assert first == inject_with_engine(parse_yaml_stream(text)[0]["spec"]["template"], "shop")
     assert second == inject_with_engine(parse_yaml_stream(text)[1]["spec"]["template"], "other")
+
+
+@pytest.mark.parametrize(
+    ("pod", "exit_code"),
+    [(template(), 0), (template(bnid="db:db.default"), 1), (template(service="", sevrice="redis"), 1)],
+    ids=["no warning", "injected", "skipped"],
+)
+def test_inject_strict_fails_on_warnings(pod: dict[str, Any], exit_code: int) -> None:
+    pod["metadata"]["annotations"] = {key: value for key, value in pod["metadata"]["annotations"].items() if value}
+    manifest = json.dumps(workload(pod))
+    assert run("inject", "-", stdin=manifest).exit_code == 0
+    strict = run("inject", "-", "--strict", stdin=manifest)
+    assert (strict.exit_code, strict.stdout == "") == (exit_code, bool(exit_code))
+    assert ("error: habitat.sh/" in strict.stderr) == bool(exit_code)

@@ -10,7 +10,7 @@ import click
 from webhook.cli.group import Command
 from webhook.cli.manifests.injection import inject_workload
 from webhook.cli.manifests.metadata import namespace_lookup
-from webhook.cli.manifests.pipeline import transform_manifests
+from webhook.cli.manifests.pipeline import transform_manifests, with_warnings_as_errors
 from webhook.cli.manifests.templates import for_each_template
 from webhook.cli.options.common import domain_option, shared_rings_option
 from webhook.cli.options.manifests import manifest_options, policy_options
@@ -25,12 +25,12 @@ Examples:
   {PROGRAM} inject deployment.yaml | kubectl apply -f -
   {PROGRAM} inject deployment.yaml --diff
   helm template . | {PROGRAM} inject - -n shop > injected.yaml
-  {PROGRAM} inject manifests/ -o report
+  {PROGRAM} inject manifests/ -o report --strict
 
 \b
 Exit status:
   0  success
-  1  an object cannot be injected; nothing was written
+  1  an object cannot be injected, or has warnings and --strict is given; nothing was written
   2  invalid usage or unreadable input; nothing was written
 """
 
@@ -43,6 +43,7 @@ Exit status:
     '"" for none. By default, any ring is accepted with a warning.'
 )
 @policy_options()
+@click.option("--strict", is_flag=True, help="Treat warnings as errors, such as the one about an unknown annotation.")
 def inject(
     files: tuple[str, ...],
     namespace: str,
@@ -54,6 +55,7 @@ def inject(
     *,
     recursive: bool,
     keep_going: bool,
+    strict: bool,
 ) -> None:
     """Print manifests as the webhook would change them.
 
@@ -72,4 +74,6 @@ def inject(
         find_namespace=namespace_lookup(manifests.with_word("Namespace"), namespace_labels),
     )
     transform = for_each_template(inject_template, manifests, namespace)
+    if strict:
+        transform = with_warnings_as_errors(transform)
     transform_manifests(manifests, transform, output, "injected", keep_going=keep_going)

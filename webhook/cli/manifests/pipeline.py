@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import click
@@ -18,7 +18,7 @@ from webhook.manifests.errors import UnreadableInputError
 from webhook.manifests.json_stream import dump_json
 from webhook.manifests.output import DocumentText, join_documents, render_document
 from webhook.runtime.terminal import echo
-from webhook.text import escape_controls
+from webhook.text import escape_controls, pluralize
 
 _COMMENTS_LOST = "its comments are lost, because its formatting cannot be preserved"
 
@@ -35,6 +35,22 @@ class DocumentResult:
 
 
 DocumentTransform = Callable[[Document], DocumentResult]
+
+
+def with_warnings_as_errors(transform: DocumentTransform) -> DocumentTransform:
+    """Return a transform for which an object with warnings is invalid."""
+
+    def strict_entry(entry: ReportEntry) -> ReportEntry:
+        if not entry.warnings or entry.status is Status.INVALID:
+            return entry
+        headline = f"fails --strict, {pluralize(len(entry.warnings), 'warning')}:"
+        return replace(entry, status=Status.INVALID, headline=headline, problems=entry.warnings, warnings=())
+
+    def strict_transform(document: Document) -> DocumentResult:
+        result = transform(document)
+        return replace(result, entries=list(map(strict_entry, result.entries)))
+
+    return strict_transform
 
 
 @dataclass(slots=True)
