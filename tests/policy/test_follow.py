@@ -54,12 +54,14 @@ def test_workload_is_refused_if_it_begins_to_follow_a_forbidden_channel(
 def test_workload_that_already_followed_a_forbidden_channel_gets_a_warning() -> None:
     response = validate(STABLE_ONLY, "unstable", before="unstable")
     assert response["allowed"]
-    assert "habitat.sh/follow: policy rule a does not allow this channel" in response["warnings"]
+    assert "shop/Deployment/web: habitat.sh/follow: policy rule a does not allow this channel" in response["warnings"]
 
 
 def test_rule_that_is_not_enforced_warns_or_audits() -> None:
     text = "habitat.sh/follow: policy rule a: its value is not allowed; allowed: stable"
-    assert text in validate(f"action: warn, {STABLE_ONLY}", "unstable")["warnings"]
+    warned = validate(f"action: warn, {STABLE_ONLY}", "unstable")
+    assert f"shop/Deployment/web: {text}" in warned["warnings"]
+    assert warned["auditAnnotations"]["policy-workload"] == "shop/Deployment/web"
     assert validate(f"action: audit, {STABLE_ONLY}", "unstable")["auditAnnotations"]["policy-audit"] == text
 
 

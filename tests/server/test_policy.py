@@ -47,10 +47,14 @@ def test_every_effect_of_a_policy_is_in_the_response(tmp_path: Path) -> None:
     with WebhookServer(tmp_path, "--policy", str(file)) as server:
         reply = server.review(a_pod(with_redis(channel="unstable", org="swordfish")), namespace="shop")
         assert reply["allowed"]
-        assert reply["warnings"] == [
-            "habitat.sh/channel: policy rule warned: its value is not allowed; use any value except unstable; Ask Ann."
-        ]
         audit = reply["auditAnnotations"]
+        workload = audit["policy-workload"]
+        assert workload == "shop/Pod/p"
+        problem = "habitat.sh/channel: policy rule warned: its value is not allowed"
+        advice = "use any value except unstable; Ask Ann."
+        assert reply["warnings"] == [f"{workload}: {problem}; {advice}"]
+        long = server.review(a_pod(with_redis(channel="unstable")), namespace="a-namespace-with-a-long-name")
+        assert long["warnings"] == [f"a-namespace-with-a-long-name/Pod/p: {text}" for text in (problem, advice)]
         assert audit["policy-rules"] == "forced,warned,audited"
         assert audit["policy-audit"].startswith(
             "habitat.sh/org: policy rule audited: its value is not allowed; use any value except sword*"
@@ -64,7 +68,7 @@ def test_every_effect_of_a_policy_is_in_the_response(tmp_path: Path) -> None:
         assert refused["auditAnnotations"]["reason"] == "PolicyDenied"
 
         unmet = [server.metric("policy_unmet_total", action=action) for action in ("enforce", "warn", "audit")]
-        assert unmet == [1, 1, 1]
+        assert unmet == [1, 2, 1]
         line = server.wait_for_line("review", namespace="shop")
         assert line["rules"] == ["forced", "warned", "audited"]
         assert line["unmet"] == [["policy rule warned", "warn"], ["policy rule audited", "audit"]]

@@ -14,6 +14,7 @@ from webhook.admission.response import (
     cap_warnings,
     denial_status,
     encode_response,
+    name_workload,
     policy_audit_annotations,
 )
 from webhook.annotations.context import InjectionContext
@@ -37,7 +38,8 @@ def mutate_pod(request: ReviewRequest, context: InjectionContext) -> ReviewRespo
     audit = {"reason": outcome.reason.code}
     if outcome.container:
         audit["container"] = outcome.container
-    audit |= policy_audit_annotations(context.rules, outcome)
+    workload = f"{request.namespace}/{request.owner}"
+    audit |= policy_audit_annotations(context.rules, outcome, workload)
     if outcome.warnings:
         audit["warnings"] = "\n".join(outcome.warnings)[:MAX_AUDIT_LENGTH]
     if outcome.problems:
@@ -50,6 +52,6 @@ def mutate_pod(request: ReviewRequest, context: InjectionContext) -> ReviewRespo
         response["patchType"] = "JSONPatch"
         response["patch"] = b64encode(orjson.dumps(outcome.operations)).decode()
     if warnings:
-        response["warnings"] = warnings
+        response["warnings"] = cap_warnings(name_workload(outcome.warnings, outcome, workload)) or warnings
     response["auditAnnotations"] = audit
     return ReviewResponse(200, encode_response(response), build_decision(request, outcome, warnings, context.rules))

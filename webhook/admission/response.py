@@ -13,7 +13,9 @@ from typing import Any
 import orjson
 
 from webhook.annotations.context import Rules
+from webhook.annotations.problems import MAX_WARNING_LENGTH, truncate_warning
 from webhook.inject import Outcome
+from webhook.text import truncate
 
 API_VERSION = "admission.k8s.io/v1"
 KIND = "AdmissionReview"
@@ -24,12 +26,39 @@ MAX_WARNINGS = 6
 MAX_AUDIT_LENGTH = 1000
 """The maximum length of an audit annotation."""
 
+_MAX_WORKLOAD_LENGTH = 70
+"""A longer name would leave no room in a warning for the rule."""
 
-def policy_audit_annotations(rules: Rules, outcome: Outcome) -> dict[str, str]:
-    """Return the audit annotations that record how the policy was applied."""
+
+def name_workload(warnings: tuple[str, ...], outcome: Outcome, workload: str) -> tuple[str, ...]:
+    """Begin the warnings of unmet policy rules with their workload, such as "shop/Deployment/web".
+
+    kubectl does not say which object a warning is about, and prints equal warnings only once. If a warning gets too
+    long, its advice becomes a warning of its own.
+    """
+    if not outcome.unmet:
+        return warnings
+    prefix, sources = truncate(workload, _MAX_WORKLOAD_LENGTH), {source for source, _ in outcome.unmet}
+    named = []
+    for text in warnings:
+        if not any(source in text for source in sources):
+            named.append(text)
+        else:
+            parts = [text] if len(f"{prefix}: {text}") <= MAX_WARNING_LENGTH else text.split("; ", 1)
+            named += [truncate_warning(f"{prefix}: {part}") for part in parts]
+    return tuple(named)
+
+
+def policy_audit_annotations(rules: Rules, outcome: Outcome, workload: str) -> dict[str, str]:
+    """Return the audit annotations that record how the policy was applied.
+
+    They name the workload of an unmet rule, because the audit log has no name for a pod with `generateName`.
+    """
     if not rules.generation:
         return {}
     texts = {"policy-rules": ",".join(rules.matched), "policy-audit": "\n".join(outcome.audit)}
+    if outcome.unmet:
+        texts["policy-workload"] = workload
     return {"policy": rules.generation} | {key: text[:MAX_AUDIT_LENGTH] for key, text in texts.items() if text}
 
 

@@ -13,7 +13,13 @@ from typing import Any
 from webhook.admission.decision import ReviewResponse, build_decision
 from webhook.admission.edits import EDIT_CHECKS
 from webhook.admission.request import WorkloadRequest
-from webhook.admission.response import cap_warnings, denial_status, encode_response, policy_audit_annotations
+from webhook.admission.response import (
+    cap_warnings,
+    denial_status,
+    encode_response,
+    name_workload,
+    policy_audit_annotations,
+)
 from webhook.admission.storage import STORAGE_CHECKS
 from webhook.admission.warnings import CHECKS, ReviewedWorkload, check_workload
 from webhook.annotations.context import InjectionContext, Rules
@@ -98,7 +104,8 @@ def _build_response(
     coded_warnings: Sequence[tuple[str, str]],
     engine_warnings: Sequence[str] = (),
 ) -> ReviewResponse:
-    warnings = cap_warnings((*(text for _, text in coded_warnings), *engine_warnings))
+    all_warnings = (*(text for _, text in coded_warnings), *engine_warnings)
+    warnings = cap_warnings(all_warnings)
     response: dict[str, Any] = {"uid": request.uid, "allowed": not problems}
     if problems:
         template_path = ".".join(map(str, request.workload.template_path or ()))
@@ -112,11 +119,13 @@ def _build_response(
             summary = f"this {request.workload.kind} cannot follow a Builder channel, "
         lines = [f"{summary}{count} problem{'s'[: count > 1]}:", *(f"- {field}: {text}" for field, text in causes)]
         response["status"] = denial_status(request.workload.kind, request.name, "\n".join(lines), causes)
+    owner = f"{request.workload.kind}/{request.name}"
+    workload = f"{request.namespace}/{owner}"
     if warnings:
-        response["warnings"] = warnings
-    response["auditAnnotations"] = {"reason": outcome.reason.code} | policy_audit_annotations(rules, outcome)
+        response["warnings"] = cap_warnings(name_workload(all_warnings, outcome, workload))
+    response["auditAnnotations"] = {"reason": outcome.reason.code} | policy_audit_annotations(rules, outcome, workload)
     decision = build_decision(request, outcome, warnings, rules)._replace(
-        owner=f"{request.workload.kind}/{request.name}",
+        owner=owner,
         operation=request.workload_operation,
         decision="deny" if problems else "allow",
         ops=0,
