@@ -1,4 +1,4 @@
-"""`habitat-webhook ring`: draw the peer lists of rings."""
+"""`habitat-webhook ring`: draw the peer lists of rings, and remove empty rings."""
 
 from __future__ import annotations
 
@@ -9,12 +9,15 @@ import click
 
 from webhook.cli.group import Command, LazyGroup
 from webhook.cli.options.ring_selection import ring_options
-from webhook.cli.output.formats import format_option
+from webhook.cli.output.formats import EXIT_ERRORS_FOUND, format_option
 from webhook.cli.output.ring_graph import as_dot, as_text
+from webhook.cluster.connection import api_errors
+from webhook.cluster.empty_rings import find_ring_objects, prune_ring
 from webhook.cluster.ring_reader import RingOptions, open_ring_reader
 from webhook.diagnosis.status.report import RingReport, RingStatus
 from webhook.runtime.errors import CommandError
-from webhook.text import PROGRAM
+from webhook.runtime.terminal import echo
+from webhook.text import PROGRAM, escape_controls
 
 _EPILOG = f"""\b
 Examples:
@@ -30,13 +33,28 @@ Exit status:
   2  invalid usage, no such ring, or the cluster is unreachable
 """
 
+_PRUNE_EPILOG = f"""\b
+Examples:
+  {PROGRAM} ring prune -n preview --dry-run
+  {PROGRAM} ring prune -n preview pr-42
+  {PROGRAM} ring prune -A
 
-_COMMANDS = {"graph": ("webhook.cli.commands.ring:graph", "Show which peers each pod of a ring has been given.")}
+\b
+Exit status:
+  0  success; rings that are in use were kept
+  1  a ring was kept, because a request has failed
+  2  invalid usage, or the cluster is unreachable
+"""
+
+_COMMANDS = {
+    "graph": ("webhook.cli.commands.ring:graph", "Show which peers each pod of a ring has been given."),
+    "prune": ("webhook.cli.commands.ring:prune", "Delete the Services and Secrets of rings without pods."),
+}
 
 
 @click.group(cls=LazyGroup, table=_COMMANDS, epilog=_EPILOG)
 def ring() -> None:
-    """Inspect the rings of a cluster."""
+    """Inspect the rings of a cluster, and remove empty ones."""
 
 
 @click.command(cls=Command, epilog=_GRAPH_EPILOG)
@@ -55,6 +73,37 @@ def graph(name: str, output: str, **options: Any) -> None:
         report = cluster.report(cluster.read(), with_evidence=False)
     draw = as_dot if output == "dot" else as_text
     click.echo((draw(_select_rings(report, name)) + "\n").encode(), nl=False)
+
+
+@click.command(cls=Command, epilog=_PRUNE_EPILOG)
+@ring_options
+@click.option("--dry-run", is_flag=True, help="Only print what would be deleted.")
+@click.argument("name", metavar="[RING]", default="")
+def prune(name: str, *, dry_run: bool, **options: Any) -> None:
+    """Delete the Services and Secrets of rings without pods.
+
+    A ring stays while it has a pod, or while a PersistentVolumeClaim exists that its record of who has the data names.
+    If the ring gets pods again, the controller creates its Service and Secrets again.
+
+    RING is the name of a ring, or name.namespace. Without it, all rings of the namespace are examined. The command
+    looks for their pods in all namespaces, unless --shared-rings is given and does not list the ring.
+    """
+    failed = False
+    with open_ring_reader(RingOptions(**options)) as cluster:
+        with api_errors(cluster.client, "list Services and Secrets", " list and delete them"):
+            found = find_ring_objects(cluster.client, cluster.scope.namespace)
+        selected = [ring for ring in found if name in ("", ring.name, str(ring))]
+        if not selected:
+            cluster.require_namespace()
+            echo("nothing to delete", err=False)
+        for each in selected:
+            result = prune_ring(cluster.client, each, found[each], cluster.scope, dry_run=dry_run)
+            lines = [f"{'would delete' if dry_run else 'deleted'} {item}" for item in result.deleted]
+            for line in (*lines, *([f"kept ring {each}: {result.obstacle}"] if result.obstacle else [])):
+                echo(escape_controls(line), err=False)
+            failed |= result.failed
+    if failed:
+        click.get_current_context().exit(EXIT_ERRORS_FOUND)
 
 
 def _select_rings(report: RingReport, name: str) -> Sequence[RingStatus]:

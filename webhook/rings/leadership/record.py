@@ -268,12 +268,21 @@ def _without_defaults(**fields: object) -> dict[str, Any]:
 
 def from_text(text: str) -> dict[str, Record]:
     """Parse the JSON, and omit anything that the controller would not write. Anyone may change a Service."""
+    groups = _stored_groups(text) or {}
+    return {name: _read_record(mapping(groups, name)) for name in groups if _NAME.fullmatch(name)}
+
+
+def is_readable(text: str) -> bool:
+    """Return whether an annotation is empty or has this format, so that `from_text` knows all of its groups."""
+    return not text or _stored_groups(text) is not None
+
+
+def _stored_groups(text: str) -> Mapping[str, Any] | None:
     try:
         stored = orjson.loads(text) if 0 < len(text) <= LEADER_RECORDS_LENGTH else None
     except ValueError:
-        return {}
-    groups = mapping(stored, "groups") if isinstance(stored, dict) and stored.get("format") == FORMAT else {}
-    return {name: _read_record(mapping(groups, name)) for name in groups if _NAME.fullmatch(name)}
+        return None
+    return mapping(stored, "groups") if isinstance(stored, dict) and stored.get("format") == FORMAT else None
 
 
 def _read_record(fields: Mapping[str, Any]) -> Record:
