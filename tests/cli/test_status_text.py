@@ -192,6 +192,7 @@ def test_json_holds_everything_that_the_text_shows() -> None:
         "outside",
         "findings",
         "followers",
+        "refusalsUnchecked",
         "unlistedKinds",
     }
     assert (document["version"], document["time"], document["namespace"]) == (1, "2026-03-01T12:00:00Z", "shop")

@@ -17,6 +17,7 @@ from webhook.cluster.connection import connection_arguments
 from webhook.dashboard.events import CONTROLLERS, newest_first, parse_event
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.startup import UnreadyContainer
+from webhook.findings import writes
 from webhook.findings.pod_causes import Cause
 from webhook.rings.pod_parser import ring_pod
 from webhook.rings.pods import RingPod
@@ -136,7 +137,7 @@ def test_event_about_a_ring_is_shown_once() -> None:
 
 
 def test_events_of_every_part_of_the_controller_are_shown() -> None:
-    sources = (path.read_text() for path in Path(controller.__file__).parent.rglob("*.py"))
+    sources = (path.read_text() for path in (*Path(controller.__file__).parent.rglob("*.py"), Path(writes.__file__)))
     assert set(re.findall(r'"(habitat.sh/.+?-controller)"', "".join(sources))) == set(CONTROLLERS)
 
 

@@ -9,6 +9,7 @@ from tools.docs.reference import DOCS, ROOT, expected_texts
 from webhook.findings.catalog import ALL_KINDS, same_condition
 from webhook.findings.check_codes import CheckCode
 from webhook.findings.links import reference_link
+from webhook.findings.writes import Write
 
 
 def test_codes_are_words() -> None:
@@ -25,6 +26,7 @@ def test_code_is_shared_only_for_the_same_condition() -> None:
 def test_every_kind_is_used_outside_of_its_declaration() -> None:
     files = (path for path in (ROOT / "webhook").rglob("*.py") if path.parent.name != "findings")
     used = {name for path in files for name in re.findall(r"\b[A-Z]\w+\.[A-Z][A-Z0-9_]+", path.read_text())}
+    used |= {f"{type(write.reason).__name__}.{write.reason.name}" for write in Write if f"Write.{write.name}" in used}
     assert {f"{type(kind).__name__}.{kind.name}" for kind in ALL_KINDS} - used == set()
 
 

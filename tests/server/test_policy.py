@@ -28,7 +28,8 @@ def generation(name: str) -> str:
 def generations_in(response: dict[str, Any], names: tuple[str, ...]) -> set[str]:
     """Return the names of the policies that have affected a response."""
     args = next(op["value"] for op in json.loads(b64decode(response["patch"])) if op["path"].endswith("/args"))
-    texts = [*(arg for arg in args if arg.startswith(("--group", "--org", "--channel"))), *response["warnings"]]
+    texts = [*(arg for arg in args if arg.startswith(("--group", "--org", "--channel")))]
+    texts.append("; ".join(response["warnings"]))
     texts.append(response["auditAnnotations"]["policy-rules"])
     assert len(texts) == 5, texts
     return {name for name in names for text in texts if name in text}

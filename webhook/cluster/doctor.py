@@ -21,12 +21,13 @@ from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.paths import path_to
 from webhook.objects.namespaces import Namespace
 from webhook.objects.workloads import KubeObject
+from webhook.policy.policy import Policy
 from webhook.runtime.errors import CommandError
 from webhook.text import PROGRAM, pluralize
 
 
-def examine_cluster(client: Client, namespace: str) -> DoctorReport:
-    """Examine one namespace, or all of them if `namespace` is empty. Raises CommandError."""
+def examine_cluster(client: Client, namespace: str, candidate: Policy | None = None) -> DoctorReport:
+    """Examine one namespace, or all if `namespace` is empty. `candidate` is a policy to try. Raises CommandError."""
     installation = read_installation(client, namespace)
     report = DoctorReport()
     if installation.version_mismatch:
@@ -40,6 +41,7 @@ def examine_cluster(client: Client, namespace: str) -> DoctorReport:
         installation.dry_run,
         # With assumed settings, every pod could look stale, and --fix would restart all workloads for nothing.
         injects_like_webhook=False if installation.context_is_incomplete else installation.injects_like_webhook,
+        candidate=candidate,
     )
     for readable_namespace in namespaces.values():
         examiner.examine_namespace(readable_namespace)
@@ -115,9 +117,12 @@ def _ring_findings(client: Client, namespace: str, installation: Installation, r
     ring_report = cluster.report(cluster.read())
     if any(status.budgets_unchecked for status in ring_report.rings):
         report.unchecked.append("the PodDisruptionBudgets of leader groups: they could not be listed")
+    if ring_report.refusals_unchecked:
+        report.unchecked.append(f"refusals: {', '.join(ring_report.refusals_unchecked)} could not be read")
     in_rings = [
         replace(finding, subject=f"Ring/{status.ring.name}", namespace=status.ring.namespace)
         for status in ring_report.rings
         for finding in status.findings
     ]
-    return [finding for finding in (*in_rings, *ring_report.findings) if not finding.kind.status_only]
+    findings = (*ring_report.workload_findings, *in_rings, *ring_report.findings)
+    return [finding for finding in findings if not finding.kind.status_only]

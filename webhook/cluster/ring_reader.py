@@ -16,15 +16,18 @@ from webhook.annotations.keys import FOLLOWED
 from webhook.annotations.ring_names import Ring
 from webhook.cluster.connection import api_errors, connect
 from webhook.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
+from webhook.cluster.refusals import NO_REFUSALS, read_refusals
 from webhook.controller.follow.rollout import KINDS
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import leader_services
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
+from webhook.diagnosis.status.failed_creates import failed_create_findings
 from webhook.diagnosis.status.leaders import has_majority_on_one_node
 from webhook.diagnosis.status.mounts import Mount, reason_from_mounts
 from webhook.diagnosis.status.outages import visible_outages
+from webhook.diagnosis.status.refusals import refused_secrets
 from webhook.diagnosis.status.report import RingReport, Scope
 from webhook.diagnosis.status.reported import flagged_pods
 from webhook.diagnosis.status.safeguards import read_safeguards
@@ -99,14 +102,21 @@ class RingReader:
             return RingObjects(unique_pods(pods), list(filter(None, services)))
 
     def report(self, objects: RingObjects, *, with_evidence: bool = True) -> RingReport:
-        """Build the report on these objects. With `with_evidence`, also read logs and disruption budgets."""
+        """Build the report on these objects. With `with_evidence`, also read logs, Events and disruption budgets."""
         pods = [pod.member for pod in objects.pods]
         uncertain = rings_with_unknown_peers(pods, self.scope)
         elsewhere = frozenset(ring for ring in uncertain if self._has_members_elsewhere(ring))
-        secrets = self._existing_secrets(managed_keys(pods))
-        evidence = self._gather_evidence(objects) if with_evidence else None
         scope = replace(self.scope, rings_with_pods_elsewhere=elsewhere)
-        return build_report(pods, objects.services, secrets, scope, evidence)
+        if not with_evidence:
+            return build_report(pods, objects.services, self._existing_secrets(managed_keys(pods)), scope)
+        refusals = self._cached("refusals", partial(read_refusals, self.client, scope.namespace), NO_REFUSALS)
+        secrets = self._existing_secrets(managed_keys(pods) | refused_secrets(pods, refusals.writes))
+        evidence = replace(self._gather_evidence(objects), refused_writes=refusals.writes)
+        return replace(
+            build_report(pods, objects.services, secrets, scope, evidence),
+            workload_findings=(*failed_create_findings(refusals.creates, pods, evidence.now), *refusals.followers),
+            refusals_unchecked=refusals.unchecked,
+        )
 
     def _gather_evidence(self, objects: RingObjects) -> Evidence:
         now, pods = self.now, [pod.member for pod in objects.pods]

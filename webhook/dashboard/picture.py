@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from typing import Any
 
 import orjson
@@ -84,6 +84,7 @@ def build_picture(report: RingReport, context: PageContext, outage: Outage | Non
         rings[OUTSIDE] = _outside_part(report, context)
     pods = [*(pod for status in report.rings for pod in status.pods), *report.outside]
     members = [pod for pod in pods if pod.state is not PodState.TERMINATING]
+    about_workloads = [replace(finding, message=finding.sentence) for finding in report.workload_findings]
     overview = {
         "cluster": context.cluster,
         "namespace": report.scope.namespace,
@@ -92,7 +93,7 @@ def build_picture(report: RingReport, context: PageContext, outage: Outage | Non
         "rings": list(rings),
         "pods": len(members),
         "ready": sum(member.serves for member in members),
-        "findings": list(map(finding_json, context.installation)),
+        "findings": list(map(finding_json, (*context.installation, *about_workloads))),
         "missing": list(context.missing),
         "actions": None if context.events is None else list(map(asdict, events[:_MAX_EVENTS])),
         "outage": asdict(outage) if outage else None,

@@ -13,5 +13,7 @@ them, and knows which codes mean the same condition. `make docs` generates the r
 | `check_codes`       | diagnosis/check/checks.py, preinstall.py     | `check`                               |
 | `event_reasons`     | the code that does what the Event reports    | `kubectl describe`                    |
 
+`writes` connects the Events about refused writes of the controller with the finding that `status` makes of them.
+
 No other module spells a code. To find a detector, search for the member, such as `RingCode.NOT_SERVING`.
 """

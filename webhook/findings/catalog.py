@@ -31,6 +31,7 @@ SAME_CONDITION: tuple[tuple[FindingKind, ...], ...] = (
     (ApplyWarning.MISPLACED_ANNOTATION, DoctorCode.MISPLACED_ANNOTATION),
     (ApplyWarning.NOT_INJECTABLE, DoctorCode.REFUSED),
     (Cause.TOKEN_MISSING, EventReason.GATEWAY_TOKEN_MISSING),
+    (RingCode.WRITE_REFUSED, EventReason.POD_UPDATE_DENIED, EventReason.ROLLOUT_NOT_STARTED),
     (RingCode.KEY_MISSING, EventReason.RING_KEY_MISSING),
     (RingCode.SERVICE_DRIFTED, EventReason.SERVICE_REPAIRED),
     (RingCode.SERVICE_MISSING, EventReason.SERVICE_RECREATED),

@@ -42,6 +42,12 @@ class DoctorCode(FindingKind, Enum):
         "The webhook refuses the new pods of a workload, so it cannot start or replace them.",
         "`habitat-webhook explain KIND/NAME` says what is wrong.",
     )
+    POLICY_WOULD_REFUSE = (
+        "PolicyWouldRefuse",
+        Severity.NOTE,
+        "A rule that only warns or audits, or a rule in the file of `--policy`, would refuse the pods of a workload.",
+        "Correct the workload or the rule before you enforce it.",
+    )
     UNKNOWN_ANNOTATION = (
         "UnknownAnnotation",
         Severity.ERROR,

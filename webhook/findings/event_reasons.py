@@ -54,7 +54,19 @@ class EventReason(FindingKind, Enum):
         "GatewayTokenMissing",
         Severity.ERROR,
         "The API server refuses the Secret with the managed gateway token of a ring.",
-        "The Event quotes the refusal.",
+        "Raise the quota, allow the Secret in your policies, or upgrade a chart that is older than the image.",
+    )
+    SECRET_NOT_VERIFIED = (
+        "SecretNotVerified",
+        Severity.NOTE,
+        "The API server refuses the dry run that shows whether a ring's Secret exists, as a full quota does.",
+        "No action is needed while the Secret exists. If it is missing, `habitat-webhook status` reports an error.",
+    )
+    REFUSAL_ENDED = (
+        "RefusalEnded",
+        Severity.NOTE,
+        "A write of the controller that the API server has refused has succeeded, or is no longer needed.",
+        "",
     )
     POD_UPDATE_DENIED = (
         "PodUpdateDenied",

@@ -32,6 +32,21 @@ class RingCode(FindingKind, Enum):
             "caused it, undo that change."
         ),
     )
+    PODS_REFUSED = (
+        "PodsRefused",
+        Severity.ERROR,
+        "The API server refuses the new pods of a workload, so it cannot start, scale up, or finish its rollout.",
+        (
+            "Raise the quota, or make the injected pod pass the check: `habitat-webhook explain KIND/NAME` shows what "
+            "is injected. Kubernetes retries with a backoff of up to 17 minutes."
+        ),
+    )
+    WRITE_REFUSED = (
+        "WriteRefused",
+        Severity.ERROR,
+        "The API server refuses a write of the controller: a Service, a Secret, or an update of a pod or a workload.",
+        "Raise the quota, or allow the write in the policy or webhook that refuses it. The controller keeps retrying.",
+    )
     SERVICE_WITHOUT_LEADER = (
         "ServiceWithoutLeader",
         Severity.ERROR,
@@ -437,7 +452,7 @@ class RingCode(FindingKind, Enum):
         "The Secret with the managed key of a ring is missing.",
         (
             "The controller creates it within seconds, but waits while pods of the ring run without a key. If it "
-            "cannot create it, an Event RingKeyMissing on the ring's Service says what to do."
+            "cannot, an Event WriteRefused or RingKeyMissing says why: kubectl get events."
         ),
     )
     WAITS_FOR_KEY = (
@@ -507,7 +522,7 @@ class RingCode(FindingKind, Enum):
     RING_EMPTY = (
         "RingEmpty",
         Severity.NOTE,
-        "A ring has a Service, but no pods. The controller removes the Service after a while.",
-        "",
+        "A ring has a Service, but no pods. The Service stays if it names a managed key, or data on claims.",
+        "To remove the Service and the Secrets of rings that you no longer need, run: habitat-webhook ring prune",
         Trait.STATUS_ONLY,
     )

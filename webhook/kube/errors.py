@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from http import HTTPStatus
 from typing import Any, TypeVar, cast
 
@@ -48,6 +48,9 @@ class ApiError(Exception):
     call: str = ""
     """The request, such as "PATCH /api/v1/namespaces/shop/pods/web-0"."""
 
+    withheld: str = field(default="", repr=False)
+    """The message that `message` replaces because it may quote a Secret. Show it only if the request had no secret."""
+
     @property
     def denied(self) -> bool:
         """Whether an admission webhook, an admission policy or validation has refused a write.
@@ -58,6 +61,15 @@ class ApiError(Exception):
         """
         has_causes = self.status == HTTPStatus.UNPROCESSABLE_ENTITY and bool(self.causes)
         return has_causes or self.status == HTTPStatus.FORBIDDEN or self.message.startswith('admission webhook "')
+
+    @property
+    def refused(self) -> bool:
+        """Whether a write keeps failing until the cluster's permissions, quotas, policies or webhooks change.
+
+        That includes a webhook that fails closed, and excludes a namespace that is being deleted.
+        """
+        by_webhook = self.status == HTTPStatus.BAD_REQUEST or "failed calling webhook" in self.message
+        return (self.denied or by_webhook) and "NamespaceTerminating" not in self.causes
 
     @property
     def conflict(self) -> bool:
@@ -98,6 +110,7 @@ def error_from_response(status: int, headers: Mapping[str, str], body: bytes, *,
     if (seconds := parse_retry_after(headers)) is not None:
         error.retry_after = seconds
     if resource.partition("/")[0] == "secrets" and status in _STATUSES_THAT_QUOTE_VALUES:
+        error.withheld = error.message
         error.message = "the API server's message is not shown, because it may contain values of the Secret"
     return error
 

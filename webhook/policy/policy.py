@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from webhook.annotations.context import EngineSettings, InjectionContext, Layer, Rules
+from webhook.annotations.demands import Action
 from webhook.policy.document import PolicyDocument, Rule
 from webhook.policy.reader import read_bytes, read_policy, source_of
 from webhook.policy.shapes import FileProblem
@@ -45,6 +46,11 @@ class Policy:
     def load(cls, path: Path) -> Self:
         """Read a policy from a file, or from standard input ("-"). Raises OSError, PolicyError."""
         return cls.from_bytes(read_bytes(path), source_of(path))
+
+    def with_rules_enforced(self) -> Policy:
+        """Return the policy as it would be if no rule only warned or audited."""
+        rules = tuple(replace(rule, action=Action.ENFORCE) for rule in self.document.rules)
+        return Policy(replace(self.document, rules=rules), self.generation)
 
     def settings(self, installed: EngineSettings) -> EngineSettings:
         """Return the settings of the installation together with those of the policy."""

@@ -43,12 +43,3 @@ def secret(ring: Ring, namespace: str, token: str) -> Object:
 def dry_run_secret(ring: Ring, namespace: str) -> Object:
     """Return a Secret whose creation with dryRun=All shows whether the real one exists. Its token never matches."""
     return secret(ring, namespace, "dry run")
-
-
-def missing_token_note(ring: Ring, namespace: str, refusal: str) -> str:
-    """Return the note about a Secret that the API server has refused."""
-    return (
-        f"New pods need the Secret {namespace}/{ring.token_secret_in(namespace)}, and the controller may not create "
-        f"it. Raise the quota for Secrets, allow it in your policies, or upgrade a chart that is older than the image: "
-        f"{refusal}"
-    )

@@ -103,7 +103,7 @@ class _Recorder:
         self._link = link
         self._pending: dict[tuple[str, str, str], None] = {}
 
-    def event(self, regarding: Mapping[str, str], kind: FindingKind, note: str) -> None:
+    def event(self, regarding: Mapping[str, str], kind: FindingKind, note: str, **_: str) -> None:
         self._pending[kind.event_type, kind.code, note] = None
 
     def flush(self) -> None:

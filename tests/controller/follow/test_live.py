@@ -68,6 +68,8 @@ def test_refusal_of_the_api_server_is_reported(lab: Lab, lab_namespace: str) -> 
     web = lab.deploy(lab_namespace, "acme/locked")
     web.wait_for_event("ChannelNotFollowed", "'locked'")
     assert web.tag == OLD
+    finding = f"error WriteRefused: Deployment/locked-deployment in namespace {lab_namespace}: it cannot follow"
+    assert finding in web.status_output()
 
 
 def test_builder_errors_are_reported_on_the_workload(lab: Lab, lab_namespace: str) -> None:

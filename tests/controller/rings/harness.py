@@ -40,6 +40,7 @@ class Event(NamedTuple):
     kind: str
     reason: str
     note: str
+    action: str = ""
 
 
 class Harness:
@@ -64,8 +65,8 @@ class Harness:
         )
         self.controller = RingController(context, self.metrics)
         self.controller._queue = self.queue = WorkQueue(clock=time.monotonic)
-        self.controller._events.event = lambda regarding, kind, note: self.events.append(
-            Event(regarding["kind"], kind.event_type, kind.code, note)
+        self.controller._events.event = lambda regarding, kind, note, action="": self.events.append(
+            Event(regarding["kind"], kind.event_type, kind.code, note, action)
         )
         self.controller._leading.set()
         self.reconciler = self.controller._reconciler

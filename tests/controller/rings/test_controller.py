@@ -18,12 +18,18 @@ from webhook.controller.rings.reconcile.writes import AnnotationChange
 from webhook.kube.client import ApiError
 from webhook.rings import service
 from webhook.rings.pods import UNKNOWN
+from webhook.rings.service import KEY_REVISION
 
 POD = numbered_pod(1)
 QUOTA = ApiError(403, "Forbidden", "exceeded quota")
 
 
-def test_controller_backs_off_from_a_refused_secret_although_the_ring_changes(harness: Harness, clock: Clock) -> None:
+@pytest.mark.parametrize(("has_key", "attempts"), [(True, range(10, 21)), (False, range(40, 56))])
+def test_controller_backs_off_from_a_refused_secret_although_the_ring_changes(
+    harness: Harness, clock: Clock, has_key: bool, attempts: range
+) -> None:
+    if has_key:
+        harness.api.add_service(SHARED, {KEY_REVISION: "shared.infra-20250101000000"})
     harness.api.refusals["probe secrets"] = QUOTA
     harness.watch(keyed_pod(), ring=SHARED)
     for step in range(2400):  # ten minutes
@@ -33,7 +39,7 @@ def test_controller_backs_off_from_a_refused_secret_although_the_ring_changes(ha
         if ring := harness.queue.get(0):
             harness.controller._reconcile(ring)
             harness.queue.done(ring)
-    assert 10 <= sum("probe secrets" in call for call in harness.api.calls) <= 20
+    assert sum("probe secrets" in call for call in harness.api.calls) in attempts
 
 
 def test_controller_retries_a_ring_after_a_late_renewal_of_the_lease(harness: Harness, clock: Clock) -> None:

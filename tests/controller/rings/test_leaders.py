@@ -91,7 +91,7 @@ def test_label_goes_to_the_first_leader_and_is_removed_before_the_next_gets_it(h
     report(harness, as_leader(ONE), TWO, leader=TWO, change=replaced(ONE, ChangeReason.SWITCHOVER))
     assert label_writes(harness) == [("web-1", ""), ("web-1", "false"), ("web-2", LEADS), ("web-1", "")]
     clause = ChangeReason.SWITCHOVER.clause
-    assert [event[2:] for event in harness.service_events()] == [
+    assert [event[2:4] for event in harness.service_events()] == [
         ("LeaderElected", "web-1 leads web.default."),
         (
             "LeaderHandedOver",

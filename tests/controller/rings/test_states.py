@@ -143,7 +143,7 @@ def test_split_is_counted_once_and_ends_when_the_ring_stays_whole(harness: Harne
     assert observe(harness, WHOLE).whole
     assert (harness.metric("ring_heal_seconds_sum"), harness.metric("split_rings")) == (40, 0)
     [event] = harness.service_events()
-    assert event[2:] == ("RingHealed", f"The ring {RING} is whole again. It was split for about 54 seconds.")
+    assert event[2:4] == ("RingHealed", f"The ring {RING} is whole again. It was split for about 54 seconds.")
 
 
 def test_split_lasts_while_members_that_were_introduced_suspect_each_other(harness: Harness, clock: Clock) -> None:

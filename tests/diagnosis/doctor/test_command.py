@@ -13,10 +13,10 @@ from click.testing import Result
 
 from testbed.controlplane.client import Cluster, wait_for
 from testbed.installation.webhook_config import registration, shipped
-from testbed.processes.command_line import error_message, inject_with_engine, run, template, workload
+from testbed.processes.command_line import error_message, inject_with_engine, policy, run, template, workload
 from testbed.processes.server import WebhookServer
 from testbed.samples.ring_pods import injected_pod, stored
-from testbed.servers.apiserver import FakeApiServer
+from testbed.servers.apiserver import FakeApiServer, webhook_deployment
 from tests.cli.test_status_services import CRASH_LOOP, ring_service
 from tests.cli.test_status_services import pods as redis_pods
 from tests.cli.test_status_unready import crashing
@@ -231,3 +231,23 @@ def test_doctor_finds_a_webhook_without_a_service_or_a_ready_endpoint(api: FakeA
         "labelSelector"
     ]
     assert selector == "kubernetes.io/service-name=habitat-webhook"
+
+
+@pytest.mark.parametrize("action", ["warn", "audit", "file"])
+def test_doctor_lists_what_a_policy_would_refuse(api: FakeApiServer, tmp_path: Path, action: str) -> None:
+    rule = "name: stable, deny: {channel: [unstable]}"
+    installed = policy(f"{rule}, action: {action}" if action != "file" else "name: other, deny: {org: [x]}")
+    api["deployments"] = [webhook_deployment("--policy=/etc/p.yaml")]
+    api["hab/configmaps/rules"] = {"data": {"p.yaml": installed}}
+    unstable = template(channel="unstable")
+    api["statefulsets"] = [stateful("good"), stateful("bad", unstable), stateful("idle", unstable, replicas=0)]
+    api["jobs"] = [stateful("done", unstable) | {"status": {"conditions": [{"type": "Complete", "status": "True"}]}}]
+    api["v1/pods"] = [stored(injected_pod("bare", channel="unstable", discovery="none"))]
+    (tmp_path / "new.yaml").write_text(policy(rule))
+    result = api.run("doctor", *(["--policy", str(tmp_path / "new.yaml")] if action == "file" else []))
+    problem = 'habitat.sh/channel: policy rule stable: "unstable" is not allowed; use any value except unstable'
+    assert [line for line in result.stdout.splitlines() if "PolicyWouldRefuse" in line] == [
+        f"note  PolicyWouldRefuse: {subject} in namespace shop: {problem}"
+        for subject in ("Pod/bare", "StatefulSet/bad", "StatefulSet/idle")
+    ]
+    assert result.exit_code == 0, result.stdout

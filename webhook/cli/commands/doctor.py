@@ -8,7 +8,8 @@ from pathlib import Path
 import click
 
 from webhook.cli.group import Command
-from webhook.cli.options.common import connection_options, namespace_option
+from webhook.cli.options.common import connection_options, namespace_option, parsed_by
+from webhook.cli.options.manifests import load_policy
 from webhook.cli.output.doctor_report import as_json, findings_text, restarts_text, targets_text
 from webhook.cli.output.formats import output_option, print_result
 from webhook.cluster.connection import connect
@@ -18,6 +19,7 @@ from webhook.diagnosis.restarts import restart
 from webhook.findings.links import DOCS_URL
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError
+from webhook.policy.policy import Policy
 from webhook.runtime.terminal import echo
 from webhook.text import PROGRAM, pluralize
 
@@ -25,6 +27,7 @@ _EPILOG = f"""\b
 Examples:
   {PROGRAM} doctor
   {PROGRAM} doctor -n shop -o json
+  {PROGRAM} doctor --policy policy.yaml
   {PROGRAM} doctor --fix
 
 \b
@@ -41,16 +44,25 @@ Exit status:
 
 @click.command(cls=Command, epilog=_EPILOG)
 @namespace_option("Examine only this namespace.")
+@click.option(
+    "--policy",
+    type=click.Path(path_type=Path),
+    callback=parsed_by(load_policy),
+    metavar="FILE",
+    help="List what this policy would refuse if it replaced the installed one, and all of its rules were enforced.",
+)
 @click.option("--fix", is_flag=True, help="Restart the Deployments, StatefulSets and DaemonSets whose pods need it.")
 @click.option("-y", "--yes", is_flag=True, help="With --fix: do not ask for confirmation.")
 @connection_options
 @output_option
-def doctor(namespace: str, kubeconfig: Path | None, context: str, output: str, *, fix: bool, yes: bool) -> None:
+def doctor(
+    namespace: str, policy: Policy | None, kubeconfig: Path | None, context: str, output: str, *, fix: bool, yes: bool
+) -> None:
     """Find what is wrong with the pods and workloads of the whole cluster.
 
     Finds annotated pods that were not injected, pods with outdated settings, unknown annotations, pods that are not
     ready, services that keep restarting, leader groups that can lose data, split rings, and webhooks without a ready
-    endpoint.
+    endpoint. Notes list the workloads that policy rules with the action warn or audit would refuse.
 
     Changes nothing unless you add --fix, which restarts workloads as kubectl rollout restart does. On a terminal, --fix
     asks for confirmation.
@@ -58,7 +70,7 @@ def doctor(namespace: str, kubeconfig: Path | None, context: str, output: str, *
     if yes and not fix:
         raise click.UsageError("--yes needs --fix")
     with connect(kubeconfig, context) as client:
-        report = examine_cluster(client, namespace)
+        report = examine_cluster(client, namespace, policy)
         if fix:
             if output == "text":
                 echo(findings_text(report), err=False)

@@ -48,8 +48,8 @@ EXIT_INTERRUPTED = 130
 def status(output: str, *, watch: bool, **options: Any) -> None:
     """Show rings, their pods and peers, what is wrong with them, and why pods are not ready.
 
-    Reads pods, logs, Services and PodDisruptionBudgets with your kubeconfig, and checks whether the Secrets of managed
-    ring keys exist.
+    Reads pods, logs, Services, Events, workloads and PodDisruptionBudgets with your kubeconfig, and checks whether the
+    Secrets of managed ring keys exist.
     """
     printer = StatusPrinter(output, click.get_current_context().find_root().info_name or PROGRAM)
     with open_ring_reader(RingOptions(**options)) as cluster:

@@ -22,8 +22,9 @@ def as_json(report: RingReport, now: float) -> dict[str, Any]:
         "ok": not findings.has_errors(report.all_findings),
         "rings": [_ring_json(ring) for ring in report.rings],
         "outside": [_pod_json(pod, partial=False) for pod in report.outside],
-        "findings": list(map(findings.finding_json, report.findings)),
+        "findings": list(map(findings.finding_json, (*report.findings, *report.workload_findings))),
         "followers": [follower.as_json() for follower in report.followers],
+        "refusalsUnchecked": list(report.refusals_unchecked),
         "unlistedKinds": list(report.unlisted_kinds),
     }
 

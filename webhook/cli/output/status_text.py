@@ -73,7 +73,8 @@ def _styled(text: str, color: str | None = None) -> str:
 def render(report: RingReport, style: Style) -> str:
     """Return the whole text. It begins with the errors, and ends with a line of totals."""
     rings = sorted(report.rings, key=lambda ring: not has_errors(ring.findings))
-    blocks = [list(_ring_lines(ring, style)) for ring in rings]
+    blocks = [list(_workload_lines(report, style))] if report.workload_findings else []
+    blocks += [list(_ring_lines(ring, style)) for ring in rings]
     if report.outside:
         blocks.append(list(_outside_lines(report, style)))
     if report.followers:
@@ -81,9 +82,17 @@ def render(report: RingReport, style: Style) -> str:
     summary = _totals_line(report) if blocks else _no_pods_line(report, style)
     if report.unlisted_kinds:
         blocks.append([_unlisted_kinds_line(report.unlisted_kinds)])
+    if report.refusals_unchecked:
+        blocks.append([f"refusals: not checked, because {', '.join(report.refusals_unchecked)} could not be read"])
     blocks.append([summary])
     text = "\n\n".join(map("\n".join, blocks))
     return text if style.color else click.unstyle(text)
+
+
+def _workload_lines(report: RingReport, style: Style) -> Iterator[str]:
+    yield click.style("workloads", bold=True)
+    parts = [finding_lines(finding, style.text_width) for finding in report.workload_findings]
+    yield from _branches(parts, has_more=False)
 
 
 def _channel_lines(followers: Sequence[FollowerStatus]) -> Iterator[str]:

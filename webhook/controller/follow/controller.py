@@ -29,7 +29,9 @@ from webhook.controller.follow.rollout import KINDS, RolloutStage
 from webhook.controller.follow.stalls import StallDetector
 from webhook.controller.follow.workload import Workload, parse_workload
 from webhook.controller.manager import ControllerContext
+from webhook.controller.refusals import RETRY_SECONDS, Refusals
 from webhook.findings.event_reasons import EventReason
+from webhook.findings.writes import FOLLOW_CONTROLLER, Write
 from webhook.images.follow import Follower
 from webhook.images.habitat.builder_client import ReleaseQuery
 from webhook.images.habitat.release import Release
@@ -87,7 +89,8 @@ class FollowController:
         self._query_loop = Loop("follow-query", self._query)
         request_build = image_builder_client(settings.follow_image_builder) if settings.follow_image_builder else None
         self._images = ImageCache(self._interval, self._query_loop.wake, request_build)
-        self._events = context.recorder("habitat.sh/follow-controller")
+        self._events = context.recorder(FOLLOW_CONTROLLER)
+        self._refusals = Refusals(self._events)
         self._informers = [
             Informer(
                 client,
@@ -117,6 +120,7 @@ class FollowController:
     def on_started_leading(self) -> None:
         self._channels.reset()
         self._stalls.reset()
+        self._refusals.clear()
         self._reconcile_loop.resume()
         self._query_loop.resume()
 
@@ -139,6 +143,8 @@ class FollowController:
         except Exception as error:  # noqa: BLE001 -- this thread must continue
             self._log("error", "workloads that follow channels not reconciled", exception=format_stack(error))
         seconds = self._images.seconds_until_due  # Poll, because a stalled rollout causes no watch events.
+        if self._refusals.expire(FOLLOW_CONTROLLER):
+            seconds = min(seconds, RETRY_SECONDS)
         revertible = any(workload.record.before or workload.record.previous for _, workload in self._workloads())
         return min(seconds, _CRASH_CHECK_SECONDS) if revertible else seconds
 
@@ -217,15 +223,17 @@ class FollowController:
         except ApiError as error:
             self._report_failed_write(key, workload, error)
         else:
+            self._refusals.end(FOLLOW_CONTROLLER, Write.FOLLOW, key)
             self._report_write(workload, decision)
 
     def _report_failed_write(self, key: str, workload: Workload, error: ApiError) -> None:
         conflict = error.not_found or error.conflict
         self._metrics.writes["conflict" if conflict else "error"].inc()
         self._log("debug" if conflict else "warning", "workload not written", workload=key, error=str(error))
-        if error.denied:
+        if error.refused:
+            self._retry_at = min(self._retry_at, time.monotonic() + RETRY_SECONDS)
             note = f"The API server refused the change: {error.message}"
-            self._events.event(workload.reference, EventReason.CHANNEL_NOT_FOLLOWED, note)
+            self._refusals.report(FOLLOW_CONTROLLER, Write.FOLLOW, key, [workload.reference], note)
 
     def _report_write(self, workload: Workload, decision: Decision) -> None:
         """Count a write, and record an Event if the image or the state has changed."""

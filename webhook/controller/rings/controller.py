@@ -16,6 +16,7 @@ from typing import Any
 
 from webhook.annotations.ring_names import Ring
 from webhook.controller.manager import ControllerContext
+from webhook.controller.refusals import Refusals
 from webhook.controller.rings.gossip.client import HttpGossipClient
 from webhook.controller.rings.gossip.loop import HealingLoop
 from webhook.controller.rings.gossip.workers import HealingWorkers
@@ -30,6 +31,7 @@ from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import WORKERS
 from webhook.controller.rings.staleness import claim_created, healing_fields, match_api_server
+from webhook.findings.writes import RING_CONTROLLER
 from webhook.kube.election import NotLeadingError
 from webhook.kube.events import Recorder
 from webhook.kube.informer import Informer
@@ -79,7 +81,7 @@ class RingController:
         self._runtime = runtime = runtime or Runtime()
         self._queue = runtime.queue()
         self._index = PodIndex(settings.shared())
-        self._events = runtime.recorder(context, "habitat.sh/ring-controller")
+        self._events = runtime.recorder(context, RING_CONTROLLER)
         self._stopping = threading.Event()
         self._leading = threading.Event()
         self._busy = threading.Condition()
@@ -97,8 +99,10 @@ class RingController:
             for kind in (("ConfigMap", "Secret") if settings.watch_secrets else ("ConfigMap",))
         }
 
-        own_namespace, allowed = context.namespace, self._allowed
-        shared = RingContext(client, settings, own_namespace, self._index, allowed, metrics, self._events, log)
+        own_namespace, allowed, events = context.namespace, self._allowed, self._events
+        shared = RingContext(
+            client, settings, own_namespace, self._index, allowed, metrics, events, Refusals(events), log
+        )
         self._reconciler = Reconciler(shared, services, versions, self._enqueue_healing)
         name, check = settings.keyless_rings, settings.key_check
         self._keyless = KeylessRings(client, own_namespace, name, check=check, allowed=allowed, log=log)

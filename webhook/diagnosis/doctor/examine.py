@@ -11,6 +11,7 @@ from webhook.annotations.keys import PREFIX, WRITTEN
 from webhook.annotations.options import BY_NAME
 from webhook.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
+from webhook.diagnosis.doctor.policy_preview import PolicyPreview
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import Explanation, Result, Subject, compare_with_new_injection, explain
 from webhook.diagnosis.explain.installation_context import InstallationContext
@@ -26,6 +27,7 @@ from webhook.inject.record import Record
 from webhook.objects.namespaces import Namespace
 from webhook.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.objects.workloads import KubeObject
+from webhook.policy.policy import Policy
 from webhook.rings.pod_parser import pod_owner
 from webhook.runtime.build import is_same_build, version_text
 from webhook.text import closest_match, join_names, quote_value
@@ -41,7 +43,8 @@ class Examiner:
     """Collects findings about the objects that it is given.
 
     `namespaces` has the namespaces that could be read, by name. `injects_like_webhook` says whether this program
-    injects what the running webhook injects, and is None if that is unknown.
+    injects what the running webhook injects, and is None if that is unknown. `candidate` is a policy to try instead of
+    the installed one.
     """
 
     def __init__(
@@ -52,6 +55,7 @@ class Examiner:
         dry_run: DryRunResult,
         *,
         injects_like_webhook: bool | None,
+        candidate: Policy | None = None,
     ) -> None:
         self._entries = [entry for entry in entries if entry.mutating]
         self._installation = installation
@@ -59,6 +63,10 @@ class Examiner:
         self._dry_run = dry_run
         self._injects_like_webhook = injects_like_webhook
         self._pods_by_finding: dict[Finding, list[str]] = {}
+        installed = installation.policy
+        if candidate is None and installed and not all(rule.enforced for rule in installed.document.rules):
+            candidate = installed
+        self._preview = PolicyPreview(candidate, self._entries, installation, namespaces) if candidate else None
 
         self.uncompared_pods = 0
         """The number of injected pods that could not be compared with a new injection."""
@@ -84,6 +92,8 @@ class Examiner:
         namespace = workload.namespace
         if pod_owner(metadata).kind not in _WORKLOAD_KINDS:
             self._find_unknown_annotations(pod, f"Pod/{metadata.get('name')}", namespace)
+            typed = {"apiVersion": "v1", "kind": "Pod", **pod}
+            self._preview_policy(Subject(str(workload), POD, typed, typed, namespace, stored=True))
         if diagnosis := self._diagnose_pod({"apiVersion": "v1", "kind": "Pod", **pod}, namespace):
             code, message = diagnosis
             self._add(code, message, str(workload), namespace).append(str(metadata["name"]))
@@ -104,6 +114,8 @@ class Examiner:
             self._add(DoctorCode.MISPLACED_ANNOTATION, f"{name} has no effect in {path}", label, namespace)
         if self._new_pods_are_refused(resource, workload, namespace) and not self._has_refused_pods(label, namespace):
             self._add(DoctorCode.REFUSED, "the webhook refuses its new pods", label, namespace)
+        if workload.pod and not _is_finished(workload.value):
+            self._preview_policy(Subject.from_object(workload, resource, namespace))
 
     def examine_namespace(self, namespace: Namespace) -> None:
         """Examine the default annotations of a namespace."""
@@ -128,6 +140,10 @@ class Examiner:
             advice = target.advice(advice)
         names = tuple(f"{finding.namespace}/{pod}" for pod in pods)
         return replace(finding, message=f"{join_names(pods)}: {finding.message}", pods=names, advice=advice)
+
+    def _preview_policy(self, subject: Subject) -> None:
+        for problem in self._preview.new_problems(subject) if self._preview else ():
+            self._add(DoctorCode.POLICY_WOULD_REFUSE, str(problem), subject.label, subject.namespace)
 
     def _find_unknown_annotations(self, pod: Object, label: str, namespace: str) -> None:
         for key in annotations_of(pod):
@@ -206,11 +222,14 @@ def is_top_level(workload: Object) -> bool:
 
 def _is_idle(workload: Object) -> bool:
     """Return whether a workload creates no pods, because it is scaled to zero or is a finished Job."""
-    finished = any(
+    return _is_finished(workload) or mapping(workload, "spec").get("replicas") == 0
+
+
+def _is_finished(workload: Object) -> bool:
+    return any(
         condition.get("type") in ("Complete", "Failed") and condition.get("status") == "True"
         for condition in sequence(mapping(workload, "status"), "conditions")
     )
-    return finished or mapping(workload, "spec").get("replicas") == 0
 
 
 def has_ready_endpoint(endpoint_slice: Object) -> bool:

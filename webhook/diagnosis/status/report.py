@@ -210,7 +210,13 @@ class RingReport:
     unlisted_kinds: tuple[str, ...] = ()
     """The kinds of workloads that could not be listed, and are therefore missing from `followers`."""
 
+    workload_findings: tuple[Finding, ...] = ()
+    """The findings about workloads, which may have no pod at all."""
+
+    refusals_unchecked: tuple[str, ...] = ()
+    """The resources that could not be read to find what the API server refuses, such as "events"."""
+
     @property
     def all_findings(self) -> list[Finding]:
-        """The findings about all rings, followed by those about pods in no ring."""
-        return [*(finding for ring in self.rings for finding in ring.findings), *self.findings]
+        """The findings about all rings, followed by those about pods in no ring, and about workloads."""
+        return [*(finding for ring in self.rings for finding in ring.findings), *self.findings, *self.workload_findings]

@@ -21,12 +21,13 @@ from webhook.diagnosis.status.configuration import configuration_findings, waves
 from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
 from webhook.diagnosis.status.gateways import exposed_secrets
 from webhook.diagnosis.status.leaders import check_leaders, check_placement, open_elections, pods_held_by_controller
+from webhook.diagnosis.status.refusals import refusal_findings
 from webhook.diagnosis.status.report import Presence
 from webhook.diagnosis.status.reported import read_service_state
 from webhook.diagnosis.status.services import ServiceExaminer
 from webhook.findings.model import Finding
 from webhook.findings.pod_causes import Cause
-from webhook.findings.ring_codes import RingCode
+from webhook.findings.ring_codes import BY_CONTROLLER, RingCode
 from webhook.rings.keys import runs_without_key
 from webhook.rings.pods import RingPod, full_name, stranded_pods
 from webhook.rings.reporting.health_findings import closed_ports, health_findings
@@ -36,13 +37,21 @@ from webhook.text import join_clauses, join_names
 _PEER_LIST_SECONDS = 5.0
 """The controller writes the peer list of a new pod within this time."""
 
+_AFTER_REFUSAL = f"Remove the obstacle that {RingCode.WRITE_REFUSED.code} quotes. The controller then repairs this."
+
 
 def ring_findings(facts: RingFacts) -> Iterator[Finding]:
     """Yield the findings of all rules about one ring."""
     expected = set(_expected_codes(facts))
-    for rule in _RULES:
-        for finding in rule(facts):
-            yield Finding(RingCode.CHANGING, finding.message, finding.pods) if finding.kind in expected else finding
+    findings = [finding for rule in _RULES for finding in rule(facts)]
+    is_refused = any(finding.kind is RingCode.WRITE_REFUSED for finding in findings)
+    for finding in findings:
+        if finding.kind in expected:
+            yield Finding(RingCode.CHANGING, finding.message, finding.pods)
+        elif is_refused and (finding.kind is RingCode.KEY_MISSING or finding.advice.startswith(BY_CONTROLLER)):
+            yield replace(finding, advice=_AFTER_REFUSAL)
+        else:
+            yield finding
 
 
 def _expected_codes(facts: RingFacts) -> Iterator[RingCode]:
@@ -91,6 +100,14 @@ def _check_nodes(facts: RingFacts) -> Iterator[Finding]:
 
 
 # The ring's Service and keys
+
+
+def _check_refusals(facts: RingFacts) -> Iterator[Finding]:
+    yield from _refusals_about(facts.pods, facts.cluster)
+
+
+def _refusals_about(pods: Sequence[RingPod], cluster: ClusterFacts) -> Iterator[Finding]:
+    return refusal_findings(pods, cluster.evidence.refused_writes, cluster.secrets, cluster.evidence.reasons)
 
 
 def _check_service(facts: RingFacts) -> Iterator[Finding]:
@@ -267,6 +284,7 @@ def _check_coverage(facts: RingFacts) -> Iterator[Finding]:
 
 _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_serving,
+    _check_refusals,
     _check_nodes,
     check_leaders,
     _check_service,
@@ -293,6 +311,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
 def findings_outside_rings(pods: Sequence[RingPod], cluster: ClusterFacts) -> Iterator[Finding]:
     """Yield the findings about pods that are in no ring, whether by choice or by mistake."""
     yield from cluster.outages.get(None, ())
+    yield from _refusals_about(pods, cluster)
     current = [pod for pod in pods if not pod.terminating_or_finished]
     for node in sorted({pod.node for pod in pods if not pod.finished} & cluster.marked_nodes):
         yield describe_node(node, pods, None, cluster.marked_nodes)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.refusals import RefusedWrite
 from webhook.diagnosis.status.replication import describe_risk, has_health_hook
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.diagnosis.status.service_log import ServiceLog
@@ -70,6 +71,9 @@ class Evidence:
     """The Services that binds name, by namespace and name. One that could not be read is None."""
 
     config_versions: Versions = field(default_factory=dict)
+
+    refused_writes: Mapping[str, Sequence[RefusedWrite]] = field(default_factory=dict)
+    """The writes of the ring controller that the API server refuses, by the uid of the owner of the pods concerned."""
 
     def health_hook_output(self, pod: RingPod) -> tuple[str, ...]:
         """Return what the health-check hook of a pod has printed, if the pod's readiness depends on it."""

@@ -8,11 +8,13 @@ Secrets.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from webhook.annotations.ring_names import Ring
+from webhook.controller.refusals import RETRY_SECONDS
 from webhook.controller.rings.reconcile.config_rollouts import RolloutReconciler
 from webhook.controller.rings.reconcile.config_sources import ObjectVersion, SourceReader
 from webhook.controller.rings.reconcile.config_waves import WaveReconciler, desired_generations
@@ -80,7 +82,7 @@ class Reconciler:
     def clear(self) -> None:
         """Forget everything, because leadership begins or ends."""
         parts = self.waves, self.rollouts, self.keys, self.tokens, self.leaders, self.records, self.services
-        for part in (*parts, self.states):
+        for part in (*parts, self.states, self.context.refusals):
             part.clear()
         self._failed.clear()
 
@@ -88,7 +90,7 @@ class Reconciler:
         """Reconcile a ring. The ring "" has the pods of a namespace that are in no ring."""
         pods = self.context.index.pods(ring)
         active = [pod for pod in pods if not pod.terminating_or_finished]
-        steps = Steps(self._failed.get(ring))
+        steps = Steps(self._failed.get(ring), RETRY_SECONDS if self.context.refusals.expire(ring) else math.inf)
         if ring.name:
             steps.run("records", lambda: self.records.reconcile(ring))
             self.leaders.reconcile(ring, pods, steps)
@@ -125,6 +127,12 @@ class Reconciler:
         if versions_known:  # Otherwise a wave that waits for its pods would be forgotten.
             steps.run("waves", lambda: self.waves.reconcile(ring, configurable, generations))
             self.rollouts.reconcile(ring, active, versions, steps)
+        if self.context.refusals.expire(ring):
+            steps.requeue_delays.append(RETRY_SECONDS)
+        return self._finish(ring, steps, pods_written=pods_written)
+
+    def _finish(self, ring: Ring, steps: Steps, *, pods_written: bool) -> ReconcileResult:
+        """Keep the backoff of the failed steps, and return the result."""
         if steps.failed:
             self._failed[ring] = steps.failed
         else:

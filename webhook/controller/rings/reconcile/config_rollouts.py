@@ -17,10 +17,11 @@ from functools import partial
 
 from webhook.annotations.keys import CONFIG_CHECKSUM
 from webhook.annotations.ring_names import Ring
-from webhook.controller.rings.reconcile.context import patch_result
+from webhook.controller.rings.reconcile.context import owners_of, patch_result
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER, AnnotationChange, PodWriter
 from webhook.findings.event_reasons import EventReason
+from webhook.findings.writes import Write
 from webhook.kube.client import ApiError
 from webhook.kube.paths import path_to
 from webhook.rings import config_sources
@@ -89,6 +90,7 @@ class RolloutReconciler:
         path = path_to("/apis/apps/v1/namespaces", namespace, f"{pod.rollout_kind.lower()}s", name)
         patch = {"spec": {"template": {"metadata": {"annotations": {CONFIG_CHECKSUM: change.checksum}}}}}
         changed = join_names([f"the {source}" for source in config_sources.outdated_sources(pod, versions)])
+        ring, refusals = self.context.index.ring_of(pod), self.context.refusals
         try:
             raw = self.context.write(
                 "config", lambda: self.context.client.patch(path, patch, manager=CONFIG_MANAGER), patch_result
@@ -98,8 +100,9 @@ class RolloutReconciler:
                 change.is_started = True
                 return None
             note = f"The controller cannot start a rollout for {changed}, and tries again: {error.message}"
-            self.context.event_on_owners([pod], EventReason.ROLLOUT_NOT_STARTED, note)
+            refusals.report(ring, Write.ROLLOUT, path, owners_of([pod]), note)
             raise
+        refusals.end(ring, Write.ROLLOUT, path)
         change.is_started = True
         workload = Owner("apps/v1", pod.rollout_kind, name, raw["metadata"]["uid"]).reference(namespace)
         self.context.events.event(workload, EventReason.CONFIGURATION_CHANGED, f"Started a rollout for {changed}.")

@@ -6,11 +6,12 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
+from webhook.controller.refusals import Reference, Refusals
 from webhook.controller.rings.index import PodIndex
 from webhook.controller.rings.metrics import ControllerMetrics, Kind, Result
 from webhook.controller.settings import ControllerSettings
-from webhook.findings.event_reasons import EventReason
 from webhook.findings.model import FindingKind
+from webhook.findings.writes import Write
 from webhook.kube.client import ApiError, Client
 from webhook.kube.election import NotLeadingError
 from webhook.kube.events import Recorder
@@ -33,6 +34,7 @@ class RingContext:
     """This returns whether the process may write now."""
     metrics: ControllerMetrics
     events: Recorder
+    refusals: Refusals
     log: Log
 
     def check_leading(self) -> None:
@@ -54,19 +56,28 @@ class RingContext:
         """Apply a JSON Patch to a pod, and return the pod. Raise ApiError or NotLeadingError."""
         return self.write(kind, lambda: self.client.patch(path, operations, manager=manager), patch_result)
 
-    def report_denial(self, pod: RingPod, kind: Kind, error: ApiError) -> None:
-        """Write an Event on the owner of a pod if a policy of the cluster has refused a change of it."""
-        if error.denied and "NamespaceTerminating" not in error.causes:
+    def report_patch(self, pod: RingPod, kind: Kind, error: ApiError | None) -> None:
+        """Report on the owner of a pod that the cluster refuses a change of it, or no longer does."""
+        ring, subject = self.index.ring_of(pod), f"{kind} of {pod.uid}"
+        if error is None or error.not_found:
+            self.refusals.end(ring, Write.POD, subject)
+        elif error.refused:
             note = (
                 f"The API server refuses the controller's update of pod {pod.name} ({kind}). Make the pod pass this "
                 f"check, or exempt the controller from it: {error.message}"
             )
-            self.event_on_owners([pod], EventReason.POD_UPDATE_DENIED, note)
+            self.refusals.report(ring, Write.POD, subject, owners_of([pod]), note)
 
     def event_on_owners(self, pods: Iterable[RingPod], reason: FindingKind, note: str) -> None:
-        owners = {(pod.namespace, pod.owner) for pod in pods}
-        for namespace, owner in sorted(owners, key=lambda pair: (pair[0], pair[1].kind, pair[1].name)):
-            self.events.event(owner.reference(namespace), reason, note)
+        for owner in owners_of(pods):
+            self.events.event(owner, reason, note)
+
+
+def owners_of(pods: Iterable[RingPod]) -> list[Reference]:
+    """Return a reference to each owner of these pods, in a stable order."""
+    owners = {(pod.namespace, pod.owner) for pod in pods}
+    ordered = sorted(owners, key=lambda pair: (pair[0], pair[1].kind, pair[1].name))
+    return [owner.reference(namespace) for namespace, owner in ordered]
 
 
 def patch_result(error: ApiError) -> Result:

@@ -13,6 +13,7 @@ import threading
 import time
 from collections import defaultdict
 from collections.abc import Collection, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -25,6 +26,7 @@ from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.findings.event_reasons import EventReason
 from webhook.findings.ring_codes import RingCode
+from webhook.findings.writes import Write
 from webhook.kube.client import ApiError
 from webhook.kube.election import NotLeadingError
 from webhook.kube.errors import NO_RESPONSE, none_on_status
@@ -152,8 +154,8 @@ class KeyReconciler:
         """Reconcile the Service, and return whether it names the key, or cannot do so."""
         before = len(steps.errors)
         steps.run("service", lambda: self.services.ensure(ring, pods, revision))
-        # If a quota forbids the Service, or another program has taken its name, the ring still needs its key.
-        impossible = self.services.is_foreign(ring) or any(error.status == 403 for error in steps.errors[before:])
+        # If the cluster refuses the Service, or another program has taken its name, the ring still needs its key.
+        impossible = self.services.is_foreign(ring) or any(error.refused for error in steps.errors[before:])
         return impossible or self.services.key_revision(ring) is not None
 
     def _choose_revision(self, ring: Ring, pods: Sequence[RingPod], attempt: _Attempt) -> None:
@@ -162,28 +164,37 @@ class KeyReconciler:
         It has another key if its containers started before the master key existed, or if its Secret exists. Only the
         ring's own namespace counts, because anyone can create Secrets and pods in the others.
         """
-        master = self.master_key()
         starts = (pod.running_since for pod in pods if pod.running_since and pod.namespace == ring.namespace)
-        has_other_key = min(starts, default=math.inf) < master.created_at - _SKEW_SECONDS or self._exists(
-            ring, ring.namespace
-        )
+        with self._reporting_refusal(ring, ring.namespace, pods) as check:
+            check.is_needed = True  # The controller has no key for the ring until this succeeds.
+            master = self.master_key()
+            is_older = min(starts, default=math.inf) < master.created_at - _SKEW_SECONDS
+            has_other_key = is_older or self._exists(ring, ring.namespace)
         attempt.revision = keys.unknown_revision(ring) if has_other_key else master.key_of(ring).revision
         attempt.chosen = True
 
     def _ensure_secret(self, ring: Ring, pods: Sequence[RingPod], state: _KeyState, attempt: _Attempt) -> None:
         """Create the Secret of one namespace if it is missing. A ring with another key keeps that one."""
         namespace = pods[0].namespace
-        key = state.key = self._key(ring, state)  # This works even if a full quota hides whether the Secret exists.
-        if exists := self._exists(ring, namespace):
-            if key and attempt.chosen and namespace != ring.namespace:
-                self.services.event(ring, pods, RingCode.KEYS_DIFFER, keys.foreign_secret_note(ring, namespace))
-        elif key:
-            attempt.secret_created |= secrets.create(self.context, keys.secret(ring, namespace, key))
-        else:
+        with self._reporting_refusal(ring, namespace, pods) as check:
+            key = state.key = self._key(ring, state)  # This works even if a full quota hides whether the Secret exists.
+            exists = self._exists(ring, namespace)
+            if key and not exists:
+                check.is_needed = True
+                attempt.secret_created |= secrets.create(self.context, keys.secret(ring, namespace, key))
+        if exists and key and attempt.chosen and namespace != ring.namespace:
+            self.services.event(ring, pods, RingCode.KEYS_DIFFER, keys.foreign_secret_note(ring, namespace))
+        elif not exists and not key:
             self.services.event(
                 ring, pods, EventReason.RING_KEY_MISSING, keys.missing_key_note(ring, namespace, state.revision)
             )
         (state.missing.discard if exists or key else state.missing.add)(namespace)
+
+    def _reporting_refusal(
+        self, ring: Ring, namespace: str, pods: Sequence[RingPod]
+    ) -> AbstractContextManager[secrets.Check]:
+        name = f"{namespace}/{ring.key_secret_in(namespace)}"
+        return secrets.reporting_refusal(self.services, ring, Write.KEY, name, pods)
 
     def _key(self, ring: Ring, state: _KeyState) -> RingKey | None:
         """Return the ring's key, which is the derived one unless the ring already had another."""
@@ -213,7 +224,8 @@ class KeyReconciler:
             if stored is None:
                 self.context.check_leading()
                 # AlreadyExists: another controller was faster. The step fails, and reads that key when it is retried.
-                self.context.client.create(secrets.path(namespace), keys.master_secret(namespace, name, master))
+                with secrets.hiding_values(secret := keys.master_secret(namespace, name, master)):
+                    self.context.client.create(secrets.path(namespace), secret)
             self._master, self._master_due = master, time.monotonic() + self.context.settings.key_check
             return master
 

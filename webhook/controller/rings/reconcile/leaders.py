@@ -249,13 +249,17 @@ class LeaderReconciler:
                 ring_pod(self.context.patch_pod("leader", path, change.operations(), LEADER_MANAGER))
             )
         except ApiError as error:
+            self._report_patch(ring, change, error)
             if patch_result(error) != "error":
                 return False
-            for pod in self.index.pods(ring):
-                if pod.uid == change.uid:
-                    self.context.report_denial(pod, "leader", error)
             raise
+        self._report_patch(ring, change, None)
         return True
+
+    def _report_patch(self, ring: Ring, change: LabelChange, error: ApiError | None) -> None:
+        for pod in self.index.pods(ring):
+            if pod.uid == change.uid:
+                self.context.report_patch(pod, "leader", error)
 
 
 def _needs_write(pods: Sequence[RingPod], leadership: Leadership) -> bool:

@@ -2,19 +2,62 @@
 
 from __future__ import annotations
 
+import base64
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
 from functools import partial
 
+from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.metrics import Result
 from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.services import ServiceReconciler
 from webhook.controller.rings.reconcile.steps import Steps
+from webhook.findings.writes import Write
 from webhook.kube.client import ApiError
+from webhook.rings.pods import RingPod
 from webhook.rings.service import Object
 
 _RINGS_PER_CHECK_INTERVAL = 100
 """Each check is a request to the API server, so with more rings than this they are checked less often."""
+
+_START_SECONDS = 10.0
+"""If no pod has started after this time, a Secret whose existence cannot be verified counts as missing."""
+
+_MIN_SECRET_LINE = 16
+"""Shorter lines of a value, such as the header of a ring key, are not secret."""
+
+
+@dataclass(slots=True)
+class Check:
+    """What one attempt has learned about a Secret."""
+
+    is_needed: bool = False
+    """Whether a refusal certainly does harm. A full quota also refuses the dry run of a Secret that exists."""
+
+
+@contextmanager
+def reporting_refusal(
+    services: ServiceReconciler, ring: Ring, write: Write, name: str, pods: Sequence[RingPod]
+) -> Iterator[Check]:
+    """Report it if the API server refuses a request in the block. `name` is "namespace/name", and `pods` use it."""
+    check, refusals = Check(), services.context.refusals
+    try:
+        yield check
+    except ApiError as error:
+        if error.refused:
+            targets = services.refusal_targets(ring, pods)
+            has_waited = any(time.time() - pod.created > _START_SECONDS for pod in pods)
+            if check.is_needed or (has_waited and not any(pod.has_started for pod in pods)):
+                note = f"The API server refuses to create the Secret {name}: {error.message}"
+                refusals.report(ring, write, name, targets, note)
+            else:
+                note = f"The API server refuses the dry run that checks for the Secret {name}: {error.message}"
+                refusals.report_unverified(write, targets, note)
+        raise
+    refusals.end(ring, write, name)
 
 
 def interval(context: RingContext, rings: int) -> float:
@@ -36,16 +79,37 @@ def run_due(
 
 
 def exists(context: RingContext, secret: Object) -> bool:
-    """Return whether a Secret of this name exists. Raise ApiError or NotLeadingError."""
+    """Return whether a Secret of this name exists. Pass no secret value. Raise ApiError or NotLeadingError."""
     context.check_leading()
     collection = path(secret["metadata"]["namespace"])
-    return not _create_if_absent(lambda: context.client.create(collection, secret, dry_run=True))
+    try:
+        return not _create_if_absent(lambda: context.client.create(collection, secret, dry_run=True))
+    except ApiError as error:
+        error.message = error.withheld or error.message
+        raise
 
 
 def create(context: RingContext, secret: Object) -> bool:
     """Create a Secret, and return False if it already exists. Raise ApiError or NotLeadingError."""
     request = partial(context.client.create, path(secret["metadata"]["namespace"]), secret)
-    return _create_if_absent(lambda: context.write("secret", request, _write_result))
+    with hiding_values(secret):
+        return _create_if_absent(lambda: context.write("secret", request, _write_result))
+
+
+@contextmanager
+def hiding_values(secret: Object) -> Iterator[None]:
+    """Remove the values of a Secret from an ApiError, because an admission webhook may quote what it refuses."""
+    try:
+        yield
+    except ApiError as error:
+        message = error.message
+        for encoded in secret["data"].values():
+            lines = base64.b64decode(encoded).decode(errors="replace").split("\n")
+            for text in (encoded, *(line for line in lines if len(line) >= _MIN_SECRET_LINE)):
+                message = message.replace(text, "…")
+        if message != error.message:
+            raise replace(error, message=message) from None
+        raise
 
 
 def path(namespace: str) -> str:

@@ -7,12 +7,14 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from webhook.annotations.ring_names import Ring
+from webhook.controller.refusals import Reference
 from webhook.controller.rings.metrics import Result
-from webhook.controller.rings.reconcile.context import RingContext
+from webhook.controller.rings.reconcile.context import RingContext, owners_of
 from webhook.controller.rings.reconcile.steps import namespace_unavailable
 from webhook.findings.event_reasons import EventReason
 from webhook.findings.model import FindingKind
 from webhook.findings.ring_codes import RingCode
+from webhook.findings.writes import Write
 from webhook.kube.client import ApiError
 from webhook.rings import service
 from webhook.rings.leadership import record
@@ -23,6 +25,9 @@ MANAGER = "habitat-webhook-controller"
 FOREIGN_RETRY_SECONDS = 60.0
 WATCH_LAG_SECONDS = 1.0
 """The watch shows a write within this time."""
+
+_MAX_OWNERS = 10
+"""The Event about a refusal is repeated, so only this many of a ring's workloads get it."""
 
 
 class ServiceReconciler:
@@ -87,8 +92,8 @@ class ServiceReconciler:
             return WATCH_LAG_SECONDS
         reasons = service.drift(current)
         if service.needs_recreation(current):
-            self._write(lambda: self.client.delete(_path(ring), uid=current["metadata"]["uid"]))
-            created = self._write(lambda: self.client.create(_collection(ring), service.replacement(current)))
+            self._write(ring, lambda: self.client.delete(_path(ring), uid=current["metadata"]["uid"]))
+            created = self._write(ring, lambda: self.client.create(_collection(ring), service.replacement(current)))
             note = f"Deleted and created again, because {join_clauses(reasons)}."
             self._event_on(created, EventReason.SERVICE_RECREATED, note)
             return None
@@ -116,21 +121,21 @@ class ServiceReconciler:
         remaining = since + self.context.settings.ring_linger - time.monotonic()
         if remaining > 0:
             return remaining
-        self._write(lambda: self.client.delete(_path(ring), uid=current["metadata"]["uid"]))
+        self._write(ring, lambda: self.client.delete(_path(ring), uid=current["metadata"]["uid"]))
         self._empty_since.pop(ring, None)
         return None
 
     def replace(self, ring: Ring, changed: Mapping[str, Any]) -> bool:
         """Update the Service, and return False if it has changed since it was read."""
         body = {"apiVersion": "v1", "kind": "Service"} | dict(changed)
-        return self._write(lambda: self.client.replace(_path(ring), body, manager=MANAGER)) is not None
+        return self._write(ring, lambda: self.client.replace(_path(ring), body, manager=MANAGER)) is not None
 
     def _create(self, ring: Ring, pods: Iterable[RingPod], revision: str | None) -> float | None:
         desired = service.desired_service(ring)
         if revision:
             desired = service.with_annotation(desired, service.KEY_REVISION, revision)
         try:
-            created = self._write(lambda: self.client.create(_collection(ring), desired, manager=MANAGER))
+            created = self._write(ring, lambda: self.client.create(_collection(ring), desired, manager=MANAGER))
         except ApiError as error:
             if error.reason != "AlreadyExists":
                 raise
@@ -164,24 +169,45 @@ class ServiceReconciler:
 
     def _event_on(self, current: Mapping[str, Any] | None, reason: FindingKind, note: str) -> None:
         if current:
-            metadata = current["metadata"]
-            reference = {"apiVersion": "v1", "kind": "Service"} | {k: metadata[k] for k in ("namespace", "name", "uid")}
-            self.context.events.event(reference, reason, note)
+            self.context.events.event(_reference(current), reason, note)
 
     def event(self, ring: Ring, pods: Iterable[RingPod], reason: FindingKind, note: str) -> None:
         """Write an Event where people look for it: on the ring's Service, and on the owners of these pods."""
         self._event_on(self.cached(ring), reason, note)
         self.context.event_on_owners(pods, reason, note)
 
-    def _write(self, call: Callable[[], Any]) -> Any:
+    def refusal_targets(self, ring: Ring, pods: Iterable[RingPod]) -> list[Reference]:
+        """Return the objects that get the Event about a refusal: the ring's Service, and owners of these pods."""
+        current = self.cached(ring)
+        return [*([_reference(current)] if current else []), *owners_of(pods)[:_MAX_OWNERS]]
+
+    def _write(self, ring: Ring, call: Callable[[], Any]) -> Any:
         """Return the response, or None if the Service has changed or was deleted. The watch then reports that."""
         try:
-            return self.context.write("service", call, _write_result)
+            response = self.context.write("service", call, _write_result)
         except ApiError as error:
             stale = error.not_found or (error.conflict and error.reason == "Conflict")
             if stale and not namespace_unavailable(error):
                 return None
+            if error.refused:
+                self._report_refusal(ring, error)
             raise
+        self.context.refusals.end(ring, Write.SERVICE, "")
+        return response
+
+    def _report_refusal(self, ring: Ring, error: ApiError) -> None:
+        """Report a refused write, unless the ring has no pods that need it."""
+        pods = [pod for pod in self.context.index.pods(ring) if not pod.terminating_or_finished]
+        if pods:
+            own = [pod for pod in pods if pod.namespace == ring.namespace]
+            verb = "update" if self.cached(ring) else "create"
+            note = f"The API server refuses to {verb} the Service {ring.namespace}/{ring.service}: {error.message}"
+            self.context.refusals.report(ring, Write.SERVICE, "", self.refusal_targets(ring, own or pods), note)
+
+
+def _reference(current: Mapping[str, Any]) -> Reference:
+    metadata = current["metadata"]
+    return {"apiVersion": "v1", "kind": "Service"} | {key: metadata[key] for key in ("namespace", "name", "uid")}
 
 
 def _must_stay(current: Mapping[str, Any]) -> bool:

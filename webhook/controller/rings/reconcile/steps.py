@@ -34,14 +34,15 @@ class Steps:
     """The steps of one reconciliation. Pass the `failed` steps of the previous one to continue their backoff.
 
     Afterward, `requeue_delays` has the seconds after which steps want to run again, and `errors` has the new errors.
-    `failed` has every step that is backing off, by name.
+    `failed` has every step that is backing off, by name. No step backs off for longer than `max_delay` seconds.
     """
 
-    def __init__(self, previous: Mapping[str, Failure] | None = None) -> None:
+    def __init__(self, previous: Mapping[str, Failure] | None = None, max_delay: float = math.inf) -> None:
         self.requeue_delays: list[float] = []
         self.errors: list[ApiError] = []
         self.failed: dict[str, Failure] = {}
         self._previous = previous or {}
+        self._max_delay = max_delay
 
     def run(self, name: str, step: Callable[[], float | None]) -> bool:
         """Run a step unless it is backing off, and return whether it has succeeded.
@@ -51,14 +52,15 @@ class Steps:
         previous = self._previous.get(name, _NONE)
         now = time.monotonic()
         if previous.due > now:
-            self.failed[name] = previous
-            self.requeue_delays.append(previous.due - now)
+            self.failed[name] = Failure(previous.count, min(previous.due, now + self._max_delay))
+            self.requeue_delays.append(self.failed[name].due - now)
             return False
         try:
             requeue_after = step()
         except ApiError as error:
             self.errors.append(error)
-            delay = min(backoff(previous.count), _UNAVAILABLE_SECONDS if namespace_unavailable(error) else math.inf)
+            max_delay = _UNAVAILABLE_SECONDS if namespace_unavailable(error) else self._max_delay
+            delay = min(backoff(previous.count), max_delay)
             self.failed[name] = Failure(previous.count + 1, time.monotonic() + delay)
             self.requeue_delays.append(delay)
             return False

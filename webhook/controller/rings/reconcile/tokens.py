@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import math
 import time
 from collections import defaultdict
@@ -14,9 +13,8 @@ from webhook.annotations.ring_names import Ring
 from webhook.controller.rings.reconcile import secrets
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
-from webhook.controller.rings.reconcile.steps import Steps, namespace_unavailable
-from webhook.findings.event_reasons import EventReason
-from webhook.kube.client import ApiError
+from webhook.controller.rings.reconcile.steps import Steps
+from webhook.findings.writes import Write
 from webhook.rings import tokens
 from webhook.rings.pods import RingPod
 
@@ -96,18 +94,8 @@ class TokenReconciler:
     def _ensure_secret(self, ring: Ring, pods: Sequence[RingPod]) -> None:
         namespace = pods[0].namespace
         token = self._rings[ring].by_namespace[namespace][0]
-        try:
+        name = f"{namespace}/{ring.token_secret_in(namespace)}"
+        with secrets.reporting_refusal(self.keys.services, ring, Write.TOKEN, name, pods) as check:
             if not secrets.exists(self.context, tokens.dry_run_secret(ring, namespace)):
+                check.is_needed = True
                 secrets.create(self.context, tokens.secret(ring, namespace, token))
-        except ApiError as error:
-            # An admission webhook may quote the object that it refuses.
-            encoded = base64.b64encode(token.encode()).decode()
-            message = error.message.replace(token, "…").replace(encoded, "…")
-            # A full quota also refuses the dry run of a Secret that exists, which running pods do not notice.
-            is_refused = (error.denied or error.status == 403) and not namespace_unavailable(error)
-            if is_refused and not any(pod.has_started for pod in pods):
-                note = tokens.missing_token_note(ring, namespace, message)
-                self.keys.services.event(ring, pods, EventReason.GATEWAY_TOKEN_MISSING, note)
-            if message != error.message:
-                raise ApiError(error.status, error.reason, message) from None
-            raise

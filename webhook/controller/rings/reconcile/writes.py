@@ -142,12 +142,13 @@ class PodWriter:
         try:
             response = self.context.patch_pod(change.kind, change.pod.path, change.operations(), change.manager)
         except ApiError as error:
-            self.context.report_denial(change.pod, change.kind, error)
+            self.context.report_patch(change.pod, change.kind, error)
             result, pod = patch_result(error), full_name(change.pod)
             if result != "gone":
                 log = partial(self.context.log, "debug" if result == "conflict" else "warning")
                 log("pod not written", pod=pod, kind=change.kind, error=str(error))
             return result
+        self.context.report_patch(change.pod, change.kind, None)
         if change.kind != "config":  # The next plan must not repeat the write. Waves wait for the watch instead.
             self.context.index.put_written(ring_pod(response))
         return "ok"

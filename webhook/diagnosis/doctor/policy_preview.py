@@ -1,0 +1,49 @@
+"""Find the workloads that a policy would refuse if all of its rules were enforced."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from webhook.annotations.problems import Problem
+from webhook.detection.slipped_through import requests_injection
+from webhook.diagnosis.explain.entries import WebhookEntry
+from webhook.diagnosis.explain.explanation import Subject, explain
+from webhook.diagnosis.explain.installation_context import InstallationContext
+from webhook.diagnosis.explain.matching import Match
+from webhook.inject.decide import has_habitat_annotations
+from webhook.objects.namespaces import Namespace
+from webhook.policy.follow import check_follow
+from webhook.policy.policy import Policy
+
+
+class PolicyPreview:
+    """Compares what the installed policy refuses with what an enforced `candidate` would refuse."""
+
+    def __init__(
+        self,
+        candidate: Policy,
+        entries: Sequence[WebhookEntry],
+        installation: InstallationContext,
+        namespaces: Mapping[str, Namespace],
+    ) -> None:
+        self._entries, self._namespaces = entries, namespaces
+        self._today, self._enforced = installation, replace(installation, policy=candidate.with_rules_enforced())
+
+    def new_problems(self, subject: Subject) -> list[Problem]:
+        """Return the problems that a workload or a pod would get, and does not have today."""
+        problems = list(self._problems(subject, self._enforced))
+        known = set(self._problems(subject, self._today)) if problems else set()
+        return [problem for problem in problems if problem not in known]
+
+    def _problems(self, subject: Subject, installation: InstallationContext) -> Iterator[Problem]:
+        namespace = self._namespaces.get(subject.namespace)
+        context = installation.webhook_context(subject.namespace, namespace, subject.template)
+        if not requests_injection(subject.template, context):
+            return
+        explanation = explain(subject, self._entries, installation, namespace)
+        is_sent = any(verdict.match is not Match.NOT_SENT for verdict in explanation.verdicts)
+        # The API server sends pods that a rule opts in only after the Helm value policy.optIn is set for that rule.
+        if is_sent or not has_habitat_annotations(subject.template):
+            yield from explanation.outcome.problems
+            yield from check_follow(subject.object, context).problems

@@ -1,0 +1,56 @@
+"""Read the Events that quote a refusal of the API server. Anyone who may create Events can choose their content."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from webhook.objects.raw import mapping, string
+from webhook.text import truncate
+
+_MAX_MESSAGE_LENGTH = 1024
+
+
+@dataclass(frozen=True, slots=True)
+class ObjectEvent:
+    """An Event and the object that it regards. Times are in seconds since the epoch."""
+
+    namespace: str
+    api_version: str
+    kind: str
+    name: str
+    uid: str
+    reason: str
+    action: str
+    message: str
+    first: float
+    last: float
+
+    @classmethod
+    def read(cls, raw: Mapping[str, Any]) -> ObjectEvent:
+        """Read an Event of the core API, in which the writers of the two Event APIs fill different fields of time."""
+        regarding = mapping(raw, "involvedObject")
+        first = parse_time(string(raw, "firstTimestamp") or string(raw, "eventTime"))
+        last = parse_time(string(mapping(raw, "series"), "lastObservedTime") or string(raw, "lastTimestamp"))
+        return cls(
+            namespace=string(mapping(raw, "metadata"), "namespace"),
+            api_version=string(regarding, "apiVersion"),
+            kind=string(regarding, "kind"),
+            name=string(regarding, "name"),
+            uid=string(regarding, "uid"),
+            reason=string(raw, "reason"),
+            action=string(raw, "action"),
+            message=truncate(string(raw, "message"), _MAX_MESSAGE_LENGTH),
+            first=first,
+            last=max(first, last),
+        )
+
+
+def parse_time(text: str) -> float:
+    """Return the seconds since the epoch of a timestamp, or 0 if there is none."""
+    try:
+        return datetime.fromisoformat(text).timestamp()
+    except ValueError:
+        return 0.0
