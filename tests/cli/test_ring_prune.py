@@ -72,6 +72,11 @@ def test_prune_keeps_a_ring_that_may_be_in_use(
     assert not any(path.endswith(KEY) for path, _ in api.requests)
 
 
+def test_prune_also_looks_for_pods_with_discovery_dns(api: FakeApiServer) -> None:
+    api.run("ring", "prune", "--dry-run")
+    assert "habitat.sh/joins=pr-1" in str(api.requests)
+
+
 def test_prune_needs_only_its_namespace_for_a_ring_that_is_not_shared(api: FakeApiServer) -> None:
     api["v1/pods"] = 403
     assert api.run("ring", "prune", "--shared-rings=").stdout.count("deleted") == 2

@@ -15,6 +15,7 @@ from typing import Any
 from webhook.annotations.ring_names import Ring
 from webhook.diagnosis.queries import collection_path, list_objects
 from webhook.diagnosis.status.report import Scope
+from webhook.inject.membership import JOINS_LABEL
 from webhook.kube.client import Client
 from webhook.kube.errors import ApiError, none_on_status
 from webhook.kube.paths import path_to
@@ -113,9 +114,10 @@ def _obstacles(client: Client, ring: Ring, scope: Scope) -> Iterator[str]:
 
 
 def _has_pods(client: Client, namespace: str, label: str) -> bool:
-    """Return whether a pod that has not finished has this ring label. A terminating pod counts."""
-    path, labels = collection_path("/api/v1", "pods", namespace), f"{service.RING_LABEL}={label}"
-    return any(page for page, _ in client.list(path, labels=labels, fields=_UNFINISHED, metadata_only=True))
+    """Return whether a pod that has not finished names this ring, with any discovery. A terminating pod counts."""
+    path, selectors = collection_path("/api/v1", "pods", namespace), (service.RING_LABEL, JOINS_LABEL)
+    pages = (client.list(path, labels=f"{name}={label}", fields=_UNFINISHED, metadata_only=True) for name in selectors)
+    return any(page for listed in pages for page, _ in listed)
 
 
 def _claim_exists(client: Client, namespace: str, name: str) -> bool:

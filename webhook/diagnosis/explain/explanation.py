@@ -21,6 +21,7 @@ from webhook.diagnosis.explain.matching import ApiRequest, Match, Verdict, match
 from webhook.diagnosis.explain.parts import Lines, injected_parts
 from webhook.diagnosis.explain.resources import POD, Resource
 from webhook.diagnosis.restarts import Workload
+from webhook.findings.doctor_codes import DoctorCode
 from webhook.inject import Outcome, Pod, apply, inject, record
 from webhook.inject.decide import decide, has_habitat_annotations
 from webhook.inject.membership import ROLE_LABELS
@@ -270,7 +271,7 @@ def _slipped_through(pod: Pod) -> Conclusion:
     restart = "Restart its workload with kubectl rollout restart. `habitat-webhook doctor` finds all such pods."
     return Conclusion(
         Result.LEFT_ALONE,
-        "SlippedThrough",
+        DoctorCode.SLIPPED_THROUGH.code,
         "The pod was not injected when it was created, but a new one would be.",
         Workload.from_pod_metadata(mapping(pod, "metadata")).advice(restart),
     )
