@@ -6,9 +6,12 @@ from dataclasses import replace
 
 import pytest
 
+from testbed.rings.model.pods import numbered_pod
 from tests.rings.delivery.application import Application
 from webhook.rings.gossip.reported import Crashes, Process, SupervisorIdentity
 from webhook.rings.gossip.reported_services import LoadedService
+from webhook.rings.observation.container_state import ContainerState
+from webhook.rings.observation.crash_loops import CrashCounter
 from webhook.rings.observation.reconfiguration import Outcome, Reconfiguration
 
 
@@ -59,3 +62,9 @@ def test_healer_reports_a_crash_after_a_change_although_the_pod_stays_ready():
 
     assert change(1, exits_after=3) == [Outcome.PENDING, Outcome.CRASHED]
     assert change(2, exits_after=None) == [Outcome.PENDING, Outcome.UP]
+
+
+def test_supervisor_that_reports_no_process_leaves_the_decision_to_readiness():
+    container = ContainerState(numbered_pod(1), 0.0, CrashCounter(0.0))
+    container.record(replace(report(0, 30), process=None), 1.0)
+    assert container.config_outcome is None

@@ -66,7 +66,7 @@ class ConfigPod:
     has_leader_topology: bool
     created: float
     outcome: Outcome | None = None
-    """What its Supervisor reports since the pod has this generation, or None if the controller cannot query it."""
+    """What its Supervisor reports since the pod has this generation, or None if the controller cannot know."""
 
 
 @dataclass(frozen=True, slots=True)

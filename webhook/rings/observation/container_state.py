@@ -67,8 +67,13 @@ class ContainerState:
         self.pod = pod
 
     @property
-    def config_outcome(self) -> Outcome:
-        """How the service does with its configuration. The kubelet can deliver one without the controller."""
+    def config_outcome(self) -> Outcome | None:
+        """How the service does with its configuration, or None if its Supervisor reports no crashes.
+
+        A crash loop also counts without a new generation, because the kubelet can deliver a change by itself.
+        """
+        if self.identity is None or self.identity.process is None:
+            return None
         outcome = self.reconfiguration.outcome if self.reconfiguration else Outcome.UP
         if outcome is Outcome.CRASHED and not self.crashes.in_a_row:
             return Outcome.UP

@@ -30,7 +30,7 @@ class LiveSupervisor:
     has_warning: bool = False
     """Whether that hook passed with a warning when its service was last checked."""
     service: LoadedService | None = None
-    reconfiguration: Outcome = Outcome.UP
+    reconfiguration: Outcome | None = None
 
     @property
     def has_suitability_hook(self) -> bool:

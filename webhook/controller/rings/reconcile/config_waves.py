@@ -35,7 +35,7 @@ class WaveReconciler:
     def __init__(self, services: ServiceReconciler, writer: PodWriter) -> None:
         self.context, self.services, self.writer = writer.context, services, writer
         self._states: dict[Ring, WaveState] = {}
-        self._outcomes: dict[Ring, dict[str, tuple[str | None, Outcome]]] = {}  # uid -> (generation, outcome)
+        self._outcomes: dict[Ring, dict[str, tuple[str | None, Outcome | None]]] = {}  # The text is a generation.
 
     def clear(self) -> None:
         self._states.clear()
