@@ -7,6 +7,7 @@ import contextlib
 import json
 import signal
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 from bench import engine, memory, mutate, pod_create, policy
@@ -59,6 +60,7 @@ def main() -> int:
 def _run(arguments: argparse.Namespace) -> list[Section]:
     parts = arguments.only or list(PARTS)
     run_size = QUICK if arguments.quick else FULL
+    run_size = replace(run_size, rounds=max(1, arguments.rounds or run_size.rounds))
     others = [parse_server_option(text) for text in arguments.server]
     annotations = dict(_parse_annotation(text) for text in arguments.annotation)
     annotations |= VAULT_ANNOTATIONS if arguments.vault_k8s else {}
@@ -111,6 +113,7 @@ def _parser() -> argparse.ArgumentParser:
         prog="python -m bench", description="Measure what habitat-webhook costs, beside references."
     )
     parser.add_argument("--quick", action="store_true", help="run fewer rounds; the figures are rough")
+    parser.add_argument("--rounds", type=int, metavar="N", help="run N rounds, for a machine whose speed varies")
     parts = "; ".join(f"{letter}: {description}" for letter, description in PARTS.items())
     parser.add_argument("--only", action="append", choices=PARTS, help=f"one part, may be repeated ({parts})")
     parser.add_argument(
