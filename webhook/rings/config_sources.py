@@ -155,7 +155,7 @@ def invalid_sources(pods: Iterable[RingPod], versions: Versions) -> dict[Source,
     """Return a finding about each user.toml of these pods that their Supervisors cannot read."""
     users: dict[Source, list[str]] = defaultdict(list)
     for pod in pods:
-        if (source := config_source(pod)) in versions and source and versions[source].toml_error:
+        if (source := config_source(pod)) and source in versions and versions[source].toml_error:
             users[source].append(full_name(pod))
     return {
         source: Finding(

@@ -130,8 +130,8 @@ def plan_wave(pods: Sequence[ConfigPod], state: WaveState, now: float, pace: Pac
 
     stale = [p for p in pods if p.desired_generation != p.generation and p.uid not in pending]
     at_once = [p for p in stale if not p.running or p.generation is None or p.outcome is Outcome.CRASHED]
-    stopped, is_urgent = {p.desired_generation for p in failed}, {p.uid for p in at_once}
-    waiting = [p for p in stale if p.uid not in is_urgent]
+    stopped, urgent = {p.desired_generation for p in failed}, {p.uid for p in at_once}
+    waiting = [p for p in stale if p.uid not in urgent]
     eligible = [p for p in waiting if p.desired_generation not in stopped]
     corrected = [p for p in at_once if p.running and p.generation is not None]
     is_held = bool(unfinished or corrected) or any(sent[uid].is_watched for uid in pending)

@@ -37,7 +37,7 @@ CASES = [
 
 @pytest.fixture
 def policy(rings: Installation) -> Iterator[None]:
-    """Install a ValidatingAdmissionPolicy, which refuses with the status 422 unless it is told otherwise."""
+    """Install a ValidatingAdmissionPolicy, which refuses with the status 422 by default."""
     resources = ["pods", "secrets", "services"]
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE", "UPDATE"], "resources": resources}
     selector = {"matchExpressions": [{"key": "refuse", "operator": "Exists"}]}

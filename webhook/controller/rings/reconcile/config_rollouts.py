@@ -111,8 +111,7 @@ class RolloutReconciler:
 
 def _checksum(pod: RingPod, versions: Versions) -> str:
     """Return the checksum of the sources that a pod copies, or "" if no new pod could start with them."""
-    config = config_sources.config_source(pod)
-    if not pod.config.by_rollout or (config in versions and config and versions[config].toml_error):
+    if not pod.config.by_rollout or config_sources.invalid_sources([pod], versions):
         return ""
     generations = [versions[source].generation for source in config_sources.sources(pod) if source in versions]
     return hashlib.sha256(" ".join(generations).encode()).hexdigest()[:GENERATION_LENGTH]
