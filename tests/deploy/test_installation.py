@@ -129,7 +129,7 @@ def test_upgrade_with_kustomize_keeps_the_image_the_policy_and_the_ca(applied: I
 
 
 def test_webhook_switched_off_and_on_has_no_ca_until_the_controller_adds_it(applied: Installed) -> None:
-    run(applied.cluster, "upgrade-uninstall.md", "Turn injection off and on")
+    run(applied.cluster, "runbook.md", "Remove the webhook configurations")
     applied.cluster.apply(INSTALL.read_text())
     assert all("caBundle" not in w["clientConfig"] for w in applied.configuration()["webhooks"])
     applied.publish_ca()

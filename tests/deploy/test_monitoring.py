@@ -165,7 +165,8 @@ def test_alert_says_what_it_means_and_leads_to_the_runbook(rule: dict[str, dict[
     assert annotations["description"].endswith(".")
     assert rule["labels"]["severity"] in ("critical", "warning", "info")
     assert annotations["runbook_url"] == f"{DOCS_URL}/runbook.md#{name.lower()}"
-    assert passage("runbook.md", name.lower()).startswith(f"{name} | {rule['labels']['severity']} | ")
+    severity_and_delay = ", ".join(filter(None, (rule["labels"]["severity"], str(rule.get("for", "")))))
+    assert passage("runbook.md", name.lower()).startswith(f"{name} | {severity_and_delay} | ")
 
 
 def test_every_anchor_of_an_alert_in_the_runbook_is_that_of_an_alert() -> None:

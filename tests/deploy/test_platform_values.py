@@ -23,9 +23,12 @@ from testbed.installation.chart import (
     images,
     pods,
     render_with,
+    template,
     variables,
 )
 from testbed.installation.manifests import Document, named, parse
+from testbed.manual.page import passage
+from webhook.admission.policy.reader import read_policy
 from webhook.common.runtime.settings import environment_variable
 from webhook.controller.settings import ControllerSettings
 
@@ -261,3 +264,13 @@ def test_labels_and_annotations_of_created_objects_reach_the_controller() -> Non
     environment = variables(container(documents, CONTROLLER))
     settings = {name: environment[environment_variable(name)] for name in ("object_labels", "object_annotations")}
     assert ControllerSettings(**settings).object_metadata() == {"labels": labels, "annotations": annotations}
+
+
+def test_documented_values_for_production_turn_on_the_alerts_and_a_valid_policy(tmp_path: Path) -> None:
+    (text,) = re.findall(r"```yaml\n(.*?)```", passage("install.md", "prepare-for-production"), re.DOTALL)
+    (tmp_path / "values.yaml").write_text(text)
+    objects = parse(template(f"--values={tmp_path / 'values.yaml'}"))
+    assert {"PodMonitor", "PrometheusRule"} <= {document["kind"] for document in objects}
+    policy = named(objects, "ConfigMap", "habitat-webhook-policy")["data"]["policy.yaml"]
+    document, problems = read_policy(policy.encode(), "policy.yaml")
+    assert (len(document.rules), problems) == (1, ())

@@ -9,6 +9,7 @@ from __future__ import annotations
 import posixpath
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
@@ -41,6 +42,8 @@ DOCS = ROOT / "docs"
 REFERENCE = DOCS / "reference"
 
 _NO_ACTION = "No action is needed."
+_MIN_SHARING_COMMANDS = 3
+"""An option that this many commands have with the same text is described once."""
 _ROLES = ("serve", "controller", "image-builder")
 """The chart sets the options of these commands, so the page omits them."""
 
@@ -161,9 +164,34 @@ def _options(command: click.Command) -> list[tuple[str, str]]:
     ]
 
 
+def _long_flag(option: tuple[str, str]) -> str:
+    return re.findall(r"--[\w-]+", option[0])[0]
+
+
+def _one_for_each_flag(options: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
+    """Keep the first option of each name, so that a name in a command's section has one meaning."""
+    first: dict[str, tuple[str, str]] = {}
+    for option in options:
+        first.setdefault(_long_flag(option), option)
+    return [first[flag] for flag in sorted(first)]
+
+
 def _commands() -> str:
     commands = dict(_leaves(cli))
     options = {name: rows for name, command in commands.items() if name not in _ROLES and (rows := _options(command))}
+
+    counts = Counter(option for rows in options.values() for option in rows)
+    shared = _one_for_each_flag(option for option, count in counts.most_common() if count >= _MIN_SHARING_COMMANDS)
+
+    def section(name: str) -> str:
+        own = [option for option in options[name] if option not in shared]
+        flags = ", ".join(f"`{_long_flag(option)}`" for option in options[name] if option in shared)
+        parts = (
+            f"## {name}",
+            own and _table(("option", "effect"), own),
+            flags and f"[Shared](#shared-options): {flags}",
+        )
+        return "\n\n".join(filter(None, parts))
 
     def row(name: str) -> tuple[str, str]:
         link = f"[`{name}`](#{name.replace(' ', '-')})" if name in options else f"`{name}`"
@@ -174,7 +202,9 @@ def _commands() -> str:
         "`webhook/cli`",
         "`habitat-webhook COMMAND --help` has examples. See also [Command line](command-line.md).",
         _table(("command", "purpose"), map(row, commands)),
-        *(f"## {name}\n\n{_table(('option', 'effect'), rows)}" for name, rows in options.items()),
+        "## Shared options",
+        _table(("option", "effect"), shared),
+        *map(section, options),
     )
 
 

@@ -138,27 +138,27 @@ class Options:
     )
     binding_mode: str | None = option(
         kinds.choice("strict", "relaxed"),
-        "strict: the service starts when every bind is available. relaxed: it starts at once.",
+        "strict or unset: the service starts when every bind is available. relaxed: it starts at once.",
         example="relaxed",
         flag=Flag("--binding-mode"),
     )
     update_strategy: str | None = option(
         kinds.choice("none", "at-once", "rolling"),
-        "How the Supervisor installs new releases from Builder. at-once and rolling change packages in running pods.",
+        "at-once and rolling install new releases from Builder in running pods. none or unset: nothing is installed.",
         example="none",
         flag=Flag("--strategy"),
         heading="Updates",
     )
     update_condition: str | None = option(
         kinds.choice("latest", "track-channel"),
-        "latest: the newest release in the channel. track-channel: whatever the channel has, even an older release. "
-        "Needs Supervisor 1.5.56 or newer; older ones exit.",
+        "latest or unset: the newest release in the channel. track-channel: whatever the channel has, even an older "
+        "release. Needs Supervisor 1.5.56 or newer; older ones exit.",
         example="track-channel",
         flag=Flag("--update-condition"),
     )
     channel: str | None = option(
         kinds.CHANNEL,
-        "The Builder channel to get packages from.",
+        "The Builder channel to get packages from. Unset: stable with Supervisor 1.6, and base with 2.",
         example="stable",
         flag=Flag("--channel"),
     )
@@ -176,7 +176,7 @@ class Options:
     )
     service_update_period: int | None = option(
         kinds.SECONDS,
-        "Seconds between two checks for a new release. Needs Supervisor 1.6.48 or newer; older ones exit.",
+        "Seconds between two checks for a new release. Unset: 60. Needs Supervisor 1.6.48 or newer; older ones exit.",
         example="300",
         flag=Flag("--service-update-period"),
     )
@@ -347,7 +347,8 @@ class Options:
     shutdown_timeout: int | None = option(
         kinds.SECONDS,
         "Seconds that the service gets to stop after its package's signal, in a restart and when its pod stops. The "
-        "pod's grace period also limits the latter.",
+        "pod's grace period also limits the latter. Unset: 8, unless the package names a time for restarts, or the "
+        "pod has a grace period above 30.",
         example="8",
         flag=Flag("--shutdown-timeout"),
     )
