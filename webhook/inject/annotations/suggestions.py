@@ -122,7 +122,7 @@ _IN_TOML_LINE = (
 
 
 def suggest_value(kind: ValueKind[Any], text: str, error: str) -> str:
-    """Return the wrong part of a text that a kind has refused with `error`, and a suggestion. Return "" for none."""
+    """Return the wrong part of a value that a kind has refused with `error`, and a suggestion, or ""."""
     if kind is kinds.CONFIG:
         return _explain_toml(text, error)
     if len(text) > MAX_LENGTH:
@@ -152,7 +152,7 @@ def _correct(kind: ValueKind[Any], text: str, explanations: list[str]) -> str:
 
 
 def _similar_words(text: str, choices: Sequence[str]) -> Iterator[str]:
-    """Yield the words that a text may stand for, the most likely first."""
+    """Yield the words that a misspelled value may stand for, the most likely first."""
     if text in _WORDS_FOR_ON:
         yield from _VALUES_FOR_ON
     elif text in _WORDS_FOR_OFF:

@@ -37,7 +37,7 @@ _MAY_DIFFER = re.compile(r"[{:]|\\[ex]|[0-9A-Fa-f_]{16}")
 
 
 class Fault(Enum):
-    """How a Supervisor fails to read a text."""
+    """How a Supervisor fails to read a configuration."""
 
     ENCODING = auto()
     """Every Supervisor ignores the file, and uses the package's defaults."""
@@ -48,7 +48,7 @@ class Fault(Enum):
 
 
 class TomlProblem(NamedTuple):
-    """What is wrong with a text."""
+    """What is wrong with a configuration."""
 
     fault: Fault
     message: str
@@ -112,7 +112,7 @@ def _find_unsupported_value(root: object) -> str:
 
 
 def _check_parsed(text: str) -> TomlProblem | None:
-    """Return why a Supervisor cannot read a text that rtoml has accepted, or None if both generations can."""
+    """Return why a Supervisor cannot read TOML that rtoml has accepted, or None if both generations can."""
     first: dict[Fault, tuple[str, int]] = {}
     for fault, what, offset in _scan(text) if _MAY_DIFFER.search(text) else ():
         first.setdefault(fault, (what, offset))

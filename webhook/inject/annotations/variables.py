@@ -72,7 +72,7 @@ def is_unresolved(text: str | None) -> bool:
 
 
 def referenced_names(text: str) -> list[str]:
-    """Return the name in each `$(NAME)` of a text."""
+    """Return the name in each `$(NAME)` of a string."""
     end = text.rfind(")") + 1  # as in ReferenceExpander.expand
     return [name for name in _REFERENCE.findall(text, 0, end) if name]
 
