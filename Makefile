@@ -56,7 +56,8 @@ test-cluster: venv ## the tests on a real API server, and those of the chart and
 	@$(GO_RUNTIME) $(TESTS) -n $(JOBS) -m cluster $(PYTEST)
 
 test-faults: venv ## random faults and operations in the model, judged by the rules of leadership (HISTORIES=N SEED=N JOBS=N)
-	@$(BIN)/python -m testbed.rings.faults --histories $(or $(HISTORIES),1000) --seed $(or $(SEED),0) --jobs $(JOBS)
+	@nice -n $(or $(NICENESS),0) \
+	  $(BIN)/python -m testbed.rings.faults --histories $(or $(HISTORIES),1000) --seed $(or $(SEED),0) --jobs $(JOBS)
 
 test-mutations: venv ## small mistakes in the controller, which small tests and those histories must find (JOBS=N)
 	@$(BIN)/python -m testbed.rings.conditions

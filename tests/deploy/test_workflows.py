@@ -7,9 +7,12 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 from testbed import ROOT
+
+SUITES = ("test", "test-cluster", "test-go", "test-node", "test-faults")
 
 
 def steps(workflow: str) -> list[dict[str, Any]]:
@@ -32,13 +35,15 @@ def test_ci_builds_the_image_for_the_same_platforms_by_the_same_actions() -> Non
     assert builds("ci") == builds("release") != []
 
 
-def test_ci_runs_each_suite_once_and_fails_if_one_has_failed(tmp_path: Path) -> None:
-    """The stand-in for make is flaky: it fails only the first time. The one for id keeps apt-get from running."""
-    scripts = {"make": f'echo "$1" >>{tmp_path}/calls; [ "$(wc -l <{tmp_path}/calls)" != 1 ]', "id": "echo 1000"}
+@pytest.mark.parametrize("failing", SUITES)
+def test_ci_runs_each_suite_once_and_fails_if_one_has_failed(failing: str, tmp_path: Path) -> None:
+    """The stand-in for id keeps apt-get from running."""
+    scripts = {"make": f'echo "$1" >>{tmp_path}/calls; echo "output of $1"; [ "$1" != {failing} ]', "id": "echo 1000"}
     for name, script in scripts.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)
     environment = {"PATH": f"{tmp_path}:{os.defpath}"}
     run = subprocess.run([ROOT / ".ci" / "run"], env=environment, capture_output=True, text=True)
-    assert (run.returncode, run.stderr) == (1, "These suites failed: test\n")
-    assert (tmp_path / "calls").read_text().split() == ["test", "test-cluster", "test-go", "test-node", "test-faults"]
+    assert (run.returncode, run.stderr) == (1, f"These suites failed: {failing}\n")
+    assert sorted((tmp_path / "calls").read_text().split()) == sorted(SUITES)
+    assert all(f"output of {suite}\n" in run.stdout for suite in SUITES)
