@@ -126,6 +126,8 @@ def _scenario(run: Run, commit: str) -> None:
         web = run.new(WEB["healthy"], tree=tree)
         # A ring of its own keeps the web service out of the group's census.
         web.annotations["habitat.sh/ring"] = "web"
+        # Without a CPU request, a pod starves for seconds while the new webhook and controller start on the same cores.
+        web.container["resources"] = {"requests": {"cpu": "100m"}}
         web.apply()
     # Whichever member leads, the failing worker takes the majority with it. So the leader need not be moved.
     setup = Setup(REDIS, (FAILING, FAILING, SECOND) if has_workers else (), ready_command=commit != COMMITS[0])
