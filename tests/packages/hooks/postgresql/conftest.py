@@ -14,9 +14,32 @@ from testbed.controlplane.ports import ReservedPort
 from tests.packages.hooks.postgresql.group import populate
 from tests.packages.hooks.postgresql.member import Member
 
+_INITDB = """\
+#!/bin/sh -e
+# A second database of a test needs a system identifier of its own.
+mkdir "{used}" 2> /dev/null || exec "{initdb}" --no-sync "$@"
+target=${{1#--pgdata=}}
+shift
+copy="{databases}/$(echo "$@" | md5sum | cut -c 1-32)"
+if [ ! -d "$copy" ]; then
+  "{initdb}" --no-sync --pgdata="$target" "$@"
+  cp -a "$target" "$copy.$$"
+  exec mv "$copy.$$" "$copy"
+fi
+cp -a "$copy" "$target"
+"""
+
+
+@pytest.fixture(scope="session")
+def new_databases() -> Iterator[Path]:
+    """A folder for the results of initdb, by its options. A copy takes a tenth of the time."""
+    with tempfile.TemporaryDirectory() as name:
+        Path(name).chmod(0o777)
+        yield Path(name)
+
 
 @pytest.fixture
-def empty_members() -> Iterator[list[Member]]:
+def empty_members(new_databases: Path) -> Iterator[list[Member]]:
     """Three members that have not started."""
     programs = os.environ.get("POSTGRESQL_BIN") or max(Path("/usr/lib/postgresql").glob("*/bin"), default=None)
     busybox = shutil.which("busybox")
@@ -31,8 +54,13 @@ def empty_members() -> Iterator[list[Member]]:
         folder.chmod(0o755)
         subprocess.run([busybox, "--install", "-s", folder], check=True)
         # No test loses the page cache, and syncing thousands of files would take most of their time.
-        for program in ("initdb", "pg_basebackup", "pg_rewind"):
-            (folder / program).write_text(f'#!/bin/sh\nexec "{programs}/{program}" --no-sync "$@"\n')
+        scripts = {
+            name: f'#!/bin/sh\nexec "{programs}/{name}" --no-sync "$@"\n' for name in ("pg_basebackup", "pg_rewind")
+        }
+        used = new_databases / f"used-by-{folder.name}"
+        scripts["initdb"] = _INITDB.format(initdb=f"{programs}/initdb", databases=new_databases, used=used)
+        for program, script in scripts.items():
+            (folder / program).write_text(script)
             (folder / program).chmod(0o755)
         (password := folder / "password").write_text("it's: a\\b $x")
         members = [Member(f"127.0.0.{n}", port, folder / str(n), f"{folder}:{programs}", password) for n in (2, 3, 4)]

@@ -15,10 +15,10 @@ def elect(leader: Member, *followers: Member) -> None:
     members = [leader, *followers]
     for member in members:
         member.tell(leader, members)
-    leader.wait("the promotion", lambda: leader.sql("SELECT pg_is_in_recovery()") == "f")
+    leader.wait_for_result("SELECT pg_is_in_recovery()", "f")
     for member in followers:
-        member.wait("streaming", lambda member=member: member.sql(SENDER) == leader.address)
-    leader.wait("the followers", lambda: leader.sql(STREAMING) == str(len(followers)))
+        member.wait_for_result(SENDER, leader.address)
+    leader.wait_for_result(STREAMING, str(len(followers)))
     for member in members:
         member.wait("health", lambda member=member: member.health().returncode < 2)
 
@@ -29,7 +29,7 @@ def insert(member: Member, name: str, before: str = "") -> None:
 
 def assert_rows(members: list[Member], rows: str) -> None:
     for member in members:
-        member.wait(f"the rows {rows}", lambda member=member: member.sql(ROWS) == rows)
+        member.wait_for_result(ROWS, rows)
 
 
 def base_backups(member: Member) -> int:

@@ -169,10 +169,22 @@ class Member:
         result = subprocess.run([*command, statement], stdout=subprocess.PIPE, text=True, timeout=timeout, **options)
         return result.stdout.strip()
 
+    def read(self, query: str) -> str:
+        """Return the one value of a query as psql prints it, or the error. Unlike `sql`, this starts no process."""
+        try:
+            with self._connect(connect_timeout=10, options=f"-c statement_timeout={WAIT_SECONDS}s") as connection:
+                result = connection.execute(query).pgresult
+                return (result.get_value(0, 0) or b"").decode() if result.ntuples else ""
+        except psycopg.Error as error:
+            return str(error)
+
+    def _connect(self, **options: Any) -> psycopg.Connection[Any]:
+        login = {"user": "admin", "password": self.password_file.read_text(), "dbname": "postgres"} | options
+        return psycopg.connect(host=self.address, port=self.port, autocommit=True, **login)
+
     def session(self, *statements: str, **options: Any) -> psycopg.Connection[Any]:
         """Run statements over a connection that stays open until the end of the test."""
-        login = {"user": "admin", "password": self.password_file.read_text(), "dbname": "postgres"} | options
-        connection = psycopg.connect(host=self.address, port=self.port, autocommit=True, **login)
+        connection = self._connect(**options)
         self._sessions.callback(connection.close)
         for statement in statements:
             connection.execute(statement)
@@ -192,8 +204,8 @@ class Member:
         assert result.returncode == 0, result.stdout
         return result.stdout
 
-    def wait_for_result(self, statement: str, result: str) -> None:
-        self.wait(f"{statement} to return {result}", lambda: self.sql(statement) == result)
+    def wait_for_result(self, query: str, result: str) -> None:
+        self.wait(f"{query} to return {result}", lambda: self.read(query) == result)
 
     def wait_for_health(self, code: int, text: str = "") -> None:
         self.wait(
