@@ -78,10 +78,20 @@ class WebhookServer(RoleProcess):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(self.worker, signal.SIGKILL)
 
-    def connect(self, *, source: str = "127.0.0.1") -> ssl.SSLSocket:
-        """Open a TLS connection, which the caller must close."""
+    def connect(self, *, source: str = "127.0.0.1", receive_buffer: int = 0) -> ssl.SSLSocket:
+        """Open a TLS connection, which the caller must close. A `receive_buffer` is in bytes."""
         assert self.trust is not None
-        return self.trust.wrap_socket(self.connect_plain(source=source), server_hostname="localhost")
+        with contextlib.ExitStack() as on_error:
+            # Python 3.11.7 leaks a socket that is reset between `connect` and `wrap_socket`, so wrap it first.
+            connection = on_error.enter_context(self.trust.wrap_socket(socket.socket(), server_hostname="localhost"))
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if receive_buffer:
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+            connection.settimeout(TIMEOUT_SECONDS)
+            connection.bind((source, 0))
+            connection.connect(("127.0.0.1", self.port))
+            on_error.pop_all()
+        return connection
 
     def connect_plain(self, port: int | None = None, *, source: str = "127.0.0.1") -> socket.socket:
         connection = socket.create_connection(("127.0.0.1", port or self.port), TIMEOUT_SECONDS, (source, 0))
@@ -90,13 +100,7 @@ class WebhookServer(RoleProcess):
 
     def connect_with_small_buffer(self, *, source: str = "127.0.0.1") -> ssl.SSLSocket:
         """Open a TLS connection with a small receive buffer, so that most of a large response stays in the server."""
-        connection = socket.socket()
-        connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
-        connection.settimeout(TIMEOUT_SECONDS)
-        connection.bind((source, 0))
-        connection.connect(("127.0.0.1", self.port))
-        assert self.trust is not None
-        return self.trust.wrap_socket(connection, server_hostname="localhost")
+        return self.connect(source=source, receive_buffer=4096)
 
     def client(self) -> http.client.HTTPSConnection:
         return http.client.HTTPSConnection("localhost", self.port, timeout=TIMEOUT_SECONDS, context=self.trust)
