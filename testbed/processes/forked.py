@@ -17,7 +17,11 @@ PR_SET_PDEATHSIG = 1
 
 _forkserver = get_context("forkserver")
 _forkserver.set_forkserver_preload(
-    ["webhook.controller.run", "webhook.admission.server.run", "testbed.processes.faulty_serve"]
+    [
+        *("webhook.cli.main", "webhook.cli.commands.controller", "webhook.cli.commands.serve"),
+        *("webhook.controller.run", "webhook.admission.server.run", "testbed.processes.faulty_serve"),
+        *("kubernetes.client.api_client", "webhook.common.kube.plugins"),
+    ]
 )
 
 
