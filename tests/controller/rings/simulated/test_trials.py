@@ -54,6 +54,17 @@ def wait_for_another_leader(ring: Ring, before: str) -> None:
     ring.rings.wait("another leader", lambda: labeled_pods(ring) not in ([], [before]), seconds=trials.TIMEOUT)
 
 
+def wait_for_roles(ring: Ring) -> str:
+    """Wait until the leader and both followers have their labels, and return the leader's name."""
+
+    def roles_are_complete() -> bool:
+        followers = {pod["metadata"]["name"] for pod in ring.rings.pods(ring.namespace, f"{FOLLOWER_LABEL}=true")}
+        return len(followers) == 2 and len(followers | set(labeled_pods(ring))) == 3
+
+    ring.rings.wait("a leader and two followers", roles_are_complete, seconds=trials.TIMEOUT)
+    return wait_for_labeled_leader(ring)
+
+
 def label_holders(ring: Ring, since: str) -> list[str]:
     """Return the pods that have had the leader label, in order. Assert that two never had it at once."""
     current: set[str] = set()
@@ -93,11 +104,12 @@ def closed_gateways_still_heal_and_fail_over(ring: Ring) -> None:
 
 
 def start_with_pre_stop_hook(ring: Ring) -> None:
-    """Start a leader group whose grace period is long enough for the injected hook."""
+    """Start a leader group whose grace period is long enough for the injected hook, and whose leader can hand over."""
     body = deployment(ring.namespace, ring.name, 3, ring=ring.name, topology="leader")
     body["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 15
     ring.rings.cluster.apply(json.dumps(body))
     assert ring.settle(3).healed
+    wait_for_roles(ring)
 
 
 def leader_hands_over_when_its_pod_is_evicted(ring: Ring) -> None:
@@ -125,19 +137,14 @@ def label_goes_to_the_new_pods_of_a_rollout(ring: Ring) -> None:
 
 
 def followers_have_their_label_before_and_after_a_switchover(ring: Ring) -> None:
-    def roles_are_complete() -> bool:
-        followers = {pod["metadata"]["name"] for pod in ring.rings.pods(ring.namespace, f"{FOLLOWER_LABEL}=true")}
-        return len(followers) == 2 and len(followers | set(labeled_pods(ring))) == 3
-
     assert ring.start(3, topology="leader").healed
-    before = wait_for_labeled_leader(ring)
-    ring.rings.wait("two followers", roles_are_complete)
+    before = wait_for_roles(ring)
     target = next(pod.name for pod in ring.pods() if pod.name != before)
     ring.rings.cluster.kubectl("annotate", "pod", before, f"--namespace={ring.namespace}", f"{SWITCHOVER}={target}")
     wait_for_event(
         ring.rings, ring.namespace, "LeaderHandedOver", "Service", note=f"{target} leads redis.default after {before}"
     )
-    ring.rings.wait("two followers again", roles_are_complete)
+    wait_for_roles(ring)
 
 
 def label_is_not_doubled_when_a_policy_refuses_to_take_it_from_the_old_leader(ring: Ring) -> None:
