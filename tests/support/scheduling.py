@@ -6,6 +6,7 @@ allows, and then silently spreads the tests (pytest-xdist issue 1386, open at ve
 
 from __future__ import annotations
 
+import os
 from typing import TYPE_CHECKING
 
 from xdist.scheduler import LoadScopeScheduling
@@ -13,15 +14,17 @@ from xdist.scheduler import LoadScopeScheduling
 if TYPE_CHECKING:
     from xdist.workermanage import WorkerController
 
+REAL_TIME = ("tests/controller/rings/simulated/", "tests/demo/")
+"""Simulated Supervisors keep the timeouts of real ones, so these tests need an API server that answers promptly."""
+
 CLUSTERS = (
+    *REAL_TIME,
     "tests/controller/rings/live/",
     "tests/deploy/",
-    "tests/controller/rings/simulated/",
     "tests/image/",
     "tests/controller/certificates/live/",
     "tests/controller/follow/",
     "tests/docs/",
-    "tests/demo/",
     "tests/admission/server/",
 )
 """Folders whose files share a cluster of their own, an installation or an image. The slowest are first."""
@@ -48,6 +51,15 @@ LONG_TESTS = (
     "tests/demo/test_page.py",
 )
 """The folders and files with the longest other units. xdist would leave a test with one case for the end."""
+
+
+_LOWER_PRIORITY = os.nice(0) + 5
+
+
+def yield_to_real_time_tests(nodeid: str) -> None:
+    """Lower the priority of a worker, and of what it starts, at its first other test. It cannot be raised again."""
+    if not nodeid.startswith(REAL_TIME):
+        os.setpriority(os.PRIO_PROCESS, 0, _LOWER_PRIORITY)
 
 
 class SharedFixtureScheduling(LoadScopeScheduling):

@@ -103,10 +103,13 @@ def closed_gateways_still_heal_and_fail_over(ring: Ring) -> None:
     assert ring.settle(3).healed
 
 
-def start_with_pre_stop_hook(ring: Ring) -> None:
-    """Start a leader group whose grace period is long enough for the injected hook, and whose leader can hand over."""
+def start_with_pre_stop_hook(ring: Ring, *, own_seconds: int = 0) -> None:
+    """Start a group whose leader can hand over during the injected hook, or during a sleep of its own."""
     body = deployment(ring.namespace, ring.name, 3, ring=ring.name, topology="leader")
-    body["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 15
+    spec = body["spec"]["template"]["spec"]
+    spec["terminationGracePeriodSeconds"] = 15 + own_seconds
+    if own_seconds:
+        spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": own_seconds}}}
     ring.rings.cluster.apply(json.dumps(body))
     assert ring.settle(3).healed
     wait_for_roles(ring)
@@ -149,7 +152,7 @@ def followers_have_their_label_before_and_after_a_switchover(ring: Ring) -> None
 
 def label_is_not_doubled_when_a_policy_refuses_to_take_it_from_the_old_leader(ring: Ring) -> None:
     """A ValidatingAdmissionPolicy answers with 422, as a failed `test` of a JSON Patch does."""
-    start_with_pre_stop_hook(ring)
+    start_with_pre_stop_hook(ring, own_seconds=30)  # A busy controller must get to the pod before it is gone.
     before, since = wait_for_labeled_leader(ring), resource_version(ring.rings, ring.namespace)
     kubectl, api = ring.rings.cluster.kubectl, "admissionregistration.k8s.io/v1"
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["pods"]}
@@ -263,6 +266,8 @@ TRIALS = (
     blocked_ring_forms_by_its_lists_and_is_reported,
     statefulset_starts_pod_by_pod_and_scales_down_to_one,
 )
+PARALLEL_TRIALS = 4
+"""With more, requests to the API server can take so long that handovers time out."""
 Trial = Callable[[Ring], None]
 Runs = Mapping[Trial, tuple[Ring, Future[None]]]
 
@@ -273,7 +278,7 @@ def runs(installation: Simulated, healer: ControllerProcess) -> Iterator[Runs]:
     rings, nodes = installation
     with contextlib.ExitStack() as stack:
         ring_by_trial = {trial: Ring(rings, nodes, stack.enter_context(rings.namespace()), "redis") for trial in TRIALS}
-        with ThreadPoolExecutor(len(TRIALS)) as pool:
+        with ThreadPoolExecutor(PARALLEL_TRIALS) as pool:
             outcomes = {trial: (ring, pool.submit(trial, ring)) for trial, ring in ring_by_trial.items()}
         yield outcomes
 
