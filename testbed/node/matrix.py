@@ -30,7 +30,8 @@ ROWS = {
     f"{user}{root}{mounts}": ({**USERS[user], **ROOT_FILE_SYSTEMS[root]}, MOUNTS[mounts])
     for user, root, mounts in itertools.product(USERS, ROOT_FILE_SYSTEMS, MOUNTS)
 }
-NOT_ROOT = [name for name in ROWS if not name.startswith("root")]
+ROOT = [name for name in ROWS if name.startswith("root")]
+NOT_ROOT = [name for name in ROWS if name not in ROOT]
 RESTRICTED_CONTEXT = {
     "allowPrivilegeEscalation": False,
     "capabilities": {"drop": ["ALL"]},
@@ -76,13 +77,13 @@ def feature_manifests(namespace: str, rows: Iterable[str]) -> list[Manifest]:
 
 
 def plain_manifests(namespace: str) -> list[Manifest]:
-    """Return all rows and their controls."""
+    """Return the controls, and the rows of root. The others run under `restricted`, which only takes more away."""
     injected = {item["metadata"]["name"]: item for item in inject(map(_row, ROWS), namespace)}
     controls = [control_without(injected[row], name, **lacks) for name, (row, lacks, _) in EXITING_CONTROLS.items()]
     controls += [
         control_without(injected[row], name, volumes=["habitat-service"]) for name, row in UNREADY_CONTROLS.items()
     ]
-    return [*SECRETS, *injected.values(), *controls]
+    return [*SECRETS, *(injected[row] for row in ROOT), *controls]
 
 
 def restricted_manifests(namespace: str) -> list[Manifest]:

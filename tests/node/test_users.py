@@ -11,7 +11,7 @@ import pytest
 
 from testbed.controlplane.client import Cluster, KubectlError
 from testbed.node import matrix
-from testbed.node.matrix import EXITING_CONTROLS, NOT_ROOT, ROWS, UNREADY_CONTROLS
+from testbed.node.matrix import EXITING_CONTROLS, NOT_ROOT, ROOT, UNREADY_CONTROLS
 from testbed.node.pods import Pods, inject, pod, temporary_namespace
 
 
@@ -31,8 +31,8 @@ def restricted(cluster: Cluster) -> Iterator[Pods]:
         yield pods
 
 
-@pytest.mark.parametrize("row", ROWS)
-def test_every_user_is_ready(plain: Pods, row: str) -> None:
+@pytest.mark.parametrize("row", ROOT)
+def test_root_is_ready(plain: Pods, row: str) -> None:
     plain.ready(row)
 
 
