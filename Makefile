@@ -69,8 +69,8 @@ test-mutations: venv ## small mistakes in the controller, which small tests and 
 	@$(BIN)/python -m testbed.rings.conditions
 	@$(BIN)/python -m testbed.rings.faults.mutations --jobs $(JOBS)
 
-test-go: venv ## the tests that compile Go programs, promtool among them (fetches Go where it is missing)
-	@$(TESTS) -m go $(PYTEST)
+test-go: venv ## the alert rules, and the tests that compile Go programs (fetches Go, and compiles promtool, if missing)
+	@GOGC=400 $(TESTS) -m go $(PYTEST)
 
 test-all: test test-cluster test-testbed test-go test-node test-faults ## test, test-cluster, test-testbed, test-go, test-node, and test-faults
 
@@ -90,7 +90,7 @@ lint-style: venv
 
 # As with `make cluster`, an exported KUBECONFIG is ignored.
 test-node: venv ## the installation, injected pods, drains and a dead node on three real kubelets (root, or KUBECONFIG=FILE)
-	@$(BIN)/python -m testbed.node $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') -- $(PYTEST)
+	@$(GO_RUNTIME) $(BIN)/python -m testbed.node $(if $(filter command line,$(origin KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') -- $(PYTEST)
 
 test-services: venv ## real services under a real Supervisor on three workers (SUPERVISOR=FOLDER; SERVICES=--help)
 	@$(BIN)/python -m testbed.services --supervisor '$(SUPERVISOR)' \

@@ -27,8 +27,9 @@ class NodeError(RuntimeError):
 
 
 def environment() -> dict[str, str]:
-    """Return the environment of a node's programs. It has root's folders in PATH, and none of the user's proxies."""
-    return {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+    """Return the environment of a node's programs. It has root's PATH and Go's settings, but no proxies."""
+    go_runtime = {name: os.environ[name] for name in ("GOGC", "GOMAXPROCS") if name in os.environ}
+    return {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", **go_runtime}
 
 
 def run(*command: str | Path, stdin: str = "") -> str:

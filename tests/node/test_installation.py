@@ -130,7 +130,7 @@ def test_renewed_certificate_reaches_every_pod_by_itself(
 ) -> None:
     pods = list(installation.pods("admission"))
     [before] = {installation.served_serial(name) for name in pods}
-    with running_load(installation.cluster, shop.namespace, pod("probe", SECURITY)) as running:
+    with running_load(installation.cluster, shop.namespace, pod("probe", SECURITY), per_second=20) as running:
         installation.cli("certs", "renew", "--wait=60")
         started = time.monotonic()
         took: dict[str, float] = {}
@@ -139,7 +139,7 @@ def test_renewed_certificate_reaches_every_pod_by_itself(
             for name in pods:
                 if name not in took and installation.served_serial(name) != before:
                     took[name] = time.monotonic() - started
-            time.sleep(1)  # leaves CPU time for the kubelet
+            time.sleep(3)  # leaves CPU time for the kubelet
             return len(took) == len(pods)
 
         installation.cluster.wait("both pods to serve the new certificate", served, seconds=MOUNT_SECONDS)
