@@ -30,17 +30,10 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      # The programs that `make test-go` takes minutes to compile.
-      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
-        if: matrix.suite == 'test-go'
-        with:
-          path: ~/.cache/habitat-webhook
-          key: controlplane-${{ runner.arch }}-${{ hashFiles('testbed/controlplane/modules/**') }}
       - name: Run the suite as root, which the tests on nodes need
         run: |
           sudo modprobe br_netfilter
           sudo --preserve-env=HOME,SUITES,KUBERNETES .ci/run
-          sudo chown --recursive "$USER" . ~/.cache
         env:
           SUITES: ${{ matrix.suite }}
           KUBERNETES: ${{ matrix.kubernetes }}

@@ -1,4 +1,4 @@
-# Runs the tests on the newest Kubernetes. That release has to be compiled, which takes too long for each commit.
+# Runs the tests on the newest Kubernetes and Prometheus. Both have to be compiled, which takes too long for each commit.
 name: newest-kubernetes
 
 on:
@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [test-node, test-cluster, test-testbed]
+        suite: [test-node, test-cluster, test-testbed, test-go]
     env:
       KUBERNETES: "1.37" # the release of testbed/controlplane/modules/controlplane/go.mod
       SUITE: ${{ matrix.suite }}

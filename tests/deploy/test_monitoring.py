@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 import subprocess
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -175,7 +176,9 @@ def test_every_anchor_of_an_alert_in_the_runbook_is_that_of_an_alert() -> None:
 
 
 def promtool(*arguments: str) -> None:
-    result = subprocess.run([ensure_program("promtool"), *arguments], capture_output=True, text=True)
+    """Run the machine's promtool. Without one, compile the newest, which takes minutes."""
+    program = shutil.which("promtool") or ensure_program("promtool")
+    result = subprocess.run([program, *arguments], capture_output=True, text=True)
     assert result.returncode == 0, result.stdout + result.stderr
 
 
@@ -236,10 +239,11 @@ def test_alert_fires_at_what_it_names_and_at_nothing_else(tmp_path: Path) -> Non
     tests = [case({}, set())]
     tests += [case({series: bad}, {name, *ALSO_FIRING.get(name, ())}) for name, (series, _, bad) in ALERTS.items()]
     tests += [case_of_a_team(scraped) for scraped in ('namespace="shop"', 'namespace="ours",exported_namespace="shop"')]
-    tests += [*cases_of_one_page(), *cases_of_a_first_burst()]
-    suite = {"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": tests}
-    (tmp_path / "tests.yaml").write_text(yaml.safe_dump(suite))
-    promtool("test", "rules", str(tmp_path / "tests.yaml"))
+    # Where every series is steady, fewer evaluations have the same result. Rules see other alerts for five minutes.
+    for interval, cases in (("4m", tests), ("1m", [*cases_of_one_page(), *cases_of_a_first_burst()])):
+        suite = {"rule_files": [str(RULES)], "evaluation_interval": interval, "tests": cases}
+        (tmp_path / "tests.yaml").write_text(yaml.safe_dump(suite))
+        promtool("test", "rules", str(tmp_path / "tests.yaml"))
 
 
 @pytest.mark.usefixtures("programs")
