@@ -19,6 +19,7 @@ from typing import Any
 
 from testbed import ROOT
 from testbed.controlplane.client import wait_for
+from testbed.processes import command_line
 
 COMMAND = (sys.executable, "-m", "testbed.demo")
 WITH_PAGE = (*COMMAND, "--port=0", "--no-open")
@@ -38,6 +39,14 @@ class Run:
     @property
     def address(self) -> str:
         return re.findall(r"http://127\.0\.0\.1:\d+", self.output)[0]
+
+    @property
+    def kubeconfig(self) -> Path:
+        return Path(*re.findall(r"^export KUBECONFIG=(\S+)", self.output, re.MULTILINE))
+
+    def exit_code(self, command: str) -> int:
+        """Run a command of `habitat-webhook` in this process, which saves its imports."""
+        return command_line.run(*command.split(), "--kubeconfig", self.kubeconfig).exit_code
 
     def section(self, title: str) -> str:
         return self.output.partition(f"── {title}")[2].partition("\n── ")[0]

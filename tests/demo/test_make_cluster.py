@@ -38,8 +38,7 @@ def run(programs: dict[str, Path]) -> Iterator[Run]:
 
 @pytest.fixture(scope="module")
 def cluster(run: Run, programs: dict[str, Path], tmp_path_factory: pytest.TempPathFactory) -> Cluster:
-    [kubeconfig] = re.findall(r"^export KUBECONFIG=(\S+)", run.output, re.MULTILINE)
-    return existing_cluster(Path(kubeconfig), tmp_path_factory.mktemp("client"), kubectl=programs["kubectl"])
+    return existing_cluster(run.kubeconfig, tmp_path_factory.mktemp("client"), kubectl=programs["kubectl"])
 
 
 @pytest.fixture
@@ -112,11 +111,7 @@ def test_examples_are_injected_and_all_tools_call_them_healthy(run: Run, cluster
 
     cluster.wait("every pod to be injected and Ready", ready, seconds=300)
     for tool in ("status -A", "doctor"):
-        cluster.wait(
-            f"{tool} to report no error",
-            lambda tool=tool: run.shell(f"kubectl habitat {tool}").returncode == 0,
-            seconds=120,
-        )
+        cluster.wait(f"{tool} to report no error", lambda tool=tool: run.exit_code(tool) == 0, seconds=120)
     parts = run.follow(
         lambda parts: parts["status"]["settled"] and {pod["phase"] for pod in parts["pods"]} == {"ready"}
     )

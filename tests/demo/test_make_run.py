@@ -71,8 +71,7 @@ def assert_tools_agree(run: Run, exit_code: int = 0) -> None:
     """Assert that the page, `status` and `doctor` all report errors, or that none of them does."""
     run.follow(lambda parts: bool(parts["status"]["errors"]) if exit_code else parts["status"]["settled"])
     for tool in ("status -A", "doctor"):
-        command = f"kubectl habitat {tool}"
-        wait_for(f"{command} to agree", lambda c=command: run.shell(c).returncode == exit_code, seconds=120)
+        wait_for(f"{tool} to agree", lambda tool=tool: run.exit_code(tool) == exit_code, seconds=120)
 
 
 def test_scene_starts_with_a_bound_web_service_and_traffic(run: Run) -> None:

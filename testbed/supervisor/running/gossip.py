@@ -348,9 +348,9 @@ class Gossip:
         known = rumors.get(entry.group)
         if known and known.incarnation >= entry.incarnation:
             return
-        others = [] if known else self.members_with_rumor(entry.group)
+        confirmed = [] if known else [i for i, member in self.members.items() if member.health == CONFIRMED]
+        dead = [i for i in confirmed if entry.group in self.rumors.get(i, ())]
         self.rumors[entry.member] = {**rumors, entry.group: entry}
-        dead = [i for i in others if i in self.members and self.members[i].health == CONFIRMED]
         if dead and not self.electorate(entry.group).has_quorum:
             self._store_member(min(dead), replace(self.members[min(dead)], health=DEPARTED))
         self.heat.start((SERVICE, entry.member))

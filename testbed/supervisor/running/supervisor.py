@@ -344,7 +344,7 @@ class Supervisor(Gossip):
     def bind(self, name: str) -> BindData | None:
         """Return what templates read of a bind, or None while it has no live member with the required exports."""
         group, (known, _) = self.binds[name], self.shown
-        entries = {i: rumors[group] for i, rumors in sorted(self._shown_rumors.items()) if group in rumors}
+        entries = dict(sorted((i, rumors[group]) for i, rumors in self._shown_rumors.items() if group in rumors))
         members = [e for i, e in entries.items() if (known[i].health <= SUSPECT if i in known else i == self.identity)]
         leader = entries.get(self._bind_leaders.get(group, ""))
         if not members or not (leader or members[0]).exports.keys() >= set(self._required.get(name, ())):

@@ -21,6 +21,14 @@ WEB = selectable({"app": "web"}, [{"ports": [{"name": "http", "containerPort": 8
 SWEEP_SECONDS, STEP = 15, 0.25
 
 
+def _first(bind):
+    return bind and (bind.first.sys["ip"], bind.first.exports)
+
+
+def _members(bind):
+    return {member.sys["ip"]: member.exports for member in bind.members} if bind else {}
+
+
 class Client(ModelClient):
     """Connections to the addresses in `silent` time out. The pods whose uids are in `keys` have those ring keys."""
 
@@ -176,12 +184,10 @@ class Application:
 
     def first(self, address):
         """Return the address and the exports that a consumer reads as `first`, or None while it has no bind."""
-        bind = self.bind(address)
-        return bind and (bind.first.sys["ip"], bind.first.exports)
+        return _first(self.bind(address))
 
     def members(self, address):
-        bind = self.bind(address)
-        return {member.sys["ip"]: member.exports for member in bind.members} if bind else {}
+        return _members(self.bind(address))
 
     def problems(self, address):
         return list(self.result.bind_problems.get(self.pods[address].uid, ()))
@@ -192,8 +198,8 @@ class Application:
                 self._round({})
             self.lab.run(STEP)
             for address in self.pods:
-                if self.lab.listening[address].binds and (self.bind(address) or address in self.rendered):
-                    self._record(address)
+                if self.lab.listening[address].binds and ((bind := self.bind(address)) or address in self.rendered):
+                    self._record(address, bind)
 
     def seconds_until(self, condition, limit=60):
         began = self.lab.clock.now
@@ -201,10 +207,10 @@ class Application:
             self.run(STEP)
         return self.lab.clock.now - began
 
-    def _record(self, address):
-        bind, history = self.bind(address), self.rendered.setdefault(address, [])
+    def _record(self, address, bind):
+        history = self.rendered.setdefault(address, [])
         leader = bind and bind.leader and bind.leader.sys["ip"]
-        data = {"first": self.first(address), "members": self.members(address), "leader": leader}
+        data = {"first": _first(bind), "members": _members(bind), "leader": leader}
         history += [] if history[-1:] == [data] else [data]
 
     def firsts(self, address):

@@ -58,25 +58,24 @@ def test_leader_is_read_from_a_large_census():
     assert parse_large_census_leader(memoryview(orjson.dumps(census)), "web.default@acme") == "id1"
 
 
-def hostile(name):
-    keys = [f"{number:x}" for number in range(145_000)]
-    member = {"address": "10.0.0.1", "gossip_port": 1, "incarnation": 0, "health": "Alive"}
-    parts = {"membership": {}, "service": {"list": {}}, "election": {"list": {}}}
-    return (
-        parts
-        | {
-            "members": {"membership": dict.fromkeys(keys, member)},
-            "groups": {"service": {"list": {key: {} for key in keys}}},
-            "rumors": {"service": {"list": {GROUP: {key: {"cfg": 0, "sys": 0, "package": "ab"} for key in keys}}}},
-            "scalars": {"membership": dict.fromkeys(map(str, range(1_000_000)), 0)},
-            "exports": {"service": {"list": {GROUP: {"id": {"cfg": [0] * 5_000_000}}}}},
-        }[name]
-    )
+def keys():
+    return map("{:x}".format, range(145_000))
 
 
-@pytest.mark.parametrize("name", ["members", "groups", "rumors", "scalars", "exports"])
+MEMBER = {"address": "10.0.0.1", "gossip_port": 1, "incarnation": 0, "health": "Alive"}
+EMPTY = {"membership": {}, "service": {"list": {}}, "election": {"list": {}}}
+HOSTILE = {
+    "members": lambda: {"membership": dict.fromkeys(keys(), MEMBER)},
+    "groups": lambda: {"service": {"list": {key: {} for key in keys()}}},
+    "rumors": lambda: {"service": {"list": {GROUP: {key: {"cfg": 0, "sys": 0, "package": "ab"} for key in keys()}}}},
+    "scalars": lambda: {"membership": dict.fromkeys(map(str, range(1_000_000)), 0)},
+    "exports": lambda: {"service": {"list": {GROUP: {"id": {"cfg": [0] * 5_000_000}}}}},
+}
+
+
+@pytest.mark.parametrize("name", HOSTILE)
 def test_invented_response_takes_limited_memory(name):
-    body = memoryview(orjson.dumps(hostile(name)))
+    body = memoryview(orjson.dumps(EMPTY | HOSTILE[name]()))
     tracemalloc.start()
     try:
         with contextlib.suppress(ValueError):

@@ -366,7 +366,7 @@ def test_group_that_has_no_leader_for_a_month_is_still_healed() -> None:
         delay = healer.heal(pods, now).requeue_after
         assert 0 < delay <= 5
         rounds += 1
-        now += delay if rounds < 5000 else 600  # A naive exponential backoff overflows in round 3,189.
+        now += delay if rounds < 3500 else 6 * 3600  # A naive exponential backoff overflows in round 3,189.
     client.blocked, client.reports = set(), reported(1, 2, 3)
     assert any(healer.heal(pods, now + seconds).sent for seconds in range(5))
 
