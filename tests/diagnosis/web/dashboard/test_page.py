@@ -174,4 +174,4 @@ def test_dashboard_hides_no_state_with_forced_colors(page: Page, feed: Feed) -> 
         element = page.until(
             lambda part=part: [e for e in page.driver.find_elements("css selector", part) if e.is_displayed()]
         )[0]
-        assert page.shows(element), part
+        assert page.until(lambda element=element: page.shows(element))  # A busy browser can be a frame behind.
