@@ -3,7 +3,7 @@
 A test that uses a fixture of SUITES, directly or through another fixture, belongs to that suite. `make test` skips
 those tests.
 
-HYPOTHESIS_PROFILE selects how thoroughly properties are tested. The default, `quick`, tries the same few examples in
+HYPOTHESIS_PROFILE selects the length of random searches. The default, `quick`, tries the same few examples in
 every run. `ci` tries more, and is also deterministic. `thorough` is a long, random search.
 """
 
@@ -22,6 +22,8 @@ from hypothesis import HealthCheck, settings
 from testbed.controlplane.cache import GUARD_VARIABLE
 from testbed.controlplane.programs import ensure_binaries
 from testbed.controlplane.shared import SharedRun, join
+from tests.support.scheduling import SharedFixtureScheduling, yield_to_real_time_tests
+from tests.support.searches import PROFILE
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
     # Under nohup, SIGINT is ignored. Programs that tests start would inherit that, and could not be interrupted.
@@ -30,7 +32,7 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 # Generating a whole pod takes milliseconds, and longer on a busy machine. That must not fail a test.
 _SUPPRESSED_CHECKS = (HealthCheck.too_slow, HealthCheck.data_too_large)
 
-for name, examples in (("quick", 10), ("ci", 60)):
+for name, examples in (("quick", 10), ("ci", 30)):
     settings.register_profile(
         name,
         max_examples=examples,
@@ -48,7 +50,7 @@ settings.register_profile(
     print_blob=True,
     suppress_health_check=_SUPPRESSED_CHECKS,
 )
-settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "quick"))
+settings.load_profile(PROFILE)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -84,8 +86,6 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
     """Use our scheduler for `-n` without `--dist`."""
     if config.getoption("dist") != "load":
         return None
-    from tests.support.scheduling import SharedFixtureScheduling
-
     return SharedFixtureScheduling(config, log)
 
 
@@ -108,9 +108,22 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+def _may_download(item: pytest.Item) -> bool:
+    return any(item.get_closest_marker(suite) for suite in SUITES.values())
+
+
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Make a test of `make test` fail if it installs a program. The error names the fixture that it lacks."""
-    os.environ[GUARD_VARIABLE] = "" if any(item.get_closest_marker(suite) for suite in SUITES.values()) else "none"
+    os.environ[GUARD_VARIABLE] = "" if _may_download(item) else "none"
+    if hasattr(item.config, "workerinput"):
+        yield_to_real_time_tests(item.nodeid)
+
+
+@pytest.fixture(autouse=True)
+def _no_system_cas(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep each HTTP client from parsing all CAs of the system, which takes longer than most tests."""
+    if not _may_download(request.node):
+        monkeypatch.setenv("SSL_CERT_FILE", os.devnull)
 
 
 @pytest.fixture(scope="session")

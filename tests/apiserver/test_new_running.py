@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from dataclasses import dataclass
 
 import pytest
@@ -34,7 +35,7 @@ class Owner:
 
     def attempt(self, *line, kubeconfig=None):
         connection = ("--kubeconfig", kubeconfig or self.cluster.kubeconfig)
-        return run("new", *line, *connection, HAB_BLDR_URL=self.builder_url, NO_PROXY="*")
+        return run("new", *line, *connection, HAB_BLDR_URL=self.builder_url, NO_PROXY="*", SSL_CERT_FILE=os.devnull)
 
     def new(self, *line):
         result = self.attempt(*line, "-n", self.namespace)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import subprocess
 from pathlib import Path
@@ -205,7 +204,7 @@ def test_no_text_of_a_manifest_controls_the_terminal(command: str, tmp_path: Pat
     hook = {"name": "\x1b]0;\x07.example.com", "rules": [], "clientConfig": {"url": "https://x"}}
     configuration = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration"}
     file.write_text(json.dumps(configuration | {"metadata": {"name": "\x1b]0;\x07"}, "webhooks": [hook]}))
-    runner = CliRunner(env={"SSL_CERT_FILE": os.devnull})  # `outdated` would load all CAs each time
+    runner = CliRunner()
     for hostile in forgeries(MANIFEST, ("\x1b]0;\x07",)):
         result = runner.invoke(cli, command.format(file).split(), input=json.dumps(hostile))
         assert "\x07" not in result.output, hostile

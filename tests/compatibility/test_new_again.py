@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import tomllib
 from base64 import b64decode
 from dataclasses import dataclass
@@ -39,7 +40,8 @@ class Owner:
 
     def new(self, *line):
         connection = ("-n", self.namespace, "--kubeconfig", self.cluster.kubeconfig)
-        result = run("new", *(line or LINES[self.name]), *connection, HAB_BLDR_URL=self.builder_url, NO_PROXY="*")
+        variables = {"HAB_BLDR_URL": self.builder_url, "NO_PROXY": "*", "SSL_CERT_FILE": os.devnull}
+        result = run("new", *(line or LINES[self.name]), *connection, **variables)
         assert result.exit_code == 0, result.stderr
         self.apply(result.stdout)
         return result.stderr

@@ -12,7 +12,6 @@ and the minute after that.
 from __future__ import annotations
 
 import functools
-import os
 import random
 from dataclasses import replace
 from datetime import timedelta
@@ -33,6 +32,7 @@ from tests.controller.certificates.fake_cluster import (
     ServedLeaf,
     cluster_with_webhooks,
 )
+from tests.support.searches import tries
 from webhook.common.kube.errors import ApiError
 from webhook.common.kube.webhook_configurations import WebhookEntry
 
@@ -47,7 +47,7 @@ They trusted no valid leaf before, either. The same holds for a caBundle that no
 """
 
 POLICY = RotationPolicy(NAMES, ca_lifetime=60 * DAY, leaf_lifetime=15 * DAY, settle_time=timedelta(seconds=SETTLE))
-EXAMPLES = {"thorough": 400, "ci": 15}.get(os.environ.get("HYPOTHESIS_PROFILE", ""), 4)
+EXAMPLES = tries(quick=4, ci=15, thorough=400)
 
 
 @pytest.fixture(autouse=True)

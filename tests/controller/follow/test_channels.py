@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -34,7 +33,6 @@ RELEASE = "1.0/20260101000000"
 @pytest.fixture
 def builder(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeBuilder]:
     monkeypatch.setenv("NO_PROXY", "*")
-    monkeypatch.setenv("SSL_CERT_FILE", os.devnull)  # each client would read all CAs of the system
     with fake_builder() as running:
         yield running
 

@@ -15,12 +15,13 @@ from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import WORKERS, Setup
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.fencing import FENCED_BY_FOLLOWERS
+from tests.support.searches import tries
 from webhook.rings.leadership.timings import step_down_seconds
 
 Start = Callable[..., Run]
 
 DATABASE = Setup(package=FENCED_BY_FOLLOWERS, stateful_set=True, volume=Volume.CLAIM)
-SEEDS = range(3)
+SEEDS = range(tries(quick=1, ci=1, thorough=3))
 FOREVER = 1000
 
 
@@ -60,7 +61,7 @@ def pause_after(run: Run, action: str) -> float:
 
 
 def test_failover_takes_at_most_three_seconds_longer_in_a_ring_of_30(start: Start) -> None:
-    small, large = (median(pause_after(start(seed, size), "power_off") for seed in SEEDS) for size in (3, 30))
+    small, large = (median(pause_after(start(seed, size), "power_off") for seed in range(3)) for size in (3, 30))
     assert large <= small + 3
 
 

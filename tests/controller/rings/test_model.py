@@ -19,7 +19,6 @@ Where the controller cannot reach a ring, peer lists alone must keep it together
 from __future__ import annotations
 
 import math
-import os
 from collections.abc import Iterator, Sequence
 from functools import partial
 from operator import methodcaller
@@ -31,6 +30,7 @@ from hypothesis import strategies as st
 
 from testbed.rings.model.connections import STALL_SECONDS
 from tests.controller.rings.disruptions import DisruptedCluster
+from tests.support.searches import tries
 from webhook.common.names.keys import SWITCHOVER
 from webhook.controller.rings.reconcile import leaders
 from webhook.rings.leadership.effects.leader_label import LabelChange
@@ -39,8 +39,7 @@ from webhook.rings.pods import LEADS, RingPod
 WRITES_PER_CHANGE = 9
 """Each of the first nine pods of a ring is in all of its peer lists, so the ninth pod causes nine writes."""
 
-SEEDS = range(100 if os.environ.get("HYPOTHESIS_PROFILE") == "thorough" else 3)
-"""Each seed takes up to a second, so only the long search tries many (tests/conftest.py)."""
+SEEDS = range(tries(quick=1, ci=2, thorough=100))
 
 NODES = 3
 

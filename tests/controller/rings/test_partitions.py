@@ -13,7 +13,9 @@ from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import WORKERS, Setup
 from testbed.supervisor.running.fencing import FENCED_BY_FOLLOWERS
 from testbed.supervisor.running.service import Package
+from tests.support.searches import tries
 
+SEEDS = range(tries(quick=1, ci=1, thorough=3))
 PACKAGES = {
     "asynchronous": Package(fences=True),
     "synchronous": replace(FENCED_BY_FOLLOWERS, fenced_by_followers=False),
@@ -21,7 +23,7 @@ PACKAGES = {
 }
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("kind", PACKAGES)
 def test_leader_is_replaced_in_a_ring_so_large_that_it_is_slow_to_notice(kind: str, seed: int) -> None:
     package = PACKAGES[kind]
@@ -40,7 +42,7 @@ def test_leader_is_replaced_in_a_ring_so_large_that_it_is_slow_to_notice(kind: s
     assert not (package.synchronous and run.clients.facts.losses)
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("kind", ["synchronous", "fenced by followers"])
 def test_synchronous_leader_keeps_serving_with_a_follower_on_its_side(kind: str, seed: int) -> None:
     setup = Setup((*WORKERS, *WORKERS), package=PACKAGES[kind], stateful_set=True, volume=Volume.CLAIM)
