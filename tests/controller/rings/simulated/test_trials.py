@@ -267,7 +267,7 @@ TRIALS = (
     statefulset_starts_pod_by_pod_and_scales_down_to_one,
 )
 PARALLEL_TRIALS = 4
-"""With more, requests to the API server can take so long that handovers time out."""
+"""With more, the API server responds slowly, and handovers time out."""
 Trial = Callable[[Ring], None]
 Runs = Mapping[Trial, tuple[Ring, Future[None]]]
 
