@@ -75,7 +75,7 @@ class Link:
         """Make a call that writes, and possibly `connects` to pods. It gets a task only if it may have to wait."""
         nodes, losses = self.nodes, self.losses
         if losses.max_write_seconds or (connects and (nodes.off or nodes.isolated or losses != _NO_LOSSES)):
-            self._tasks = [*(task for task in self._tasks if not task.done), Task(nodes.clock, call)]
+            self._tasks = [*(task for task in self._tasks if not task.dead), Task(nodes.clock, call)]
             self._tasks[-1].resume()
         else:
             call()

@@ -202,7 +202,7 @@ class Controller:
         """Return a queue whose rings are processed in this controller's time. `connects` is that of `Link.run`."""
 
         def work(ring: Ring) -> None:
-            self._time.skew = self.skew
+            self._time.skew.set(self.skew)
             process(ring)
             self._events.flush()
 

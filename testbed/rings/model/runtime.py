@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import sys
-import threading
 from collections.abc import Callable, Iterator
+from contextvars import ContextVar
 from functools import cache
 from random import Random
 from types import ModuleType
@@ -27,17 +27,19 @@ CATCH_UP_SECONDS = 3.0
 """How long a controller works with a list from a stale replica."""
 
 
-class VirtualTime(threading.local):
-    """Stands in for the module `time`. `skew` is that of the controller whose code runs on this thread."""
+class VirtualTime:
+    """Stands in for the module `time`."""
 
     def __init__(self, clock: Clock, random: Random) -> None:
-        self.clock, self.random, self.skew = clock, random, 0.0
+        self.clock, self.random = clock, random
+        self.skew = ContextVar("skew", default=0.0)
+        """The clock skew of the controller whose code is running. Each task has its own value."""
 
     def monotonic(self) -> float:
         return self.clock.now
 
     def time(self) -> float:
-        return self.clock.epoch + self.clock.now + self.skew
+        return self.clock.epoch + self.clock.now + self.skew.get()
 
     def uuid4(self) -> UUID:
         return UUID(int=self.random.getrandbits(128))
