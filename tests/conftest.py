@@ -150,7 +150,7 @@ def cluster(request: pytest.FixtureRequest, programs: dict[str, Path]) -> Cluste
 
 @pytest.fixture
 def namespace(cluster: Cluster) -> Iterator[str]:
-    """A fresh namespace, deleted after the test."""
+    """A fresh namespace, whose workloads are deleted after the test."""
     with cluster.namespace() as name:
         yield name
 

@@ -237,7 +237,7 @@ class Cluster:
 
     @contextlib.contextmanager
     def namespace(self, *, labels: Mapping[str, str] | None = None) -> Iterator[str]:
-        """Yield a new namespace that is ready for pods. Its deletion starts at the end of the block."""
+        """Yield a new namespace that is ready for pods. Its cleanup starts at the end of the block."""
         manifest = {
             "apiVersion": "v1",
             "kind": "Namespace",
@@ -256,7 +256,10 @@ class Cluster:
             self.wait(f"the service account of {name}", takes_pods)
             yield name
         finally:
-            self.delete(created)
+            self._discard_namespace(created)
+
+    def _discard_namespace(self, namespace: Document) -> None:
+        self.delete(namespace)
 
     def administer(self, method: str, path: str, body: Mapping[str, Any] | None = None) -> Any:
         """Send a GET, POST, or DELETE as the administrator, and return the decoded body. Raises KubectlError.

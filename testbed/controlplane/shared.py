@@ -19,6 +19,7 @@ from testbed import ROOT
 from testbed.controlplane.client import Access, Cluster
 from testbed.controlplane.cluster import ClusterError, ControlPlane
 from testbed.controlplane.locks import FileLock, exclusive
+from testbed.controlplane.paths import api_path
 from testbed.controlplane.processes import tail
 from testbed.controlplane.programs import ensure_binaries
 from testbed.controlplane.progress import Progress
@@ -26,6 +27,8 @@ from testbed.controlplane.rundir import RunDirectory
 
 if TYPE_CHECKING:
     from typing import TextIO
+
+    from testbed.controlplane.documents import Document
 
 RUN_LOCK = "run.lock"
 HOLDER_LOCK = "holder.lock"
@@ -35,6 +38,24 @@ FAILURE = "failure.txt"
 LOG = "holder.log"
 POLL_SECONDS = 0.05
 STOP_SECONDS = 30
+_DISCARDED_RESOURCES = {
+    "apps/v1": ("deployments", "statefulsets", "daemonsets", "replicasets"),
+    "batch/v1": ("cronjobs", "jobs"),
+    "v1": ("pods", "services"),
+}
+"""The resources that keep controllers busy, by API version. Owners come before their dependents."""
+
+
+class SharedCluster(Cluster):
+    """The cluster of a test run. A temporary namespace loses its workloads and Services, but stays until the run ends.
+
+    The namespace controller deletes and lists every kind of resource, which takes more requests than most tests send.
+    """
+
+    def _discard_namespace(self, namespace: Document) -> None:
+        for version, resources in _DISCARDED_RESOURCES.items():
+            for resource in resources:
+                self.administer("DELETE", f"{api_path(version)}/namespaces/{namespace['metadata']['name']}/{resource}")
 
 
 class SharedRun:
@@ -77,7 +98,7 @@ def join(run: Path, *, stream: TextIO | None = None) -> Cluster:
                 _start_holder(run, stream)
             if (run / FAILURE).exists():
                 raise ClusterError((run / FAILURE).read_text())
-        return Cluster(Access.from_json((run / ACCESS).read_text()))
+        return SharedCluster(Access.from_json((run / ACCESS).read_text()))
 
 
 def _start_holder(run: Path, stream: TextIO | None) -> None:
