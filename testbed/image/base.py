@@ -1,6 +1,7 @@
 """Pack this machine's Python into a base image, as a substitute for the one that the Dockerfile names.
 
 It contains no shell and no package manager, so a test on it also shows that the product needs neither.
+Like the real one, it has no .pyc files (3.11/slim-bookworm/Dockerfile in docker-library/python).
 """
 
 from __future__ import annotations
@@ -17,7 +18,12 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from tools.image.base import PLATFORMS, host_platform
-from webhook.packages.images.oci.image import digest
+from webhook.packages.images.oci.image import Layer, digest
+from webhook.packages.images.oci.tarball import FILE, Tarball
+
+_PYTHON = f"python{sysconfig.get_python_version()}"
+_STDLIB = Path(sysconfig.get_path("stdlib"))
+_STDLIB_IN_IMAGE = f"usr/local/lib/{_PYTHON}"
 
 _TEST_PROGRAMS = ("env", "setpriv", "true")
 """Tests use these programs to start a container."""
@@ -59,14 +65,12 @@ def write_base_image(path: Path) -> Path:
 
 def _python_layer() -> bytes:
     """Return a layer with Python, the test programs, and their libraries. It is the same in every run."""
-    python = f"python{sysconfig.get_python_version()}"
-    stdlib = Path(sysconfig.get_path("stdlib"))
-    programs = {f"usr/local/bin/{name}": Path(sys.base_prefix, "bin", python) for name in (python, "python3")}
+    programs = {f"usr/local/bin/{name}": Path(sys.base_prefix, "bin", _PYTHON) for name in (_PYTHON, "python3")}
     programs |= {f"usr/bin/{name}": Path(path) for name in _TEST_PROGRAMS if (path := shutil.which(name))}
-    libraries = shared_libraries([*programs.values(), *stdlib.glob("lib-dynload/*.so")])
+    libraries = shared_libraries([*programs.values(), *_STDLIB.glob("lib-dynload/*.so")])
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
-        archive.add(stdlib, f"usr/local/lib/{python}", filter=_unless_excluded)
+        archive.add(_STDLIB, _STDLIB_IN_IMAGE, filter=_unless_excluded)
         for name, file in sorted((programs | libraries).items()):
             archive.add(file.resolve(), name)
         for mount_point in ("dev", "mnt", "proc", "tmp"):
@@ -74,6 +78,18 @@ def _python_layer() -> bytes:
             entry.type, entry.mode = tarfile.DIRTYPE, 0o755
             archive.addfile(entry)
     return buffer.getvalue()
+
+
+def write_bytecode_layer(file: Path) -> Layer:
+    """Write a layer with the compiled standard library, which the base image lacks."""
+    with file.open("wb") as content:
+        tarball = Tarball(content)
+        for path in sorted(_STDLIB.rglob(f"*.{sys.implementation.cache_tag}.pyc")):
+            name = path.relative_to(_STDLIB)
+            if not any(map(_EXCLUDED.fullmatch, name.parent.parent.parts)):
+                with path.open("rb") as source:
+                    tarball.add(f"{_STDLIB_IN_IMAGE}/{name}", FILE, 0o644, size=path.stat().st_size, content=source)
+        return tarball.finish(file)
 
 
 def _unless_excluded(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:

@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 
 from testbed import ROOT
-from testbed.image.base import write_base_image
+from testbed.image.base import write_base_image, write_bytecode_layer
 from tools.image.base import ImageBuildError, host_platform
 from tools.image.build import build_image
 from tools.image.sources import Archive
@@ -40,9 +40,20 @@ def build(folder: Path, tree: Path = ROOT, *, version: str = "unknown", revision
 def cached_image(tree: Path, /) -> Image:
     """Return the image of a source tree. The first call builds it, and its files are deleted when the process ends."""
     print(f"building the image of {tree}", flush=True)
+    return build(_temporary_folder(), tree)
+
+
+@functools.cache
+def precompiled_image() -> Image:
+    """Return the image of this source tree with a compiled standard library, for tests that start many containers."""
+    image = cached_image(ROOT)
+    return Image([*image.layers, write_bytecode_layer(_temporary_folder() / "bytecode.tar")], image.config)
+
+
+def _temporary_folder() -> Path:
     folder = Path(tempfile.mkdtemp(prefix="habitat-image-"))
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    return build(folder, tree)
+    return folder
 
 
 def content_tag(image: Image) -> str:
@@ -51,10 +62,10 @@ def content_tag(image: Image) -> str:
 
 
 def image_name() -> str:
-    return f"localhost/habitat-webhook:{content_tag(cached_image(ROOT))}"
+    return f"localhost/habitat-webhook:{content_tag(precompiled_image())}"
 
 
 def write_archive(path: Path) -> None:
-    """Write the image of this source tree as an archive that docker, kind, minikube, and ctr load."""
+    """Write the precompiled image as an archive that docker, kind, minikube, and ctr load."""
     with path.open("wb") as file:
-        archive.write_archive(cached_image(ROOT), image_name(), file)
+        archive.write_archive(precompiled_image(), image_name(), file)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from testbed import ROOT
 from testbed.image.base import shared_libraries
-from testbed.image.product import cached_image
+from testbed.image.product import precompiled_image
 from testbed.node import busybox
 from webhook.packages.images.oci import archive
 from webhook.packages.images.oci.image import Image
@@ -37,7 +37,7 @@ def write_archive(path: Path) -> None:
     files = programs | shared_libraries(list(programs.values()))
     files |= {f"opt/{source.relative_to(ROOT)}": source for source in sources}
     contents = {name: file.read_bytes() for name, file in files.items()} | {"init.sh": _INIT.encode()}
-    base = cached_image(ROOT)
+    base = precompiled_image()
     environment = [f"{entry}:/bin" if entry.startswith("PATH=") else entry for entry in base.config["config"]["Env"]]
     settings = {"Env": environment, "Entrypoint": ["/init.sh"], "Cmd": ["run", "core/redis"], "WorkingDir": "/tmp"}
     with tempfile.TemporaryDirectory(prefix="habitat-node-") as folder, path.open("wb") as output:
