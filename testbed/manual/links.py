@@ -39,7 +39,8 @@ def _printed_texts(tree: Path) -> Iterator[str]:
     for file in (*(tree / "webhook").rglob("*.py"), *(tree / "certs").rglob("*.py")):
         if ".md" in (source := file.read_text()):
             yield from string_literals(source)
-            yield from _help_texts(source)
+            if "click." in source:
+                yield from _help_texts(source)
     for file in (tree / "pyproject.toml", *(tree / "deploy").rglob("*")):
         if file.suffix in (".toml", ".yaml", ".json", ".txt", ".tpl"):
             yield file.read_text()

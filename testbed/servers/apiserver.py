@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -15,6 +16,9 @@ from testbed.installation.tls import CertificateFiles
 from testbed.processes.command_line import run
 from testbed.servers.scripted import Request, scripted
 from webhook.common.kube.paths import resource_of
+
+_WATCH_SECONDS = 0.05
+"""The duration of a watch. A client starts the next one at once, and would otherwise keep a core busy."""
 
 
 class FakeApiServer(dict[str, Any]):
@@ -44,6 +48,8 @@ class FakeApiServer(dict[str, Any]):
         response = next((value for suffix, value in self.items() if url.path.endswith(f"/{suffix}")), default)
         if "watch=true" in url.query:
             response = _watch_events(response) if self.watches and isinstance(response, list) else 500
+            if self.watches:
+                time.sleep(_WATCH_SECONDS)
         match response:
             case int(code):
                 request.send(code, {"kind": "Status", "code": code, "message": "sorry"})

@@ -106,5 +106,5 @@ def test_helm_upgrade_with_reuse_values_renders_what_a_new_installation_does(
         "--dry-run=client",
         "--output=yaml",
     )
-    upgraded = yaml.safe_load(helm(*upgrade, "--take-ownership", kubeconfig=cluster.kubeconfig))["manifest"]
+    upgraded = parse(helm(*upgrade, "--take-ownership", kubeconfig=cluster.kubeconfig))[0]["manifest"]
     assert parse(upgraded) == parse(template(f"--values={old_values}", f"--set={change}", namespace=namespace))

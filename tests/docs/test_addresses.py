@@ -34,7 +34,8 @@ MIN_PASSAGE_WORDS = 12
 
 def test_messages_do_not_refer_to_pages_by_their_path() -> None:
     """An installed program has no docs/ folder."""
-    literals = [(path.name, text) for path in SOURCES for text in string_literals(path.read_text())]
+    sources = {path: source for path in SOURCES if "docs/" in (source := path.read_text())}
+    literals = [(path.name, text) for path, source in sources.items() for text in string_literals(source)]
     assert [(name, text) for name, text in literals if re.search(r"\bdocs/[\w/-]+\.md", text)] == []
 
 

@@ -30,7 +30,8 @@ class LookBack:
 
     def deselected(self, items: Sequence[pytest.Item]) -> None:
         """Record the tests that do not run. Call this from pytest_deselected."""
-        self._left_out += [item.name for item in items if self._last.parent in item.path.parents]
+        inside = f"{self._last.parent}/"
+        self._left_out += [item.name for item in items if str(item.path).startswith(inside)]
 
     def skip_unless_all_run(self) -> None:
         """Skip the current test unless all tests of the folder run."""

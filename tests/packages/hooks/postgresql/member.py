@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import os
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -21,6 +22,10 @@ from testbed import ROOT
 PLAN = Path(os.environ.get("POSTGRESQL_PLAN") or ROOT / "webhook" / "packages" / "hooks" / "postgresql")
 NOBODY = 65534
 WAIT_SECONDS = 150
+
+_SETPRIV = (shutil.which("setpriv") or "setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups")
+_UNPRIVILEGED = _SETPRIV if os.getuid() == 0 else ()
+"""The prefix of each command. With the option `user`, subprocess cannot use vfork, and copies this process."""
 
 _INNERMOST_BLOCK = re.compile(r"\{\{#(\w+) ([\w.]+)[^}]*\}\}((?:(?!\{\{#).)*?)\{\{/\1\}\}", re.DOTALL)
 
@@ -105,12 +110,13 @@ class Member:
             (self.folder / "rendered").replace(self.folder / file.relative_to(self.plan))
 
     def _options(self) -> dict[str, Any]:
-        user = {"user": NOBODY, "group": NOBODY} if os.getuid() == 0 else {}
-        return {"env": {"PATH": self.path}, "cwd": self.folder, "stderr": subprocess.STDOUT, **user}
+        return {"env": {"PATH": self.path}, "cwd": self.folder, "stderr": subprocess.STDOUT}
 
     def start(self) -> None:
         with (self.folder / "log").open("a") as log:
-            self.process = subprocess.Popen(["sh", "hooks/run"], stdout=log, process_group=0, **self._options())
+            self.process = subprocess.Popen(
+                [*_UNPRIVILEGED, "sh", "hooks/run"], stdout=log, process_group=0, **self._options()
+            )
 
     def stop(self) -> None:
         """Stop the service as the Supervisor does."""
@@ -155,7 +161,9 @@ class Member:
             self.power_off()
 
     def health(self) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["sh", "hooks/health-check"], stdout=subprocess.PIPE, text=True, **self._options())
+        return subprocess.run(
+            [*_UNPRIVILEGED, "sh", "hooks/health-check"], stdout=subprocess.PIPE, text=True, **self._options()
+        )
 
     def position(self) -> int | None:
         match = re.search(r"^position: (\d+)$", self.health().stdout, re.MULTILINE)
@@ -166,7 +174,9 @@ class Member:
         options = self._options()
         options["env"] |= {"PGPASSWORD": self.password_file.read_text(), "PGCONNECT_TIMEOUT": "10"}
         command = ["psql", "-XAtqw", f"host={self.address} port={self.port} user=admin dbname=postgres", "-c"]
-        result = subprocess.run([*command, statement], stdout=subprocess.PIPE, text=True, timeout=timeout, **options)
+        result = subprocess.run(
+            [*_UNPRIVILEGED, *command, statement], stdout=subprocess.PIPE, text=True, timeout=timeout, **options
+        )
         return result.stdout.strip()
 
     def read(self, query: str) -> str:
@@ -199,7 +209,7 @@ class Member:
         options["env"] |= {"PGHOST": self.address, "PGPORT": str(self.port), "PGUSER": "admin"}
         options["env"] |= {"PGPASSWORD": self.password_file.read_text(), **variables}
         result = subprocess.run(
-            ["sh", "-c", command], stdout=subprocess.PIPE, text=True, timeout=WAIT_SECONDS, **options
+            [*_UNPRIVILEGED, "sh", "-c", command], stdout=subprocess.PIPE, text=True, timeout=WAIT_SECONDS, **options
         )
         assert result.returncode == 0, result.stdout
         return result.stdout
