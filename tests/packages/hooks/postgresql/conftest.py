@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from testbed.controlplane.ports import ReservedPort
-from tests.packages.hooks.postgresql.group import populate
+from tests.packages.hooks.postgresql.group import populate, populate_leader_first
 from tests.packages.hooks.postgresql.member import Member
 
 _INITDB = """\
@@ -72,7 +72,7 @@ def empty_members(new_databases: Path) -> Iterator[list[Member]]:
 @pytest.fixture
 def postgresql(empty_members: list[Member]) -> list[Member]:
     """Three members that replicate a table with one row. The first one leads."""
-    populate(empty_members)
+    populate_leader_first(empty_members)
     return empty_members
 
 

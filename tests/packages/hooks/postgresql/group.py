@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
+import signal
+
 from tests.packages.hooks.postgresql.member import Member
 
 ROWS = "SELECT string_agg(name, ' ' ORDER BY name) FROM rows"
@@ -41,6 +44,25 @@ def populate(members: list[Member]) -> None:
     for member in members:
         member.tell(members[0], members)
         member.start()
+    _create_table(members)
+
+
+def populate_leader_first(members: list[Member]) -> None:
+    """Do the same with less CPU time: the followers' hooks, which would poll the leader, pause until it is ready."""
+    leader, *followers = members
+    with contextlib.ExitStack() as paused:
+        for member in members:
+            member.tell(leader, members)
+            member.start()
+        for member in followers:
+            member.wait("its stand-in", member.listens)
+            member.process.send_signal(signal.SIGSTOP)
+            paused.callback(member.process.send_signal, signal.SIGCONT)
+        leader.wait_for_result("SELECT pg_is_in_recovery()", "f")
+    _create_table(members)
+
+
+def _create_table(members: list[Member]) -> None:
     elect(*members)
     insert(members[0], "first", "CREATE TABLE rows (name text); ")
     assert_rows(members, "first")

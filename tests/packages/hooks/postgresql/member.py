@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -160,6 +161,10 @@ class Member:
             self.stop()
             self.power_off()
 
+    def listens(self) -> bool:
+        with socket.socket() as client:
+            return client.connect_ex((self.address, self.port)) == 0
+
     def health(self) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             [*_UNPRIVILEGED, "sh", "hooks/health-check"], stdout=subprocess.PIPE, text=True, **self._options()
@@ -178,15 +183,6 @@ class Member:
             [*_UNPRIVILEGED, *command, statement], stdout=subprocess.PIPE, text=True, timeout=timeout, **options
         )
         return result.stdout.strip()
-
-    def read(self, query: str) -> str:
-        """Return the one value of a query as psql prints it, or the error. Unlike `sql`, this starts no process."""
-        try:
-            with self._connect(connect_timeout=10, options=f"-c statement_timeout={WAIT_SECONDS}s") as connection:
-                result = connection.execute(query).pgresult
-                return (result.get_value(0, 0) or b"").decode() if result.ntuples else ""
-        except psycopg.Error as error:
-            return str(error)
 
     def _connect(self, **options: Any) -> psycopg.Connection[Any]:
         login = {"user": "admin", "password": self.password_file.read_text(), "dbname": "postgres"} | options
@@ -215,7 +211,17 @@ class Member:
         return result.stdout
 
     def wait_for_result(self, query: str, result: str) -> None:
-        self.wait(f"{query} to return {result}", lambda: self.read(query) == result)
+        """Wait until the one value of a query is this text. A login is expensive, so only errors cause another one."""
+        what = f"{query} to return {result}"
+
+        def poll() -> bool:
+            options = f"-c statement_timeout={WAIT_SECONDS}s"
+            with contextlib.suppress(psycopg.Error), self._connect(connect_timeout=10, options=options) as connection:
+                self.wait(what, lambda: _value(connection, query) == result)
+                return True
+            return False
+
+        self.wait(what, poll)
 
     def wait_for_health(self, code: int, text: str = "") -> None:
         self.wait(
@@ -223,7 +229,15 @@ class Member:
         )
 
     def wait(self, what: str, condition: Callable[[], object]) -> None:
-        deadline = time.monotonic() + WAIT_SECONDS
+        """Poll a condition, less often as time passes. Most conditions start processes."""
+        started = time.monotonic()
         while not condition():
-            assert time.monotonic() < deadline, f"{self.address}: timed out waiting for {what}\n{self.health().stdout}"
-            time.sleep(0.2)
+            waited = time.monotonic() - started
+            assert waited < WAIT_SECONDS, f"{self.address}: timed out waiting for {what}\n{self.health().stdout}"
+            time.sleep(0.2 if waited < 1 else 0.5)
+
+
+def _value(connection: psycopg.Connection[Any], query: str) -> str:
+    """Return the one value of a query as psql prints it."""
+    result = connection.execute(query, prepare=False).pgresult
+    return (result.get_value(0, 0) or b"").decode() if result.ntuples else ""
