@@ -76,19 +76,20 @@ def feature_manifests(namespace: str, rows: Iterable[str]) -> list[Manifest]:
     return [*SECRETS, *inject([*map(_row, rows), *features], namespace)]
 
 
-def plain_manifests(namespace: str) -> list[Manifest]:
-    """Return the controls, and the rows of root. The others run under `restricted`, which only takes more away."""
-    injected = {item["metadata"]["name"]: item for item in inject(map(_row, ROWS), namespace)}
+def plain_pods(namespace: str) -> dict[str, Manifest]:
+    """Return the controls and the rows of root, by name. The others run under `restricted`, which takes more away."""
+    injected = dict(zip(ROWS, inject(map(_row, ROWS), namespace), strict=True))
     controls = [control_without(injected[row], name, **lacks) for name, (row, lacks, _) in EXITING_CONTROLS.items()]
     controls += [
         control_without(injected[row], name, volumes=["habitat-service"]) for name, row in UNREADY_CONTROLS.items()
     ]
-    return [*SECRETS, *(injected[row] for row in ROOT), *controls]
+    return {row: injected[row] for row in ROOT} | {control["metadata"]["name"]: control for control in controls}
 
 
-def restricted_manifests(namespace: str) -> list[Manifest]:
+def restricted_pods(namespace: str) -> dict[str, Manifest]:
+    """Return the rows of the other users, by name."""
     pods = [pod(name, {**RESTRICTED_CONTEXT, **ROWS[name][0]}, **ROWS[name][1]) for name in NOT_ROOT]
-    return [*SECRETS, *inject(pods, namespace)]
+    return dict(zip(NOT_ROOT, inject(pods, namespace), strict=True))
 
 
 def _native_sidecar() -> Manifest:

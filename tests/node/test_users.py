@@ -5,55 +5,74 @@ See testbed/supervisor.md#users.
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 import pytest
 
 from testbed.controlplane.client import Cluster, KubectlError
 from testbed.node import matrix
-from testbed.node.matrix import EXITING_CONTROLS, NOT_ROOT, ROOT, UNREADY_CONTROLS
-from testbed.node.pods import Pods, inject, pod, temporary_namespace
+from testbed.node.matrix import EXITING_CONTROLS, NOT_ROOT, ROOT, SECRETS, UNREADY_CONTROLS
+from testbed.node.pods import Manifest, Pods, inject, pod, temporary_namespace
+
+
+@dataclass
+class Table:
+    """The pods of a namespace. They run one at a time, because dozens would starve the suites that run beside this."""
+
+    cluster: Cluster
+    namespace: str
+    manifests: dict[str, Manifest]
+
+    @contextlib.contextmanager
+    def running(self, name: str) -> Iterator[Pods]:
+        manifest = self.manifests[name]
+        with self.cluster.temporary(manifest | {"metadata": manifest["metadata"] | {"namespace": self.namespace}}):
+            yield Pods(self.cluster, self.namespace)
 
 
 @pytest.fixture(scope="module")
-def plain(cluster: Cluster) -> Iterator[Pods]:
+def plain(cluster: Cluster) -> Iterator[Table]:
     with temporary_namespace(cluster) as name:
-        pods = Pods(cluster, name)
-        pods.apply(matrix.plain_manifests(name))
-        yield pods
+        Pods(cluster, name).apply(SECRETS)
+        yield Table(cluster, name, matrix.plain_pods(name))
 
 
 @pytest.fixture(scope="module")
-def restricted(cluster: Cluster) -> Iterator[Pods]:
+def restricted(cluster: Cluster) -> Iterator[Table]:
     with temporary_namespace(cluster, enforce="restricted") as name:
-        pods = Pods(cluster, name)
-        pods.apply(matrix.restricted_manifests(name))
-        yield pods
+        Pods(cluster, name).apply(SECRETS)
+        yield Table(cluster, name, matrix.restricted_pods(name))
 
 
 @pytest.mark.parametrize("row", ROOT)
-def test_root_is_ready(plain: Pods, row: str) -> None:
-    plain.ready(row)
+def test_root_is_ready(plain: Table, row: str) -> None:
+    with plain.running(row) as pods:
+        pods.ready(row)
 
 
 @pytest.mark.parametrize("row", NOT_ROOT)
-def test_every_user_but_root_is_ready_in_a_restricted_namespace(restricted: Pods, row: str) -> None:
-    restricted.ready(row)
+def test_every_user_but_root_is_ready_in_a_restricted_namespace(restricted: Table, row: str) -> None:
+    with restricted.running(row) as pods:
+        pods.ready(row)
 
 
-def test_restricted_namespace_refuses_root(restricted: Pods) -> None:
+def test_restricted_namespace_refuses_root(cluster: Cluster, restricted: Table) -> None:
     with pytest.raises(KubectlError, match='violates PodSecurity "restricted'):
-        restricted.apply(inject([pod("root")], restricted.namespace))
+        Pods(cluster, restricted.namespace).apply(inject([pod("root")], restricted.namespace))
 
 
 @pytest.mark.parametrize("control", EXITING_CONTROLS)
-def test_without_what_is_injected_the_supervisor_exits(plain: Pods, control: str) -> None:
-    assert f"exit 1: {EXITING_CONTROLS[control][2]}\n" in plain.exited(control)
+def test_without_what_is_injected_the_supervisor_exits(plain: Table, control: str) -> None:
+    with plain.running(control) as pods:
+        assert f"exit 1: {EXITING_CONTROLS[control][2]}\n" in pods.exited(control)
 
 
 @pytest.mark.parametrize("control", UNREADY_CONTROLS)
-def test_mount_below_the_services_folder_needs_a_volume_on_that_folder(plain: Pods, control: str) -> None:
+def test_mount_below_the_services_folder_needs_a_volume_on_that_folder(plain: Table, control: str) -> None:
     failures = ("get", "events", f"--field-selector=involvedObject.name={control},reason=Unhealthy")
     message = "Startup probe failed: the service is not running"
-    status = plain.wait(control, "unhealthy", lambda _: message in plain.kubectl(*failures))
+    with plain.running(control) as pods:
+        status = pods.wait(control, "unhealthy", lambda _: message in pods.kubectl(*failures))
     assert [(c["started"], c["ready"]) for c in status["containerStatuses"]] == [(False, False)]

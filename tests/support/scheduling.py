@@ -14,12 +14,11 @@ from xdist.scheduler import LoadScopeScheduling
 if TYPE_CHECKING:
     from xdist.workermanage import WorkerController
 
-REAL_TIME = ("tests/controller/rings/simulated/", "tests/demo/")
-"""Simulated Supervisors keep the timeouts of real ones, so these tests need an API server that answers promptly."""
+REAL_TIME = ("tests/controller/rings/simulated/", "tests/demo/", "tests/controller/rings/live/")
+"""Simulated Supervisors and Leases have real timeouts, so these tests need an API server that answers promptly."""
 
 CLUSTERS = (
     *REAL_TIME,
-    "tests/controller/rings/live/",
     "tests/deploy/",
     "tests/image/",
     "tests/controller/certificates/live/",
