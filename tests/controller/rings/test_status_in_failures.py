@@ -31,10 +31,16 @@ class Watched:
     def __init__(self, setup: Setup) -> None:
         self.cluster = Cluster(setup, seed=1)
         self.actions = Actions(self.cluster)
+        self._parsed = {}
+
+    def _parse(self, pod):
+        if pod.version not in self._parsed:
+            self._parsed[pod.version] = ring_pod(pod.json())
+        return self._parsed[pod.version]
 
     def report(self, **evidence) -> RingReport:
         server = self.cluster.server
-        pods, services = [ring_pod(pod.json()) for pod in server.pods.values()], [*server.objects["services"].values()]
+        pods, services = [*map(self._parse, server.pods.values())], [*server.objects["services"].values()]
         return build_report(pods, services, {}, Scope(), Evidence(now=epoch(self.cluster.clock.now), **evidence))
 
     def warnings(self) -> list[Event]:
