@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-import ssl
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from testbed.processes.burst import send_burst
+from testbed.processes.role import TIMEOUT_SECONDS
 from testbed.processes.server import WebhookServer, client_hello, encode_request, exchange_review
 from testbed.samples.reviews import encode_json, review
 
@@ -75,7 +76,8 @@ def test_established_connections_of_one_address_do_not_displace_others(server: W
 
 @pytest.mark.parametrize("group", ["secp384r1", "secp521r1", "X448", "ffdhe2048", "ffdhe8192"])
 def test_client_cannot_choose_an_expensive_key_exchange(server: WebhookServer, group: str) -> None:
-    server.trust.set_ecdh_curve(group)
-    with pytest.raises(ssl.SSLError):
-        server.connect().close()
+    # With Debian's Python 3.11.2, `set_ecdh_curve` accepts only the first two groups.
+    command = ["openssl", "s_client", "-connect", f"127.0.0.1:{server.port}", "-groups", group]
+    client = subprocess.run(command, input="", capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+    assert "alert handshake failure" in client.stderr
     server.wait_for_line("connection failed during its handshake: NO_SUITABLE_KEY_SHARE")
