@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import atexit
 import functools
+import os
+import pickle
 import shutil
 import sys
 import tempfile
 from pathlib import Path
 
 from testbed import ROOT
+from testbed.controlplane.locks import exclusive
+from testbed.controlplane.progress import Progress
 from testbed.image.base import write_base_image, write_bytecode_layer
 from tools.image.base import ImageBuildError, host_platform
 from tools.image.build import build_image
@@ -19,6 +23,12 @@ from webhook.packages.images.oci.image import Image, digest
 
 USER_ID = 65532
 """The user and group that the Dockerfile names."""
+
+VERSION, REVISION = "0.0.0-test", "0123456789" * 4
+"""The build arguments of `shared_image`."""
+
+FOLDER_VARIABLE = "HABITAT_TESTS_IMAGE"
+"""Names a private folder in which the suites of one run keep `shared_image`. Without it, each builds its own."""
 
 
 def unmet_requirement() -> str | None:
@@ -44,9 +54,22 @@ def cached_image(tree: Path, /) -> Image:
 
 
 @functools.cache
+def shared_image() -> Image:
+    """Return the image of this source tree for tests. The first suite that needs it builds it."""
+    folder = Path(os.environ.get(FOLDER_VARIABLE) or _temporary_folder())
+    description = folder / "image.pickle"
+    with exclusive(folder / "image.lock", Progress("waiting for another suite that builds the image", None)):
+        if not description.exists():
+            print("building the image", flush=True)
+            image = build(Path(tempfile.mkdtemp(dir=folder)), version=VERSION, revision=REVISION)
+            description.write_bytes(pickle.dumps(image))
+    return pickle.loads(description.read_bytes())
+
+
+@functools.cache
 def precompiled_image() -> Image:
-    """Return the image of this source tree with a compiled standard library, for tests that start many containers."""
-    image = cached_image(ROOT)
+    """Return the shared image with a compiled standard library, for tests that start many containers."""
+    image = shared_image()
     return Image([*image.layers, write_bytecode_layer(_temporary_folder() / "bytecode.tar")], image.config)
 
 

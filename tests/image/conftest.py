@@ -10,15 +10,12 @@ from testbed.image import product
 from tools.image.interpreter import unpack_layer
 from webhook.packages.images.oci.image import Image
 
-VERSION = "0.0.0-test"
-REVISION = "0123456789" * 4
-
 
 @pytest.fixture(scope="session")
-def image(tmp_path_factory: pytest.TempPathFactory) -> Image:
+def image() -> Image:
     if reason := product.unmet_requirement():
         pytest.skip(reason)
-    return product.build(tmp_path_factory.mktemp("image"), version=VERSION, revision=REVISION)
+    return product.shared_image()
 
 
 @pytest.fixture(scope="session")

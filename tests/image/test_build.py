@@ -13,8 +13,8 @@ import pytest
 
 from testbed import ROOT
 from testbed.image.base import write_base_image
+from testbed.image.product import REVISION, VERSION
 from testbed.servers.registry import docker_registry as run_registry
-from tests.image.conftest import REVISION, VERSION
 from tools.image import dockerfile
 from tools.image.base import ImageBuildError, host_platform, read_image
 from tools.image.build import DOCKERFILE, run_smoke_tests

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from testbed import ROOT
-from tests.image.conftest import REVISION, VERSION
+from testbed.image.product import REVISION, VERSION
 from tools.image import sizes
 from webhook.common.runtime.build import COMMIT_FILE, IMAGE_FILE
 from webhook.packages.images.oci.image import Image

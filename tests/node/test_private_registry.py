@@ -9,7 +9,6 @@ from pathlib import Path
 
 import pytest
 
-from testbed import ROOT
 from testbed.image import product
 from testbed.manual.documented import run as run_documented
 from testbed.node import busybox
@@ -47,7 +46,7 @@ def private_registry(nodes: NodeCluster, tmp_path_factory: pytest.TempPathFactor
             environment.setenv("XDG_CACHE_HOME", str(folder))
             environment.setenv("NO_PROXY", "*")
             tag = __version__.replace(".dev0", "-dev")
-            push(product.cached_image(ROOT), f"{address}/{REPOSITORY}:{tag}", plain_http=True)
+            push(product.shared_image(), f"{address}/{REPOSITORY}:{tag}", plain_http=True)
         for worker in nodes.workers:
             settings = worker.machine.folder / "registries" / address
             settings.mkdir(exist_ok=True)
