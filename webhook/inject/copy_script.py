@@ -2,8 +2,7 @@
 
 The kubelet fills a volume before it pulls the image, so the start of the container does not tell which version of a
 source a pod has. The name of the volume's current folder does, because it is the time at which the kubelet wrote it
-(testbed/supervisor.md#kubelet). The script reports these names in its termination message. A checksum would let
-everyone who can read the pod guess a weak password.
+(testbed/supervisor.md#kubelet). The script reports these names in its termination message.
 """
 
 from __future__ import annotations
@@ -11,10 +10,11 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from webhook.inject.scripts import Script
+
 NOT_UTF8 = "user.toml is not encoded in UTF-8"
 """The termination message of a container that has refused its copy."""
 
-_MESSAGE_FILE = "/dev/termination-log"
 _UTF8_CHARACTERS = (
     r"[^\200-\377]",
     r"[\302-\337][\200-\277]",
@@ -23,17 +23,18 @@ _UTF8_CHARACTERS = (
 )
 """The sequences of one to four bytes in RFC 3629, section 4, as arguments of printf."""
 
-COPY = (
-    'while [ $# -gt 0 ]; do cd -P "$1/..data" && copied="$copied ${1##*/}=${PWD##*/}"; '
-    'for file in "$1"/* "$1"/.[!.]*; do if [ -f "$file" ]; then cp -f "$file" "$2/"; fi; done; shift 2; done'
-)
+_SCRIPT = Script("init-copy.sh")
+_ONCE = Script("init-copy-once.sh")
+_REQUIRE_UTF8 = Script("init-copy-utf8.sh")
+
+COPY = Script("init-copy-files.sh").render()
 """The step that copies the plain files of each odd argument into the next one (testbed/supervisor.md#users)."""
 
 
 def require_utf8(path: str) -> str:
     """Return the step that fails for a user.toml which the Supervisor would ignore. It passes without `grep`."""
     pattern = f"^({'|'.join(_UTF8_CHARACTERS)})*$"
-    return f"if LC_ALL=C grep -Eqv \"`printf '{pattern}'`\" {path}; then report '{NOT_UTF8}'; exit 1; fi"
+    return _REQUIRE_UTF8.render(pattern=pattern, path=path, message=NOT_UTF8)
 
 
 def script(steps: Sequence[str], once_in: str = "") -> str:
@@ -42,12 +43,15 @@ def script(steps: Sequence[str], once_in: str = "") -> str:
     With `once_in`, the path of an emptyDir, a later run only repeats the report. The kubelet runs init containers again
     when it creates another sandbox, as after a reboot.
     """
-    body = "; ".join(("copied=", *steps))
+    body = "".join(steps)
     if once_in:
-        done = f"{once_in}/.copied"
-        body = f'if [ -e {done} ]; then read -r copied <{done} || :; else {body}; echo "$copied" >{done}; fi'
-    report = f'report() {{ echo "$1"; if [ -w {_MESSAGE_FILE} ]; then echo "$1" >{_MESSAGE_FILE}; fi; }}'
-    return f'set -e; {report}; {body}; report "$copied"'
+        body = _ONCE.render(folder=once_in, steps=body)
+    return _on_one_line(_SCRIPT.render(steps=body))
+
+
+def _on_one_line(text: str) -> str:
+    lines = filter(None, map(str.strip, text.splitlines()))
+    return " ".join(line if line.endswith(("{", " do", " then", "else")) else f"{line};" for line in lines).rstrip(";")
 
 
 def filled_at(message: str, volume: str) -> str | None:

@@ -1,8 +1,6 @@
 """Add the script that runs at every start of the container, before any Supervisor.
 
-`hab sup run` executes the program in HAB_LAUNCH_BINARY instead of its launcher. The script takes that place, takes its
-steps, and runs `hab sup` again. So the container's command and args stay as they are. The pod carries the script in an
-annotation, which the kubelet projects into an executable file.
+The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects into an executable file.
 
 | step | a pod gets it |
 |---|---|
@@ -26,6 +24,7 @@ from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.variables import escape_references
 from webhook.inject.annotations.wrapper import ENTRYPOINT, required_shell
+from webhook.inject.scripts import Script
 from webhook.inject.target import Target
 from webhook.inject.uninject import PROBES
 from webhook.inject.volumes import Storage
@@ -36,12 +35,7 @@ SCRIPT_PATH = f"/{SCRIPT_VOLUME}/launch"
 _DEFAULT_SHELL = "/bin/sh"
 _ABSOLUTE_PATH = re.compile(r"/[\w./+-]{1,120}", re.ASCII)
 _BYPASSES_HAB = re.compile(r"(?<![\w.-])hab-(?:launch|sup)(?![\w./-])")
-
-# An image's own entrypoint may have called `hab` by its path.
-_RUN_HAB = """\
-command -v hab >/dev/null && exec hab sup "$@"
-for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
-"""
+_SCRIPT = Script("launch.sh")
 
 Fields = Mapping[str, Any]
 
@@ -74,7 +68,7 @@ def prepare(
     item = {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
     storage.add_volume(SCRIPT_VOLUME, {"downwardAPI": {"items": [item]}})
     storage.add_mount(SCRIPT_VOLUME, f"/{SCRIPT_VOLUME}", read_only=True)
-    return {LAUNCH_SCRIPT: "".join((f"#!{shell}\nunset {LAUNCHER_VARIABLE}\n", *steps, _RUN_HAB))}
+    return {LAUNCH_SCRIPT: f"#!{shell}\n" + _SCRIPT.render(steps="".join(steps).rstrip())}
 
 
 def obstacle_in(container: Fields) -> str:

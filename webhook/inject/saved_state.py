@@ -13,26 +13,14 @@ from typing import Any
 
 from webhook.inject import filesystem
 from webhook.inject.annotations.options import Options
+from webhook.inject.scripts import Script
 from webhook.inject.volumes import Storage, mounts_by_path
 
 _FOLDER = "/hab/sup/default"
 _MEMBER_ID = f"{_FOLDER}/MEMBER_ID"
 
-# The subshell keeps its variables and its directory from the Supervisor. A failure must not keep that from starting.
-_BEGIN = f"""\
-( # After a restart, join the ring as a new member.
-  cd {_FOLDER} && [ -e MEMBER_ID ] || exit
-  rm -f MEMBER_ID data/*.rst data/INCARNATION
-"""
-_END = ") 2>/dev/null\n"
-
-# Among equals, the highest id wins an election (components/butterfly/src/rumor/election.rs, `merge`). So a low
-# id favors the members that have kept running. Only a controller guarantees that (testbed/supervisor.md#elections).
-# The id is still above that of a stand-in. The rumors are saved under the id, so these lines also work without `rm`.
-_LOSE_ELECTIONS = """\
-  IFS=- read -r _ _ _ _ random </proc/sys/kernel/random/uuid && now=$(date +%s)
-  [ "$random" ] && printf %020x%s $((0xffffffff - now)) "$random" >MEMBER_ID
-"""
+_STEP = Script("launch-new-member.sh")
+_LOW_ID = Script("launch-low-id.sh").render()
 
 
 def step(options: Options) -> str:
@@ -40,12 +28,12 @@ def step(options: Options) -> str:
 
     Only the members of a leader group get a low id. In other groups, it would make them `first` in all binds.
     """
-    return _BEGIN + (_LOSE_ELECTIONS if options.topology == "leader" else "") + _END
+    return _STEP.render(low_id=_LOW_ID if options.topology == "leader" else "")
 
 
 def is_in(script: str) -> bool:
-    """Return whether a launch script has this step."""
-    return _BEGIN in script
+    """Return whether a launch script of any release has this step."""
+    return "rm -f MEMBER_ID " in script
 
 
 def must_discard(options: Options, container: Mapping[str, Any], pod_spec: Mapping[str, Any], storage: Storage) -> bool:

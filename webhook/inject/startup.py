@@ -6,8 +6,8 @@ one that exits at once or does not listen yet (testbed/supervisor.md#services).
 The check is a startup probe, so it costs nothing once it has passed. It never restarts the container, because a service
 may wait for a bind or an election for any length of time.
 
-The check that a service listens is a startup probe in the image's shell. It costs nothing once it has passed. A
-`tcpSocket` probe cannot give up on an optional port, and a readiness gate would make Ready depend on the controller.
+It runs in the image's shell, because a `tcpSocket` probe cannot give up on an optional port, and a readiness gate would
+make Ready depend on the controller.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from webhook.inject.annotations.spec import SupervisorSpec, listen_port
 from webhook.inject.annotations.wrapper import ENTRYPOINT, required_shell
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.mesh import has_proxy
+from webhook.inject.scripts import Script
 from webhook.inject.signs import keeps_entrypoint
 from webhook.inject.target import Target
 from webhook.inject.uninject import split_probe
@@ -47,37 +48,13 @@ OPTIONAL_PORT_SECONDS = 30
 _TICKS_PER_SECOND = 100
 """The unit of a process's start time in /proc/PID/stat (USER_HZ; see proc_pid_stat(5), field 22)."""
 
-# The script needs only built-in commands of a POSIX shell, and does not call the gateway, so it needs no token. Without
-# a `sleep` that takes fractions, it passes one period later. `left` is the rest of the first second, with a leading 1
-# that keeps two digits. The shell's own start time is the current time. The kubelet replaces $$ and $(VARIABLE) in the
-# command of a probe, so the script contains neither. A process that has exited but was not reaped has the state Z and
-# one thread (fields 3 and 20); with more threads, only its main thread has exited.
-_CHECK_PROCESS = """\
-exec 2>/dev/null
-fail() { echo "$1"; exit 1; }
-started() { read -r stat </proc/$1/stat && set -- ${stat##*) } && [ $1${18} != Z1 ] && ticks=${20}; }
-read -r pid </hab/svc/@SERVICE@/PID
-started "${pid:-0}" || fail "the service is not running"
-since=$ticks; started self; age=$((ticks - since))
-[ $age -ge @MIN_TICKS@ ] || { left=$((199 - age)); sleep 0.${left#1} && started $pid; } ||
-  fail "the service has not run for a second"
-"""
+_CHECK_PROCESS = Script("startup.sh")
+_GIVE_UP = Script("startup-give-up.sh")
+_CHECK_PORTS = Script("startup-ports.sh")
 
-# In /proc/net/tcp, state 0A is TCP_LISTEN, ports are hexadecimal, and the listening sockets come first (Linux,
-# Documentation/networking/proc_net_tcp.rst). The script stops after them: a shell needs minutes for thousands of lines.
-_CHECK_PORTS = """\
-open=,
-for table in tcp tcp6; do
-  { read -r _; while read -r _ at _ state _ && [ $state = 0A ]; do open=$open$((0x${at##*:})),; done; } \\
-    </proc/net/$table
-done
-for port in @PORTS@; do
-  case $open in *,$port,*) ;; *) fail "the service does not listen on port $port yet" ;; esac
-done
-"""
-_GIVE_UP = "[ $age -lt "
-
-_FIRST_LINE = _CHECK_PROCESS.partition("\n")[0]
+# These commands identify the script and its parts in the pods of every release.
+_FIRST_LINE = "exec 2>/dev/null"
+_AGE_LIMIT = "[ $age -lt "
 _PORT_LIST = re.compile(r"^for port in ((?:\d{1,5} )*\d{1,5});", re.MULTILINE)
 
 
@@ -165,12 +142,11 @@ def script(service: str, ports: Sequence[int], *, required: bool = False) -> str
 
     Unless the ports are `required`, it also succeeds after OPTIONAL_PORT_SECONDS.
     """
-    min_ticks, max_ticks = MIN_UPTIME_SECONDS * _TICKS_PER_SECOND, OPTIONAL_PORT_SECONDS * _TICKS_PER_SECOND
-    text = _CHECK_PROCESS.replace("@MIN_TICKS@", str(min_ticks)).replace("@SERVICE@", service)
+    text = _CHECK_PROCESS.render(service=service, min_ticks=MIN_UPTIME_SECONDS * _TICKS_PER_SECOND)
     if ports:
         if not required:
-            text += f"{_GIVE_UP}{max_ticks} ] || exit 0\n"
-        text += _CHECK_PORTS.replace("@PORTS@", " ".join(map(str, ports)))
+            text += _GIVE_UP.render(max_ticks=OPTIONAL_PORT_SECONDS * _TICKS_PER_SECOND)
+        text += _CHECK_PORTS.render(ports=" ".join(map(str, ports)))
     return text
 
 
@@ -180,7 +156,7 @@ def required_port(probe: Mapping[str, Any]) -> int | None:
     if isinstance(port, int):
         return port
     ports = checked_ports(probe)
-    return ports[0] if ports and _GIVE_UP not in probe["exec"]["command"][-1] else None
+    return ports[0] if ports and _AGE_LIMIT not in probe["exec"]["command"][-1] else None
 
 
 def checked_ports(probe: Mapping[str, Any]) -> list[int] | None:
