@@ -54,7 +54,7 @@ def prepare(
         _check_container(spec, container, collector)
         steps, shell = [config_script.step(spec.service)], _DEFAULT_SHELL
     if saved_state.must_discard(options, container, pod_spec, storage):
-        shell = shell or _needed_shell(container, injected_probes)
+        shell = shell or needed_shell(container, injected_probes)
         keeps_data = options.topology == "leader" and not options.stateless
         if keeps_data and lifecycle.gets_script(target, pod_spec, options):  # That script needs the same shell.
             shell = shell or startup.expected_shell(container)
@@ -74,7 +74,12 @@ def prepare(
 def obstacle_in(container: Fields) -> str:
     """Return how to change an injected container so that it can get a script, or "" if it can already."""
     has_stop_script = shutdown.sleep_and_timeout(mapping(mapping(container, "lifecycle"), "preStop")) is not None
-    return _obstacle(container, _DEFAULT_SHELL if has_stop_script else _needed_shell(container, ()))
+    return _obstacle(container, _DEFAULT_SHELL if has_stop_script else needed_shell(container, ()))
+
+
+def can_run(container: Fields) -> bool:
+    """Return whether a container with a shell would run the script."""
+    return not _obstacle(container, _DEFAULT_SHELL)
 
 
 def _obstacle(container: Fields, shell: str | None) -> str:
@@ -85,7 +90,7 @@ def _obstacle(container: Fields, shell: str | None) -> str:
     return "" if shell else f"in an exported image, set command: [{ENTRYPOINT}]"
 
 
-def _needed_shell(container: Fields, injected_probes: Iterable[Fields]) -> str | None:
+def needed_shell(container: Fields, injected_probes: Iterable[Fields]) -> str | None:
     """Return a shell without which the pod would not start or become Ready anyway, or None if it may have none."""
     probes = (*injected_probes, *(mapping(container, name) for name in PROBES))
     shells = (_shell_of_probe(sequence(mapping(probe, "exec"), "command")) for probe in probes)
