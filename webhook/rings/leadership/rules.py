@@ -117,10 +117,15 @@ def is_fenced(group: Group, record: Record, leader: Member) -> bool:
 def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
     """Rule 3, for an unreachable leader. Return the seconds until it has noticed that it has no quorum.
 
-    The time counts from its last answer to the controller. But the members may have reached it for longer. If they
-    still did in a later round, it counts at the earliest from 6.2 s before they were seen to suspect it. If the
-    controller loses it a few seconds before they do, the wait can end 3 s early, and 3 s more for each pod of another
-    group that is cut off with it. Its service can keep its role for another 1.5 s, or until a running hook has ended.
+    The wait begins when the leader loses its members. The controller cannot see that moment, so it estimates it:
+
+    - Usually, it takes the leader's last response to the controller.
+    - If the members still reached the leader after that, it takes their first suspicion, minus the time that a
+      suspicion needs.
+
+    The estimate can be 3 s too early if the controller loses the leader shortly before the members do. Each pod of
+    another group that is cut off with the leader adds 3 s to that error. After the Supervisor has stepped down, its
+    service keeps its role for up to 1.5 s, or until a running hook has ended.
 
     The wait protects a service that refuses writes during an election. The controller cannot know whether one does.
 
