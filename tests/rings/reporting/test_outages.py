@@ -7,9 +7,12 @@ from dataclasses import replace
 import pytest
 
 from testbed.rings.model.pods import NOW, SHARED, numbered_pod
+from webhook.rings.gossip.reported_services import parse_loaded_service
 from webhook.rings.leadership.record import NO_RECORD, Copy, Followers, Record
+from webhook.rings.observation.supervisors import LiveSupervisor
 from webhook.rings.pods import Owner
 from webhook.rings.reporting.outages import find_outages
+from webhook.rings.reporting.service_state import from_text, summarize_services, to_text
 
 READY = {}
 FAILED = {"ready": False, "unready_since": NOW}
@@ -34,7 +37,8 @@ def owned_by(kind: str, name: str = "other") -> dict[str, Owner]:
 def symptoms(record: Record | None, pods: list[dict], seconds: float) -> list[str]:
     """Return the outages some seconds after NOW. Pods with a record are a leader group."""
     members = [numbered_pod(n, has_leader_topology=record is not None, **fields) for n, fields in enumerate(pods)]
-    return [outage.symptom.code for outage in find_outages(members, lambda _: {"web.default": record}, NOW + seconds)]
+    outages = find_outages(members, lambda _: {"web.default": record}, lambda _: {}, NOW + seconds)
+    return [outage.symptom.code for outage in outages]
 
 
 OUTAGES = {
@@ -95,8 +99,29 @@ def test_group_that_serves_or_has_no_clients_is_no_outage(record, pods):
 
 def test_outage_of_a_leader_without_followers_says_what_to_do():
     leader = numbered_pod(0, has_leader_topology=True, **LEADS)
-    (outage,) = find_outages([leader], lambda _: {"web.default": SCALED_DOWN}, NOW + 60)
+    (outage,) = find_outages([leader], lambda _: {"web.default": SCALED_DOWN}, lambda _: {}, NOW + 60)
     assert outage.describe(leader.namespace).message == (
         f"web.default cannot serve, because its writes wait for a follower, and {leader.name} is its only pod. "
         "Add pods, or turn off synchronous replication"
     )
+
+
+@pytest.mark.parametrize(
+    ("settings", "refuses_writes"),
+    [
+        ({"min-slaves-to-write": 1}, True),
+        ({"min-replicas-to-write": "2", "min-replicas-max-lag": False}, True),
+        ({"min-slaves-to-write": False}, False),
+        ({"min-slaves-to-write": "0"}, False),
+        ({"min-slaves-to-write": 1, "min-slaves-max-lag": "0"}, False),
+    ],
+)
+def test_redis_scaled_to_one_pod_is_an_outage_if_its_settings_require_a_follower(settings, refuses_writes):
+    leader = numbered_pod(0, has_leader_topology=True, **LEADS)
+    loaded = parse_loaded_service({"service_group": "web.default", "cfg": settings})
+    stored = to_text(
+        summarize_services(leader.ring, [LiveSupervisor(leader, "id", frozenset(), service=loaded)], {}, {})
+    )
+    outages = find_outages([leader], lambda _: {"web.default": REPLICAS}, lambda _: from_text(stored), NOW + 60)
+    advice = [outage.describe(None).message.rpartition(". ")[2] for outage in outages]
+    assert advice == ["Add pods, or turn off min-slaves-to-write in its configuration"] * refuses_writes

@@ -7,7 +7,9 @@ from dataclasses import replace
 
 from webhook.common.names.rings import Ring
 from webhook.controller.rings.reconcile.reconciler import Reconciler
+from webhook.rings import service
 from webhook.rings.leadership.record import from_text
+from webhook.rings.reporting import service_state
 from webhook.rings.reporting.outages import Outage, find_outages
 
 REPEAT_SECONDS = 1800.0
@@ -29,7 +31,11 @@ class OutageReporter:
             for ring in self._index.rings()
             for pod in self._index.pods(ring)
         ]
-        return list(find_outages(pods, lambda ring: from_text(self._records.stored(ring)), time.time()))
+        return list(find_outages(pods, lambda ring: from_text(self._records.stored(ring)), self._state, time.time()))
+
+    def _state(self, ring: Ring) -> service_state.ServiceState:
+        stored = self._services.cached(ring)
+        return service_state.from_text(service.annotation(stored, service.SERVICE_STATE)) if stored else {}
 
     def write_events(self) -> None:
         """Write a Warning for each outage that has none yet."""

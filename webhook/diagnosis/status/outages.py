@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from webhook.common.findings.model import Finding, LogExcerpt
 from webhook.diagnosis.status.report import Scope
-from webhook.diagnosis.status.reported import RingService, read_records
+from webhook.diagnosis.status.reported import RingService, read_records, read_service_state
 from webhook.diagnosis.status.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
 from webhook.diagnosis.status.services import Evidence
 from webhook.rings import service
@@ -24,7 +24,9 @@ def visible_outages(
     """Yield the outages, except those of leader groups whose leader may serve in a namespace that was not read."""
     by_ring = {service.ring_of(raw): raw for raw in services}
     members = [replace(pod, ring=None) if scope.names_unshared_ring(pod) else pod for pod in pods]
-    for outage in find_outages(members, lambda ring: read_records(by_ring.get(ring)), now):
+    for outage in find_outages(
+        members, lambda ring: read_records(by_ring.get(ring)), lambda ring: read_service_state(by_ring.get(ring)), now
+    ):
         pod = outage.pods[0]
         if pod.leader_label or not (pod.has_leader_topology and pod.ring and scope.is_partial(pod.ring)):
             yield outage

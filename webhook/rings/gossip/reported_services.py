@@ -26,6 +26,7 @@ _MAX_REQUIRED_EXPORTS = 64
 _MAX_TEXT_LENGTH = 255
 _NAME = re.compile(r"[A-Za-z0-9_-]{1,63}")
 _MAJOR_VERSION = re.compile(r"([0-9])\.")
+_POSITIVE = re.compile(r"[1-9][0-9]*")
 _MAX_NUMBER = 2**63
 _MAX_PORT = 2**16
 
@@ -53,6 +54,8 @@ class LoadedService:
     """A hash of its package and configuration, which changes whenever its Service rumor does."""
     supervisor: int | None = None
     """The major version of the Supervisor."""
+    needs_follower: bool = False
+    """Whether its configuration makes a leader without a follower refuse all writes."""
 
     @property
     def groups(self) -> tuple[str, ...]:
@@ -89,7 +92,23 @@ def parse_loaded_service(service: Mapping[str, Any]) -> LoadedService | None:
     is_kept = 0 < len(supplied) <= MAX_EXPORTS_BYTES
     digest = hash(_to_json([mapping(service, "pkg").get("ident"), configuration]))
     major = _MAJOR_VERSION.match(_text(mapping(service, "sys").get("version")))
-    return LoadedService(group, tuple(binds), supplied if is_kept else b"{}", digest, int(major[1]) if major else None)
+    return LoadedService(
+        group,
+        tuple(binds),
+        supplied if is_kept else b"{}",
+        digest,
+        supervisor=int(major[1]) if major else None,
+        needs_follower=_needs_follower(configuration),
+    )
+
+
+def _needs_follower(configuration: Mapping[str, Any]) -> bool:
+    """Read the setting of Redis under both of its names. A maximum lag of 0 turns it off, as redis.conf says."""
+    return any(
+        _POSITIVE.fullmatch(str(configuration.get(f"min-{followers}-to-write")))
+        and str(configuration.get(f"min-{followers}-max-lag")) != "0"
+        for followers in ("slaves", "replicas")
+    )
 
 
 def parse_groups(

@@ -19,6 +19,7 @@ from webhook.common.names.rings import Ring
 from webhook.common.text import join_names
 from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Record
 from webhook.rings.pods import RingPod, full_name, short_name
+from webhook.rings.reporting.service_state import GroupSummary, ServiceState
 
 RECOVERY_SECONDS = 40.0
 """Pods that have been Ready get this long for a restart of their service, or for a failover."""
@@ -50,22 +51,25 @@ class Outage:
 
     symptom: Symptom
     pods: Sequence[RingPod]
+    synchronous: bool = True
+    """If the group waits for a follower, whether the cause is synchronous replication, and not a setting of Redis."""
 
     def describe(self, namespace: str | None) -> Finding:
         """Return the finding, which names the pods of `namespace` without it."""
         names = join_names(sorted(short_name(pod, namespace) for pod in self.pods))
         cause = f"{self.symptom.clause}: {names}"
         if self.symptom is Symptom.NO_FOLLOWER and self.pods[0].leader_label:
-            cause = (
-                f"its writes wait for a follower, and {names} is its only pod. "
-                "Add pods, or turn off synchronous replication"
-            )
+            setting = "synchronous replication" if self.synchronous else "min-slaves-to-write in its configuration"
+            cause = f"its writes wait for a follower, and {names} is its only pod. Add pods, or turn off {setting}"
         message = f"{self.pods[0].service_group} cannot serve, because {cause}"
         return Finding(RingCode.NOT_SERVING, message, tuple(sorted(map(full_name, self.pods))))
 
 
 def find_outages(
-    pods: Sequence[RingPod], read_records: Callable[[Ring], Mapping[str, Record]], now: float
+    pods: Sequence[RingPod],
+    read_records: Callable[[Ring], Mapping[str, Record]],
+    read_services: Callable[[Ring], ServiceState],
+    now: float,
 ) -> Iterator[Outage]:
     """Yield the outages among the pods of any number of rings, in linear time. `now` is in seconds since the epoch."""
     if all(pod.ready and not pod.leader_label for pod in pods):
@@ -75,7 +79,7 @@ def find_outages(
         if pod.injected and not pod.finished and pod.owner.kind != "Job":
             groups[_group_key(pod)].append(pod)
     ready_workloads = {pod.workload for pod in pods if pod.ready}
-    records_of = cache(read_records)
+    records_of, services_of = cache(read_records), cache(read_services)
     for members in groups.values():
         first, ready = members[0], sum(pod.ready for pod in members)
         if ready == len(members) and (ready > 1 or not first.leader_label):
@@ -83,9 +87,10 @@ def find_outages(
         # While a rollout changes the ring or the group, the workload's other pods serve.
         if not ready and any(pod.workload in ready_workloads for pod in members):
             continue
-        records = records_of(first.ring) if first.ring and first.has_leader_topology else {}
-        record = records.get(first.service_group, NO_RECORD)
-        for symptom, awaited in _symptoms(members, record):
+        ring = first.ring if first.has_leader_topology else None
+        records, services = (records_of(ring), services_of(ring)) if ring else ({}, {})
+        record, summary = records.get(first.service_group, NO_RECORD), services.get(first.service_group, GroupSummary())
+        for symptom, awaited in _symptoms(members, record, summary):
             if active := list(filter(_is_wanted, awaited)):
                 deadline = _deadline(symptom, awaited, active, record)
                 if symptom is Symptom.NO_FOLLOWER and record.behind:  # A new pod must not hide a long outage.
@@ -95,7 +100,8 @@ def find_outages(
             else:
                 continue
             if now >= deadline:
-                yield Outage(symptom, sorted(active, key=lambda p: (not p.leader_label, not p.running_since, p.name)))
+                active.sort(key=lambda p: (not p.leader_label, not p.running_since, p.name))
+                yield Outage(symptom, active, record.synchronous)
                 break
 
 
@@ -121,14 +127,16 @@ def _is_wanted(pod: RingPod) -> bool:
     return not pod.terminating_or_finished or (pod.node_lost and pod.owner.kind == "StatefulSet")
 
 
-def _symptoms(members: Sequence[RingPod], record: Record) -> Iterator[tuple[Symptom, Sequence[RingPod]]]:
+def _symptoms(
+    members: Sequence[RingPod], record: Record, summary: GroupSummary
+) -> Iterator[tuple[Symptom, Sequence[RingPod]]]:
     """Yield what keeps a group from serving at this moment, with the pods of which one has to recover."""
     leaders, followers = [p for p in members if p.leader_label], [p for p in members if not p.leader_label]
     if not any(pod.ready for pod in members):
         yield Symptom.NO_READY_POD, members
     if not any(pod.ready for pod in leaders):
         yield Symptom.LEADER_NOT_READY, leaders
-    elif record.synchronous and not _may_confirm(followers, record):
+    elif (record.synchronous or summary.needs_follower) and not _may_confirm(followers, record):
         yield Symptom.NO_FOLLOWER, followers
 
 
@@ -155,7 +163,7 @@ def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[Rin
 
 
 def _deadline_alone(leader: RingPod, record: Record) -> float:
-    """Return when it becomes an outage that a synchronous leader is the only pod of its group.
+    """Return when it becomes an outage that a leader that needs a follower is the only pod of its group.
 
     A follower that is still in sync has ended only seconds ago, or runs in a namespace that the caller has not read.
     """

@@ -56,6 +56,8 @@ class GroupSummary:
     """The first few problems with binds, and the pods that have each."""
     supervisors: frozenset[int] = frozenset()
     """The major versions of its Supervisors, which decide what TOML they read."""
+    needs_follower: bool = False
+    """Whether all of its pods are configured to refuse writes while they lead without a follower."""
 
     @property
     def has_failure(self) -> bool:
@@ -86,6 +88,7 @@ def summarize_services(
             warning=pod_names((s.pod for s in members if s.has_warning), ring),
             binds=_bind_problems(ring, members, bind_problems),
             supervisors=frozenset(s.service.supervisor for s in members if s.service and s.service.supervisor),
+            needs_follower=all(s.service and s.service.needs_follower for s in members),
         )
         for name, members in groups.items()
     }
@@ -126,6 +129,8 @@ def to_text(state: ServiceState) -> str:
                 fields[key] = names_to_json(pods)
         if group.supervisors:
             fields["supervisors"] = sorted(group.supervisors)
+        if group.needs_follower:
+            fields["needsFollower"] = True
         if group.binds:
             fields["binds"] = [
                 {**asdict(problem), "pods": names_to_json(pods)} for problem, pods in group.binds.items()
@@ -161,6 +166,7 @@ def _read_group(fields: Mapping[str, Any]) -> GroupSummary:
         warning=read_names(fields, "warning"),
         binds=dict(filter(None, map(_read_bind_problem, sequence(fields, "binds")[:_MAX_BIND_PROBLEMS]))),
         supervisors=frozenset(filter(None, map(read_count, sequence(fields, "supervisors")))),
+        needs_follower=fields.get("needsFollower") is True,
     )
 
 
