@@ -190,7 +190,8 @@ def test_script_fails_for_a_process_that_is_too_young(
     service: Service, monkeypatch: pytest.MonkeyPatch, sleep: str
 ) -> None:
     monkeypatch.setattr(startup, "MIN_UPTIME_SECONDS", 3600)
-    monkeypatch.setattr(startup, "_CHECK_PROCESS", f"sleep() {{ {sleep}; }}\n{startup._CHECK_PROCESS}")
+    script = startup.script
+    monkeypatch.setattr(startup, "script", lambda *args, **more: f"sleep() {{ {sleep}; }}\n{script(*args, **more)}")
     assert service.failure() == "the service has not run for a second"
 
 
