@@ -16,7 +16,7 @@ from testbed.services.clients import client
 from testbed.services.databases import lost_writes
 from testbed.services.group import ENTRIES, POLL_SECONDS, SWITCHOVER, Group, Setup
 from testbed.services.outage import webhook_down
-from testbed.services.packages import POSTGRESQL, PUBLIC_REDIS, WEB
+from testbed.services.packages import HTTP_PORT, POSTGRESQL, PUBLIC_REDIS, WEB
 from testbed.services.product import Product
 from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
@@ -27,6 +27,9 @@ PER_SECOND = 4
 OBSERVE_SECONDS = 30
 """How long a broken release stays after its first pod has been created."""
 
+UNDO_SECONDS = 10
+
+_FAILING = "failing"
 _UNGUARDED = "test-services/unguarded"
 _SETUPS = {
     "redis": Setup(PUBLIC_REDIS, volumes=True, ready_command=False),
@@ -210,6 +213,49 @@ def _all_down(run: Run, name: str) -> None:
     run.record(Result(name, time.monotonic() - began, note=f"at once: {progress.max_replaced}"))
 
 
+def _undo_in_outage(run: Run, name: str, release: str) -> None:
+    """Undo a release after whose first pod all members have failed their readiness probe for a while."""
+    image, web = run.product.image(WEB[release]), run.new(WEB["healthy"], "--topology=leader", "--storage=1Gi")
+    check = f"test ! -e /hab/svc/web/data/{_FAILING} && wget -qO /dev/null http://127.0.0.1:{HTTP_PORT}/"
+    web.container["readinessProbe"] = {
+        "exec": {"command": ["/bin/sh", "-c", check]},
+        "periodSeconds": 2,
+        "timeoutSeconds": 9,
+        "failureThreshold": 1,
+    }
+    run.cleanup.enter_context(host_volumes(web, run.scratch, 0o777))
+    markers = [volume / _FAILING for volume in (run.scratch / web.namespace).iterdir()]
+    progress = _Progress(web.start())
+
+    def has_started() -> bool:
+        pod = web.pods()[-1]
+        return pod.uid not in progress.old and (
+            pod.ready or (release == "hangs" and bool(pod.container.get("started")))
+        )
+
+    _release(web, image)
+    progress.until("the first pod of the release", has_started)
+    for marker in markers:
+        marker.touch()
+    progress.until("the outage", lambda: not any(pod.ready for pod in web.pods()))
+    time.sleep(1.5 * OUTAGE_SECONDS)
+    undo = _Progress(web)
+    web.kubectl("rollout", "undo", web.reference)
+    began = time.monotonic()
+    undo.until("the deletion of the broken pod", lambda: undo.deleted)
+    until_deletion = time.monotonic() - began
+    undo.until("its replacement", lambda: undo.created)
+    seconds = time.monotonic() - began
+    for marker in markers:
+        marker.unlink()
+    progress.complete()
+    result = Result(name, seconds)
+    progress.judge(result, deleted=1)
+    result.note += f"; time: until the new pod exists; the broken one was deleted after {until_deletion:.1f} s"
+    result.require(seconds <= UNDO_SECONDS, f"the broken pod was not replaced within {UNDO_SECONDS} s")
+    run.record(result)
+
+
 def _without_webhook(run: Run, name: str) -> None:
     """Scale down, drain a node, and delete a pod. No pod can be created meanwhile, so each step leaves one less."""
     web, cluster = _web(run, "healthy"), run.product.cluster
@@ -242,6 +288,8 @@ SCENARIOS = [
     _scenario("rollout/unguarded", _unguarded),
     _scenario("rollout/crashes-when-ready", _crashes_when_ready),
     _scenario("rollout/all-down", _all_down),
+    _scenario("rollout/undo-in-outage/never-ready", _undo_in_outage, release="hangs"),
+    _scenario("rollout/undo-in-outage/was-ready", _undo_in_outage, release="healthy"),
     Scenario(
         WITHOUT_WEBHOOK, [WITHOUT_WEBHOOK], functools.partial(_without_webhook, name=WITHOUT_WEBHOOK), exclusive=True
     ),

@@ -16,14 +16,19 @@ def timestamp(seconds: float) -> str:
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def stateful_set(*, replicas: int = 3, observed: bool = True, spec: Any = None, **rolling_update: Any) -> Any:
-    """Return the StatefulSet db, which is updated to the revision "new"."""
+def stateful_set(
+    *, replicas: int = 3, before: str = "", current: str = "old", spec: Any = None, **rolling_update: Any
+) -> Any:
+    """Return the StatefulSet db, which is updated to the revision "new".
+
+    With `before`, the controller has not written the status for the latest spec, and it still names that revision.
+    """
     strategy = {"type": "RollingUpdate", "rollingUpdate": {"partition": 0} | rolling_update}
-    status = {"observedGeneration": 2, "updateRevision": "new"}
+    status = {"observedGeneration": 1 if before else 2, "updateRevision": before or "new", "currentRevision": current}
     return {
         "metadata": {"name": "db", "uid": "uid-of-db", "generation": 2},
         "spec": {"replicas": replicas, "minReadySeconds": 10, "updateStrategy": strategy} | (spec or {}),
-        "status": status if observed else {"observedGeneration": 1, "updateRevision": "old"},
+        "status": status,
     }
 
 
@@ -31,7 +36,8 @@ def pod(description: str, now: float) -> Any:
     """Return a pod that words such as "new age=20 down=5" describe.
 
     The first word is the revision. `ready` and `down` are the seconds since its readiness changed, `deleted` those
-    since its deletion, and `age` those since its creation. By default, it has been Ready for an hour.
+    since its deletion, `age` those since its creation, and `started` those since a kubelet accepted it. By default, it
+    has been Ready for an hour.
     """
     revision, *words = description.split()
     facts = dict(word.split("=") for word in words)
@@ -45,6 +51,7 @@ def pod(description: str, now: float) -> Any:
     ready = {"type": "Ready", "status": str("down" not in facts), "lastTransitionTime": ago("ready", "down")}
     state = {"waiting": {"reason": facts["waiting"]}} if "waiting" in facts else {"running": {}}
     status = {"phase": facts.get("phase", "Running"), "conditions": [ready], "containerStatuses": [{"state": state}]}
+    status["startTime"] = ago("started", "age")
     if facts.get("scheduled") == "no":
         status = {"phase": "Pending"}
     return {"metadata": metadata, "spec": {"terminationGracePeriodSeconds": GRACE_SECONDS}, "status": status}

@@ -12,6 +12,7 @@ from webhook.admission.rollouts import Delay, Member, Rollout, delay_deletion
 NOW = 1_800_000_000
 MISTYPED = "new age=900 down=900 phase=Pending waiting=ImagePullBackOff"
 STARTING = "new age=5 down=5"
+ON_DELETE = {"spec": {"updateStrategy": {"type": "OnDelete"}}}
 
 
 def decide(pods: str, **settings: Any) -> Delay | None:
@@ -24,13 +25,20 @@ def decide(pods: str, **settings: Any) -> Delay | None:
 
 ALLOWED = {
     "the first pod": ("old, old, *old", {}),
-    "the first pod, before the status is written": ("old, old, *old", {"observed": False}),
+    "the first pod, before the status is written": ("old, old, *old", {"before": "old"}),
     "the next pod": ("old, *old, new ready=10", {}),
     "the only pod": ("*old", {"replicas": 1}),
     "an outdated pod is down, and Kubernetes 1.34 takes it last": ("old down=5, old, *old", {}),
     "a pod of a third revision is down": ("bad down=5, *old, new", {}),
     "a broken release is undone or corrected": ("old down=3, old down=3, *bad down=20", {}),
-    "it is undone before the status is written": ("new, new, *bad down=20", {"observed": False}),
+    "it is undone before the status is written": ("new, new, *bad down=20", {"before": "bad"}),
+    "an undo, while the untouched pods are down": ("new down=5, new down=5, *bad age=60 down=5", {"current": "new"}),
+    "an undo, while only the bad pod is Ready": ("new down=5, new down=5, *bad age=60 ready=9", {"before": "bad"}),
+    "an undo to an incomplete rollout": ("old down=5, new age=90 down=5, *bad age=60 down=5", {}),
+    "an undo in an outage, while a pod starts": (f"{STARTING}, new down=30, *bad age=60 down=30", {"before": "bad"}),
+    "the pod has never been Ready": (f"new down=9, *bad age=20 started=9 down=9, {STARTING}", {}),
+    "a pod below the partition has failed": ("*old down=1 phase=Failed, old, new", {"partition": 2}),
+    "a pod has ended, with OnDelete": ("*new down=1 phase=Succeeded, old, old", ON_DELETE),
     "the pod has never started": (f"old, *bad down=5 phase=Pending, {STARTING}", {}),
     "the pod has never been scheduled": (f"old, *bad scheduled=no, {STARTING}", {}),
     "the pod has failed": (f"old, *old down=1 phase=Failed, {MISTYPED}", {}),
@@ -68,7 +76,10 @@ DELAYED = {
     "a mistyped image repairs nothing": (f"old down=800, *old down=800, {MISTYPED}", {}, "db-2 to become Ready"),
     "a lower ordinal starts": (f"{STARTING}, *old, new", {}, "db-0 to become Ready"),
     "a lower ordinal is drained": ("old deleted=900, old, *old", {}, "db-0 to terminate"),
-    "the status is not written yet": (f"old, *old down=1, {STARTING}", {"observed": False}, "db-2 to become Ready"),
+    "the status is not written yet": (f"old, *old down=1, {STARTING}", {"before": "old"}, "db-2 to become Ready"),
+    "a handover during an undo": (f"new down=9, *bad age=60 down=9, {STARTING}", {}, "db-2 to become Ready"),
+    "an undo during a handover": ("new down=29, *bad age=60 down=29, -", {"before": "bad"}, "db-2 to be created"),
+    "a pod was recreated during a pause": (f"old, *old age=60 down=1, {MISTYPED}", {}, "db-2 to become Ready"),
     "maxUnavailable is used up": (f"*old down=1, -, {STARTING}", {"maxUnavailable": 2}, "db-2 to become Ready"),
     "a percentage rounds down": ("old, *old down=1, -", {"maxUnavailable": "66%"}, "db-2 to be created"),
     "above the partition": ("old, *old down=1, -", {"partition": 1}, "db-2 to be created"),
@@ -88,3 +99,22 @@ def test_deletion_is_delayed(pods: str, settings: dict[str, Any], awaited: str) 
     count = "2 pods" if settings.get("maxUnavailable") == 2 else "one pod"
     message = f"the rollout of a leader group replaces {count} at a time, and waits for {awaited}"
     assert decide(pods, **settings) == Delay(message, ends_silently="stay Ready" in awaited)
+
+
+@pytest.mark.parametrize("settings", [{"partition": 2}, {"partition": 9, "before": "new"}, ON_DELETE], ids=str)
+@pytest.mark.parametrize("target", ["old", "old down=900", "old scheduled=no"])
+def test_paused_rollout_deletes_no_pod(target: str, settings: dict[str, Any]) -> None:
+    message = "the rollout is paused by spec.updateStrategy, so db-1 stays"
+    assert decide(f"old, *{target}, new", **settings) == Delay(message)
+
+
+@pytest.mark.parametrize(("pods", "before"), [("new, *new, bad", "bad"), (f"old, *{STARTING}, new", "")])
+def test_stale_deletion_is_refused(pods: str, before: str) -> None:
+    message = "the StatefulSet has changed; its controller retries if db-1 is outdated"
+    assert decide(pods, before=before) == Delay(message)
+
+
+def test_deletion_is_not_repeated_before_the_status_is_written() -> None:
+    delay = decide("new age=9 ready=1, old, *old", before="old")
+    assert delay
+    assert not delay.ends_silently

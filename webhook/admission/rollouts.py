@@ -36,9 +36,9 @@ class Member:
     """A pod of a StatefulSet. Times are in seconds since the epoch."""
 
     revision: str
-    running: bool
-    """Whether its phase is Running. Otherwise, it has not started yet, or has ended."""
+    phase: str
     ready: bool
+    never_ready: bool
     ready_changed_at: float
     created_at: float
     deletion_deadline: float | None
@@ -54,11 +54,14 @@ class Member:
         containers = objects(status, "initContainerStatuses") + objects(status, "containerStatuses")
         reasons = {string(mapping(mapping(container, "state"), "waiting"), "reason") for container in containers}
         deadline = metadata.get("deletionTimestamp")
+        ready_changed_at = _seconds(ready.get("lastTransitionTime") or metadata["creationTimestamp"])
+        started_at = _seconds(status.get("startTime") or metadata["creationTimestamp"])
         return cls(
             revision=string(mapping(metadata, "labels"), "controller-revision-hash"),
-            running=status.get("phase") == "Running",
+            phase=string(status, "phase"),
             ready=ready.get("status") == "True" and not deadline,
-            ready_changed_at=_seconds(ready.get("lastTransitionTime") or metadata["creationTimestamp"]),
+            never_ready=ready.get("status") != "True" and ready_changed_at <= started_at,
+            ready_changed_at=ready_changed_at,
             created_at=_seconds(metadata["creationTimestamp"]),
             deletion_deadline=_seconds(deadline) if deadline else None,
             grace_seconds=pod["spec"]["terminationGracePeriodSeconds"],
@@ -71,13 +74,17 @@ class Rollout:
     """The fields of a StatefulSet that govern its rolling update."""
 
     name: str
+    strategy: str
     ordinals: range
     updated_ordinals: range
     """The ordinals that a rolling update replaces. It is empty for another strategy."""
     max_unavailable: int
     min_ready_seconds: int
-    revision: str | None
-    """The revision to update to, or None until the controller has written the status for the current template."""
+    current_revision: str
+    """The revision of the last rollout that completed."""
+    update_revision: str
+    observed: bool
+    """Whether the status describes the latest spec. The controller writes it only after its first deletions."""
 
     @classmethod
     def from_object(cls, stateful_set: Mapping[str, Any]) -> Rollout:
@@ -89,14 +96,16 @@ class Rollout:
         if isinstance(limit, str):
             limit = int(limit.removesuffix("%")) * len(ordinals) // 100
         is_rolling = strategy["type"] == "RollingUpdate"
-        is_observed = status.get("observedGeneration") == metadata["generation"]
         return cls(
             name=metadata["name"],
+            strategy=strategy["type"],
             ordinals=ordinals,
             updated_ordinals=ordinals[settings.get("partition", 0) :] if is_rolling else range(0),
             max_unavailable=max(1, limit),
             min_ready_seconds=min(spec.get("minReadySeconds", 0), MAX_MIN_READY_SECONDS),
-            revision=status.get("updateRevision") if is_observed else None,
+            current_revision=string(status, "currentRevision"),
+            update_revision=string(status, "updateRevision"),
+            observed=status.get("observedGeneration") == metadata["generation"],
         )
 
     def pod_name(self, ordinal: int) -> str:
@@ -118,8 +127,32 @@ def delay_deletion(rollout: Rollout, members: Mapping[int, Member], ordinal: int
     `members` has the pods that exist, by ordinal.
     """
     target = members.get(ordinal)
-    if target is None or ordinal not in rollout.updated_ordinals or not target.running or target.deletion_deadline:
+    if target is None or target.deletion_deadline or target.phase in ("Succeeded", "Failed"):
         return None
+    if ordinal not in rollout.ordinals or rollout.strategy not in ("RollingUpdate", "OnDelete"):
+        return None
+    if ordinal not in rollout.updated_ordinals:
+        return Delay(f"the rollout is paused by spec.updateStrategy, so {rollout.pod_name(ordinal)} stays")
+    if _may_be_stale(rollout, target):
+        return Delay(f"the StatefulSet has changed; its controller retries if {rollout.pod_name(ordinal)} is outdated")
+    return _await_replacements(rollout, members, ordinal, now) if target.phase == "Running" else None
+
+
+def _may_be_stale(rollout: Rollout, target: Member) -> bool:
+    """Return whether the controller may have chosen a pod before the latest change, such as an undo.
+
+    Its client repeats a delayed request without reading the StatefulSet again. A refusal ends those attempts, and the
+    controller decides again at once.
+    """
+    if rollout.observed:
+        return target.revision == rollout.update_revision
+    # If the pod is up to date according to the stale status, only a newer template can have caused the request.
+    return target.revision != rollout.update_revision
+
+
+def _await_replacements(rollout: Rollout, members: Mapping[int, Member], ordinal: int, now: float) -> Delay | None:
+    """Return the delay of an outdated, running pod while too many other pods are being replaced."""
+    target = members[ordinal]
     others = {other: members.get(other) for other in reversed(rollout.updated_ordinals) if other != ordinal}
     replaced = {other: pod for other, pod in others.items() if _is_replaced(pod, target, rollout)}
     pending = {other: pod for other, pod in replaced.items() if pod is None or not pod.ready}
@@ -130,11 +163,12 @@ def delay_deletion(rollout: Rollout, members: Mapping[int, Member], ordinal: int
     ]
     if len(pending) + len(recent) < rollout.max_unavailable:
         return None
-    if _needs_repair(target, members, list(pending.values()), now):
+    if _needs_repair(rollout, target, members, list(pending.values()), now):
         return None
     if len(pending) < rollout.max_unavailable:
         goal = f"stay Ready for {rollout.min_ready_seconds} s"
-        return Delay(_message(rollout, recent[0], goal), ends_silently=True)
+        # `_may_be_stale` recognizes a repeated request only if the status was written before it.
+        return Delay(_message(rollout, recent[0], goal), ends_silently=rollout.observed)
     other, pod = next(iter(pending.items()))
     goal = "be created" if pod is None else "terminate" if pod.deletion_deadline else "become Ready"
     return Delay(_message(rollout, other, goal))
@@ -144,18 +178,24 @@ def _is_replaced(pod: Member | None, target: Member, rollout: Rollout) -> bool:
     """Return whether the replacement of a pod has begun. An outdated pod never counts, because it may be the next."""
     if pod is None or pod.deletion_deadline:
         return True
+    if pod.created_at < target.created_at and target.revision != rollout.current_revision:
+        return False  # The target belongs to an abandoned rollout, which never reached this pod.
     # The target is certainly outdated. If this guess causes a refusal, the controller writes its status and retries.
-    return pod.revision == rollout.revision if rollout.revision else pod.revision != target.revision
+    return pod.revision == rollout.update_revision if rollout.observed else pod.revision != target.revision
 
 
-def _needs_repair(target: Member, members: Mapping[int, Member], pending: list[Member | None], now: float) -> bool:
+def _needs_repair(
+    rollout: Rollout, target: Member, members: Mapping[int, Member], pending: list[Member | None], now: float
+) -> bool:
     """Return whether a pod is down for another reason than the pending replacements, so that its own may repair it."""
     if target.ready or any(pod and pod.lacks_image and not pod.deletion_deadline for pod in pending):
         return False
-    if now - target.ready_changed_at >= BROKEN_SECONDS:
+    if target.never_ready or now - target.ready_changed_at >= BROKEN_SECONDS:
         return True
     if any(pod.ready for pod in members.values()):
         return False
+    if not rollout.observed:  # The template has just changed, so this rollout has not caused the outage.
+        return now - target.ready_changed_at >= OUTAGE_SECONDS
     # An old pod ends, and its successor is created, at most one grace period after its deletion.
     ends = [now if pod is None else pod.deletion_deadline or pod.created_at for pod in pending]
     return min(ends) - target.grace_seconds - target.ready_changed_at >= OUTAGE_SECONDS

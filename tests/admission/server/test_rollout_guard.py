@@ -15,9 +15,9 @@ from testbed.installation import rights
 from testbed.installation.webhook_config import VALIDATING, registration
 from testbed.processes.server import WebhookServer
 from testbed.servers.apiserver import FakeApiServer, fake_api_server
+from tests.admission.server.unscheduled_group import UnscheduledGroup
 from tests.admission.stateful_sets import OWNER, deletion_review, pod, stateful_set, timestamp
 from webhook.admission.request import MAX_VALUES
-from webhook.admission.rollouts import STATEFUL_SET_CONTROLLER
 from webhook.admission.server import rollout_guard
 from webhook.admission.server.app import create_app
 from webhook.admission.server.metrics import ServeMetrics
@@ -100,43 +100,6 @@ def test_guard_allows_after_its_deadline(guarded: Guarded, monkeypatch: pytest.M
 @pytest.mark.parametrize(("changes", "status"), [({"operation": "UPDATE"}, 400), ({"x": [10] * MAX_VALUES}, 413)])
 def test_guard_leaves_invalid_reviews_to_the_failure_policy(guarded: Guarded, changes: Any, status: int) -> None:
     assert guarded.post(**changes).status_code == status
-
-
-class UnscheduledGroup:
-    """A StatefulSet whose pods no kubelet runs, so that the test decides when they are Ready."""
-
-    def __init__(self, cluster: Cluster, namespace: str) -> None:
-        self.cluster, self.namespace = cluster, namespace
-        self.pods = f"/api/v1/namespaces/{namespace}/pods"
-        self.path = f"/apis/apps/v1/namespaces/{namespace}/statefulsets/db"
-        labels = {"habitat.sh/topology": "leader"}
-        pod_spec = {"schedulerName": "none", "containers": [{"name": "db", "image": "db"}]}
-        spec = {"replicas": 3, "podManagementPolicy": "Parallel", "minReadySeconds": 2, "serviceName": "db"}
-        spec |= {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod_spec}}
-        cluster.administer("POST", self.path.removesuffix("/db"), {"metadata": {"name": "db"}, "spec": spec})
-
-    def patch(self, path: str, body: Any) -> None:
-        headers = {"Content-Type": "application/merge-patch+json"}
-        assert self.cluster.request("PATCH", path, body, headers=headers)[0] == 200
-
-    def wait_for_pod(self, ordinal: int, other_than: str = "") -> str:
-        """Return the uid of a pod."""
-
-        def uid() -> str | None:
-            found = self.cluster.request("GET", f"{self.pods}/db-{ordinal}")[1]["metadata"].get("uid")
-            return found if found != other_than else None
-
-        return self.cluster.wait(f"a new pod db-{ordinal}", uid)
-
-    def set_ready(self, ordinal: int, status: str, seconds_ago: float = 60) -> None:
-        condition = {"type": "Ready", "status": status, "lastTransitionTime": timestamp(time.time() - seconds_ago)}
-        self.patch(f"{self.pods}/db-{ordinal}/status", {"status": {"phase": "Running", "conditions": [condition]}})
-
-    def refusal(self, ordinal: int, user: str = STATEFUL_SET_CONTROLLER) -> str:
-        """Return why a user cannot delete a pod, or ""."""
-        headers = {"Impersonate-User": user, "Impersonate-Group": "system:masters"}
-        _, response = self.cluster.request("DELETE", f"{self.pods}/db-{ordinal}?dryRun=All", headers=headers)
-        return response.get("message", "")
 
 
 def test_real_controller_waits_for_a_new_pod_and_then_continues(
