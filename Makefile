@@ -102,7 +102,7 @@ bench: venv ## measure beside reference servers in one run; prints one table wit
 soak: venv ## an hour of hostile pods against `serve` in 256 MiB (root; SOAK='--minutes 5')
 	@$(BIN)/python -m bench.soak $(SOAK)
 
-bench-rings: venv ## the controller at 100 to 5,000 pods (10 minutes; BENCH=--help)
+bench-rings: venv ## the controller at 100 to 5,000 pods, 10 new ones a second (20 minutes; BENCH=--help)
 	@$(BIN)/python -m bench.rings $(BENCH)
 
 bench-heal: venv ## how fast rings heal, beside the same without gossip, and what that costs (25 minutes; BENCH=--help)

@@ -16,18 +16,17 @@ from bench.rings.run import Result, measure
 from bench.rings.scale import Scale
 from testbed.controlplane.rundir import RunDirectory
 
-_RATE = 20
-"""The pods created per second. A kube-controller-manager with default flags reaches this rate, which is half of what
-two cores can sustain while they run the whole control plane."""
+_RATE = 10
+"""The pods created per second. It is half of kube-controller-manager's default limit, which can saturate two cores that
+run the whole control plane."""
 
 FULL = (
     Scale(100, rate=_RATE),
     Scale(1000, rate=_RATE),
     Scale(1000, rings=25, rate=_RATE),
-    Scale(1000),  # Without a rate limit, this measures the machine as much as the controller.
     Scale(5000, rate=_RATE),
 )
-QUICK = (Scale(100, rate=_RATE), Scale(300))
+QUICK = (Scale(100, rate=_RATE),)
 _MIN_PODS_PER_RING = 40
 """A ring needs this many pods, so that a tenth of it includes all the pods that appear in the most peer lists."""
 
@@ -51,7 +50,7 @@ def main() -> int:
         exit_code = 1
     except KeyboardInterrupt:
         exit_code = 130
-    if results:  # Print partial results too, because a whole run takes about 10 minutes.
+    if results:  # Print partial results too, because a whole run takes about 20 minutes.
         sections = [section(results)]
         print(
             json.dumps(document(sections, machine), indent=2)
@@ -84,7 +83,7 @@ def scale(text: str) -> Scale:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(
         prog="python -m bench.rings",
-        description="Measure the cost of distributing peers.",
+        description=f"Measure the cost of distributing peers, while {_RATE} pods are created per second.",
     )
     parser.add_argument("--quick", action="store_true", help="use small scales, as a smoke test")
     parser.add_argument(

@@ -24,6 +24,8 @@ _COLUMNS = (
     "KiB",
     "CPU s",
     "API CPU s",
+    "API %",
+    "Pss",
     "RSS",
     "peak",
     "1/10 dies",
@@ -46,7 +48,10 @@ KiB: the total size of all lists that were written.
 
 CPU s, API CPU s: the CPU time of the controller and of the API server while the pods were created.
 
-RSS, peak: the controller's memory in MiB once all pods existed, and its highest value.
+API %: the API server's share of one core meanwhile. If it nears 100 on two cores, requests queue, and p50 and p99
+measure the machine: lower the rate.
+
+Pss, RSS, peak: the controller's memory in MiB once all pods existed, and its highest RSS.
 
 1/10 dies: a tenth of each ring is deleted at once; seconds until all lists are full and live again. worst: the same,
 with the pods that are in the most lists.
@@ -79,6 +84,8 @@ def _figures(result: Result) -> list[tuple[float, str]]:
         (up.cost.list_bytes / 1024, ",.0f"),
         (up.cost.cpu_seconds, ".2f"),
         (up.cost.server_seconds, ".1f"),
+        (100 * up.cost.server_seconds * up.pods_a_second / pods, ".0f"),
+        (result.proportional, ".0f"),
         (result.at_scale, ".0f"),
         (result.at_most, ".0f"),
     ]

@@ -37,6 +37,7 @@ class ObservedPod:
     address: str
     peers: Peers
     gone: bool
+    ready: bool = False
 
 
 @dataclass(slots=True)
@@ -187,4 +188,5 @@ def _pod(raw: dict[str, Any]) -> ObservedPod:
         address=raw["status"].get("podIP", ""),
         peers=tuple(line for line in peers_text.split("\n") if line),
         gone="deletionTimestamp" in metadata,
+        ready=any((c["type"], c["status"]) == ("Ready", "True") for c in raw["status"].get("conditions", ())),
     )

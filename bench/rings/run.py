@@ -6,6 +6,7 @@ The names of the fields of `Result` and its parts are keys of the JSON output.
 from __future__ import annotations
 
 import contextlib
+import math
 import random
 import time
 from collections.abc import Callable
@@ -88,6 +89,8 @@ class Result:
     """Its RSS in MiB once all pods existed."""
     at_most: float
     """Its peak RSS in MiB."""
+    proportional: float
+    """Its Pss in MiB once all pods existed."""
     cuts: int
     """How often a watch of the observer was restarted."""
 
@@ -116,10 +119,11 @@ def measure(scale: Scale, directory: Path) -> Result:
         run = _Run(environment, running.pid, running.output, observer, progress, replicas)
         at_start = memory(running.pid).resident
         up = run.scale_up()
-        at_scale = memory(running.pid).resident
+        at_scale = memory(running.pid)
         any_tenth = run.delete_a_tenth(worst=False)
         worst_tenth = run.delete_a_tenth(worst=True)
-        return Result(scale, up, any_tenth, worst_tenth, at_start, at_scale, peak_memory(running.pid), observer.cuts)
+        mebibytes = (at_start, at_scale.resident, peak_memory(running.pid), at_scale.proportional or math.nan)
+        return Result(scale, up, any_tenth, worst_tenth, *mebibytes, observer.cuts)
 
 
 @dataclass(frozen=True, slots=True)
@@ -154,6 +158,8 @@ class _Run:
     def delete_a_tenth(self, *, worst: bool) -> Recovery:
         """Delete a random tenth of each ring. It includes the most listed pods only if `worst` is set."""
         observer = self.observer
+        # A ReplicaSet deletes pods that are not Ready first, whatever their deletion cost.
+        self._wait("every pod to be Ready", lambda: all(timeline.pod.ready for timeline in observer.live()))
         victims = self._victims(worst=worst)
         before = len(observer.deleted())
         self.environment.prefer_for_deletion(victims)

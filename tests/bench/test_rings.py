@@ -10,7 +10,7 @@ import pytest
 from bench.rings import figures
 from bench.rings.__main__ import scale
 from bench.rings.observer import ObservedPod, Observer
-from bench.rings.run import Cost, Recovery, Result, ScaleUp
+from bench.rings.run import Cost, Recovery, Result, ScaleUp, measure
 from bench.rings.scale import Scale, deployment
 from testbed.servers.scripted import scripted
 from webhook.common.kube.client import Client
@@ -83,6 +83,7 @@ def result(wait: float) -> Result:
         at_start=50.0,
         at_scale=52.0,
         at_most=53.0,
+        proportional=45.0,
         cuts=0,
     )
 
@@ -103,3 +104,9 @@ def test_scale_is_read_as_it_is_written() -> None:
     for wrong in ("many", "10", "100/50", "100/0", "@3"):
         with pytest.raises(argparse.ArgumentTypeError, match="PODS"):
             scale(wrong)
+
+
+@pytest.mark.usefixtures("programs")
+def test_smallest_run_completes_all_phases(tmp_path: Path) -> None:
+    measured = measure(Scale(40), tmp_path)
+    assert (len(measured.up.waits), measured.any_tenth.died, measured.worst_tenth.died) == (39, 4, 4)
