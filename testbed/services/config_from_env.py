@@ -173,6 +173,18 @@ def _values(run: Run, mode: str) -> None:
     run.record(result)
 
 
+def _wrapper(run: Run) -> None:
+    """Take a setting from a variable that the container declares with a fallback, and that its command sets."""
+    workload = _greeter(run, {"TOKEN": ""})
+    workload.annotations["habitat.sh/entrypoint"] = "custom"
+    workload.container.update(envFrom=[], env=[{"name": "TOKEN", "value": "fallback"}])
+    workload.container["command"] = ["/bin/env", "TOKEN=wrapped", "/init.sh"]
+    result, values = Result(run.scenario.name), _configuration(workload.start())["values"]
+    result.require(values == {"TOKEN": "wrapped"}, f"the service has {values}")
+    result.require(run.status().returncode == 0, "status reports an error")
+    run.record(result)
+
+
 def _unusable(run: Run, value: bytes | None) -> None:
     """Restart a container after its Secret has lost a key, or has got a value that no variable can hold."""
     workload = _greeter(run, {"PASSWORD": PASSWORD}).start()
@@ -197,6 +209,7 @@ def _unusable(run: Run, value: bytes | None) -> None:
 
 _OPERATIONS = {
     "rotation": _rotate_login,
+    "wrapper": _wrapper,
     **{f"values/{mode}": functools.partial(_values, mode=mode) for mode in ("live", "rollout")},
     **{f"unusable/{name}": functools.partial(_unusable, value=value) for name, value in UNUSABLE.items()},
 }

@@ -66,7 +66,18 @@ NO_KEY = "ReferenceMissing: the Secret api has no key a"
 TWO_PORTS = service(HTTP, METRICS)
 UNCLEAR = "BindExportMissing: the bind backend needs port, and does not say which port of the Service api that is: http"
 INVALID = "InvalidConfiguration: user.toml in the {} shop/api is not valid TOML at line 1"
+FROM_ENV = consumer(config_secret="api", config_from_env="db.host=POD_IP, name=POD_NAME")
+OVERRIDDEN = "ConfigVariableOverridden: user.toml in the Secret shop/api overrides {} of habitat.sh/config-from-env"
 FAULTS: dict[str, tuple[list[Object], str]] = {
+    **{
+        f"overridden by {text}": ([FROM_ENV, secret(**{"user.toml": text})], OVERRIDDEN.format(keys))
+        for text, keys in {
+            'name = false\n[db]\nhost = "hunter2"': "db.host, name",
+            'db = "hunter2"': "db.host",
+            "name = {}": "name",
+            'name = "${NAME}"': "name",
+        }.items()
+    },
     "headless": ([consumer(bind=BIND), service(HTTP, clusterIP="None")], "BoundServiceHeadless: the Service api of"),
     "headless elsewhere": (
         [consumer(bind=f"{BIND}.infra"), service(HTTP, namespace="infra", clusterIPs=["None"])],
@@ -137,6 +148,7 @@ FAULTS: dict[str, tuple[list[Object], str]] = {
 }
 NO_FAULTS: dict[str, list[Object]] = {
     "alone": [consumer(bind=BIND, config_secret="api", builder_auth_secret="api")],
+    "other settings": [FROM_ENV, secret(**{"user.toml": '"db.host" = 1\n[db]\nname = 1'})],
     "one port": [consumer(bind=BIND), service(HTTP)],
     "one number": [consumer(bind=BIND), service(HTTP, HTTP | {"name": "quic", "protocol": "UDP"})],
     "chosen port": [consumer(bind=f"{BIND}:http"), TWO_PORTS],

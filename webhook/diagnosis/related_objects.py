@@ -20,13 +20,15 @@ import rtoml
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.common.findings.model import Finding
 from webhook.common.findings.pod_causes import Cause
+from webhook.common.findings.ring_codes import RingCode
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
+from webhook.common.text import list_names
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.status.causes import missing_key
 from webhook.diagnosis.variables import ConfigVariables, Values, key_references, read_values
 from webhook.inject import inject
 from webhook.inject.annotations.binds import EXPORTS_TABLE, ServiceBind
-from webhook.inject.annotations.config_from_env import entry_variables
+from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, entry_variables
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.shape import ListOf, MapOf, ObjectOf, type_problems
 from webhook.inject.files import CONFIG_VOLUME
@@ -110,6 +112,21 @@ class RelatedObjects:
         for reason in dict.fromkeys(variables.problems(partial(self._values, pod.namespace), _PLACEHOLDER.search)):
             if reason.cause is Cause.CONFIG_VARIABLE:  # A missing key is reported above.
                 yield Finding(reason.cause, reason.message)
+        yield from self._overridden_settings(spec.options, pod)
+
+    def _overridden_settings(self, options: Options, pod: RingPod) -> Iterator[Finding]:
+        """Report the settings of habitat.sh/config-from-env that user.toml sets, even if only to a placeholder."""
+        keys = [setting.partition("=")[0] for setting in options.config_from_env]
+        if not (keys and (source := config_source(pod)) and (raw := self._find(*source))):
+            return
+        try:
+            settings = rtoml.loads((user_toml(source.kind, raw) or b"").decode())
+        except ValueError:
+            return
+        if overridden := [key for key in keys if _overrides(settings, key)]:
+            file = f"{USER_TOML} in the {source.kind} {source.namespace}/{source.name}"
+            message = f"{file} overrides {list_names(overridden)} of {CONFIG_FROM_ENV}"
+            yield Finding(RingCode.CONFIG_VARIABLE_OVERRIDDEN, message)
 
     def _find_config(self, source: Source) -> Object | None:
         """Return a source of configuration, unless its user.toml is not complete yet."""
@@ -222,6 +239,17 @@ def _is_filled_later(item: KubeObject) -> bool:
     entries = (*mapping(value, "data").items(), *mapping(value, "stringData").items())
     has_values = any(text and not _STAND_IN.match(str(key)) for key, text in entries)
     return item.kind == "Secret" and (value.get("type") == "kubernetes.io/service-account-token" or not has_values)
+
+
+def _overrides(settings: Any, key: str) -> bool:
+    """Return whether settings replace a key. Only tables are merged (testbed/supervisor.md#configuration)."""
+    for name in key.split("."):
+        if not isinstance(settings, dict):
+            break
+        if name not in settings:
+            return False
+        settings = settings[name]
+    return True
 
 
 def _parse_config(text: str) -> Any:

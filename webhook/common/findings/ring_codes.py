@@ -544,6 +544,15 @@ class RingCode(FindingKind, Enum):
         "A user.toml has syntax of TOML 1.1, and it is not known that all of its Supervisors have version 2.",
         "Write it as TOML 1.0, which every Supervisor reads. With 1.6, no new pod starts.",
     )
+    CONFIG_VARIABLE_OVERRIDDEN = (
+        "ConfigVariableOverridden",
+        Severity.NOTE,
+        (
+            "A user.toml sets a key that habitat.sh/config-from-env names, so the variable has no effect. Only inject "
+            "and explain report this, if their input has both."
+        ),
+        "Remove the setting from user.toml, or from the annotation.",
+    )
     CONFIGURATION_STALLS = (
         "ConfigurationStalls",
         Severity.ERROR,
