@@ -1,4 +1,4 @@
-"""Restore a group of which one member is behind, in the order of Velero: Secrets, claims, pods, and then Services."""
+"""Restore a leader group in the order of Velero: Secrets, claims, pods, and then Services."""
 
 from __future__ import annotations
 
@@ -16,11 +16,17 @@ from webhook.controller.rings.reconcile.restores import SERVICE_SECONDS
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence
+from webhook.rings.leadership.record import from_text
 from webhook.rings.pod_parser import ring_pod
+from webhook.rings.service import LEADER_RECORDS
 
 SETUP = Setup(stateful_set=True, volume=Volume.CLAIM)
 SERVICE, SECRET = f"apps/{RING.service}", f"apps/{RING.key_secret_in('apps')}"
 NEWEST = {"old", "new"}
+
+
+def pod_named(cluster, name):
+    return next(pod for pod in cluster.nodes.pods if pod.stored.name == name)
 
 
 @pytest.fixture(scope="module")
@@ -30,7 +36,7 @@ def backup():
         cluster.run(40)
         assert cluster.labeled.running.service.write("old")
         cluster.run(2)
-        Actions(cluster).power_off(next(pod for pod in cluster.nodes.pods if pod.stored.name == "web-0"), 500)
+        Actions(cluster).power_off(pod_named(cluster, "web-0"), 500)
         cluster.run(70)
         assert cluster.labeled.running.service.write("new")
         cluster.run(10)
@@ -59,6 +65,9 @@ class Restored:
     def service(self, original_namespace="apps"):
         """Restore the ring's Service unless it exists, as if the backup were from a namespace."""
         body = self.objects["services"][SERVICE]
+        records = body["metadata"]["annotations"][LEADER_RECORDS]
+        # Each cluster of the model uses the same uids, but a restored pod never has its former one.
+        body["metadata"]["annotations"][LEADER_RECORDS] = records.replace('"uid":"', '"uid":"former-')
         annotations = json.dumps(body["metadata"]["annotations"]).replace("apps", original_namespace)
         body["metadata"]["annotations"] = json.loads(annotations)
         if SERVICE not in self.cluster.server.objects["services"]:
@@ -92,6 +101,58 @@ def restored(backup):
     restore = Restored(backup)
     with closing(restore.cluster):
         yield restore
+
+
+@pytest.fixture(scope="module", params=range(3))
+def backup_of_leader(request):
+    """Return the objects of a healthy group with its leader at an ordinal, and the content of only that volume."""
+    with closing(Cluster(SETUP, seed=1)) as cluster:
+        cluster.run(40)
+        leader = pod_named(cluster, f"web-{request.param}")
+        if leader is not cluster.labeled:
+            Actions(cluster).switch_over(leader, 0)
+            cluster.run(20)
+        assert all(map(leader.running.service.write, NEWEST))
+        cluster.run(2)
+        volumes = {
+            name: data if name == leader.stored.claim else type(data)() for name, data in cluster.nodes.claims.items()
+        }
+        return deepcopy((cluster.server.objects, volumes))
+
+
+@pytest.mark.parametrize("original_namespace", ["apps", "other"])
+@pytest.mark.parametrize("first_pods", [2, 3])
+def test_empty_claims_of_followers_do_not_lead(backup_of_leader, original_namespace, first_pods):
+    restored = Restored(backup_of_leader)
+    with closing(restored.cluster):
+        restored.service(original_namespace)
+        restored.claims()
+        restored.pods(30, replicas=first_pods)
+        restored.pods(0)
+        restored.assert_newest_data_is_served()
+
+
+@pytest.mark.parametrize(("original_namespace", "others"), [("apps", [0]), ("apps", []), ("other", [0])])
+def test_group_waits_without_the_claim_of_its_last_leader(restored, original_namespace, others):
+    (record,) = from_text(restored.objects["services"][SERVICE]["metadata"]["annotations"][LEADER_RECORDS]).values()
+    follower = 1 if record.leader.pod == "web-2" else 2
+    restored.service(original_namespace)
+    restored.claims(follower, *others)
+    restored.pods(0)
+    restored.assert_waits("--to POD --force")
+    Actions(restored.cluster).force(pod_named(restored.cluster, f"web-{follower}"), 0)
+    restored.cluster.run(35)
+    assert [volume.entries for volume in restored.cluster.nodes.claims.values()] == [NEWEST] * 3
+
+
+def test_group_that_has_served_since_its_restore_moves_to_another_ring_like_any_other(restored):
+    restored.service()
+    restored.claims()
+    restored.pods(60)
+    restored.pods(60, replicas=0)
+    Actions(restored.cluster).change_ring()
+    restored.pods(0)
+    restored.assert_newest_data_is_served()
 
 
 @pytest.mark.parametrize("delay", [1, 60])
@@ -137,7 +198,7 @@ def test_group_without_a_record_waits_until_a_leader_is_forced(restored):
     restored.pods(0)
     restored.assert_waits("--to POD --force")
     cluster = restored.cluster
-    Actions(cluster).force(next(pod for pod in cluster.nodes.pods if pod.stored.name == "web-2"), 0)
+    Actions(cluster).force(pod_named(cluster, "web-2"), 0)
     restored.assert_newest_data_is_served()
 
 

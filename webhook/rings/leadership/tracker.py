@@ -111,7 +111,7 @@ class LeaderTracker:
         """Return the first state of a group, from its stored record."""
         record = self._stored_record(text, pods[0].service_group)
         if str(pods[0].ring) not in self.cluster.shared_rings:
-            record = edits.restored(record, pods[0].namespace, now)
+            record = restores.in_namespace(record, pods[0].namespace, now, self.cluster.read_claim)
         self.registry.doubt_roles((pod.uid for pod in pods), now)
         if record.leader:
             self.registry.assume_wrong_role(record.wrong_roles, record.leader.member_id)
@@ -164,7 +164,8 @@ class LeaderTracker:
             if key not in self._claims:
                 self._claims[key] = group.now, self.cluster.read_claim(*key)
         claims = {key: self._claims[key][1] for key in keys}
-        group.restored_claims = frozenset(key for key, claim in claims.items() if claim.is_restored)
+        served_at = restores.last_served(pods, [record]) if claims else 0.0
+        group.restored_claims = frozenset(key for key, claim in claims.items() if claim.is_restored_after(served_at))
         stored_at = self.cluster.service_created(pods[0].ring) if group.restored_claims and pods[0].ring else 0.0
         group.claims_created = restores.creation_times(claims, record, stored_at)
 

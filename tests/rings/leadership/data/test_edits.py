@@ -10,7 +10,7 @@ from testbed.rings.model.client import GROUP, pod, reported
 from testbed.rings.model.pods import NOW, RING
 from tests.rings.leadership.groups import ended, group, leader_of, member, names, new, on_claim, sent, state, view
 from webhook.common.names.rings import Ring
-from webhook.rings.leadership.data import edits
+from webhook.rings.leadership.data import edits, restores
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Phase, from_text, to_text
 from webhook.rings.leadership.standby import stand_by
@@ -136,11 +136,12 @@ def test_claim_that_is_older_than_its_pod_leads_before_new_ones() -> None:
     assert leader_of(decided(*members, others=[], records={}, claims_created=created)) == 2
 
 
-def test_restored_claims_count_in_a_namespace_of_another_name() -> None:
+def test_unlabeled_claim_of_the_leader_counts_in_a_namespace_of_another_name() -> None:
     record = state(2, leader=2, behind=[1], claims=True).record
-    assert edits.restored(record, RING.namespace, NOW) is record
+    assert restores.in_namespace(record, RING.namespace, NOW, lambda *_: restores.Claim()) is record
+    record = restores.in_namespace(record, "copy", NOW, lambda *_: restores.Claim())
     members, created = [moved(n, HELD, namespace="copy") for n in (1, 2, 3)], {("copy", "data-2"): NOW - 60}
-    decision = decide(group(*members, claims_created=created), GroupState(record=edits.restored(record, "copy", NOW)))
+    decision = decide(group(*members, claims_created=created), GroupState(record=record))
     assert (leader_of(decision), names(decision.state.record.in_sync), decision.notices) == (2, [2], ())
 
 

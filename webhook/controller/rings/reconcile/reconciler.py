@@ -64,7 +64,7 @@ class Reconciler:
         self.writer = PodWriter(context)
         self.services = ServiceReconciler(context, services)
         self.records = RecordReconciler(context, self.services)
-        self.restores = RestoreDetector(context, self.services)
+        self.restores = RestoreDetector(context, self.records)
         self.leaders = LeaderReconciler(context, self.services, self.writer, probe)
         self.peers = PeerReconciler(context, self.writer)
         self.keys = KeyReconciler(context, self.services, OwnKeys(context, probe))

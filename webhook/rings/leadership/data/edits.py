@@ -60,10 +60,10 @@ def _has_data(group: Group, own: Record, other: Record, pods: Sequence[RingPod])
     is_later = own.moved_from is not None or other.led_since > own.led_since
     if any(pod.keeps_data for pod in pods) and (is_later or any(pod.leader_label for pod in pods)):
         return True
-    return is_later and any(_was_copy_of(member.pod, copy) for member in group.members for copy in other.in_sync)
+    return is_later and any(was_copy_of(member.pod, copy) for member in group.members for copy in other.in_sync)
 
 
-def _was_copy_of(pod: RingPod, copy: Copy) -> bool:
+def was_copy_of(pod: RingPod, copy: Copy) -> bool:
     """Return whether a copy is on the claim of a pod that keeps data, or was in an earlier pod of its workload."""
     _, kind, name = pod.workload
     is_mounted = bool(copy.claim) and status.claim_of(pod) == copy.claim
@@ -94,14 +94,3 @@ def _standalone_predecessor(group: Group, record: Record, others: Sequence[RingP
 
 def _names(pods: Iterable[RingPod]) -> tuple[str, ...]:
     return tuple(sorted(pod.name for pod in pods)[:MAX_COPIES])
-
-
-def restored(record: Record, namespace: str, now: float) -> Record:
-    """Return the record of a ring that was restored from a backup into a namespace of another name.
-
-    The claims have their old names, but were created again, so the copies that were in sync count from now.
-    """
-    if record.leader is None or record.leader.namespace == namespace:
-        return record
-    leader, *in_sync = (replace(c, namespace=namespace, since=now // 1) for c in (record.leader, *record.in_sync))
-    return replace(record, leader=leader, in_sync=tuple(in_sync), behind=())
