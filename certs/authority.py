@@ -179,6 +179,12 @@ def _key_usage(*, sign_certificates: bool) -> x509.KeyUsage:
     )
 
 
+def is_issued_here(ca: x509.Certificate) -> bool:
+    """Return whether `Authority.create` has made a CA. The chart's CA for cert-manager has only the same name."""
+    constraints = x509.BasicConstraints(ca=True, path_length=0)
+    return ca.subject.rfc4514_string() == f"CN={AUTHORITY_NAME}" and any(e.value == constraints for e in ca.extensions)
+
+
 def _is_authority(certificate: x509.Certificate) -> bool:
     try:
         return certificate.extensions.get_extension_for_class(x509.BasicConstraints).value.ca

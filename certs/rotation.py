@@ -31,6 +31,8 @@ is the next step.
 
 "Every caBundle" means those of all managed webhook configurations, observed without a gap. The settling time is
 necessary because there can be several API servers, each with a slightly outdated cache.
+
+A leaf that replaces one of another issuer, such as cert-manager, is stored with that issuer's CAs for a short time.
 """
 
 from __future__ import annotations
@@ -44,8 +46,11 @@ from cryptography import x509
 
 from certs import bundle, leaf
 from certs.authorities import Authorities, encode, is_ours
-from certs.authority import Authority
+from certs.authority import BACKDATE, Authority, is_issued_here
 from certs.leaf import Leaf
+
+FORMER_ISSUER_OVERLAP = timedelta(minutes=10)
+"""How long the CAs of another issuer outlast its leaf. A kubelet needs a minute or two to update a mounted Secret."""
 
 
 class RotationAction(StrEnum):
@@ -100,6 +105,8 @@ class Snapshot:
     renewal_requested: bool = False
     time_in_bundles: Mapping[str, timedelta] = field(default_factory=dict)
     """How long each CA has been in every caBundle, by fingerprint."""
+    bundles: Sequence[bytes] = ()
+    """The current content of each caBundle."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,7 +207,23 @@ def _unstored_cas(snapshot: Snapshot, authorities: Authorities) -> list[x509.Cer
 
 def desired_bundle(snapshot: Snapshot, authorities: Authorities) -> bytes:
     """Return the content of every caBundle. It verifies the current leaf even before KEEP has stored its CA."""
-    return bundle.join((*authorities.certificates, *_unstored_cas(snapshot, authorities)))
+    others = (*_unstored_cas(snapshot, authorities), *_cas_of_former_issuer(snapshot, authorities))
+    return bundle.join((*authorities.certificates, *others))
+
+
+def _cas_of_former_issuer(snapshot: Snapshot, authorities: Authorities) -> list[x509.Certificate]:
+    """Return the CAs of another issuer, whose leaf the webhook's pods may still serve.
+
+    Its Secret is usually deleted, so only the caBundles have them. Our own CAs never count, because deleting both
+    Secrets must revoke those at once.
+    """
+    served = snapshot.leaf
+    if served is None or bundle.find_issuer(served.certificate, authorities.certificates) is None:
+        bundles = snapshot.bundles
+    else:
+        age = snapshot.now - served.certificate.not_valid_before_utc - BACKDATE
+        bundles = [served.bundle] if age < FORMER_ISSUER_OVERLAP else []
+    return [ca for pem in set(bundles) for ca in bundle.parse_if_valid(pem) if not is_issued_here(ca)]
 
 
 def _retire_old_cas(snapshot: Snapshot, authorities: Authorities) -> Step | None:
@@ -243,10 +266,11 @@ def _rotate_ca(snapshot: Snapshot, authorities: Authorities, policy: RotationPol
 
 def _leaf_step(snapshot: Snapshot, authorities: Authorities, policy: RotationPolicy) -> Step:
     """Issue a leaf, update the bundle that is stored with it, or wait."""
+    trusted = bundle.join((*authorities.certificates, *_cas_of_former_issuer(snapshot, authorities)))
 
     def issue(reason: str, required_ca: str = "") -> Step:
         pem, key = authorities.current.issue(policy.names, now=snapshot.now, lifetime=policy.leaf_lifetime)
-        data = {leaf.CERTIFICATE: pem, leaf.KEY: key, leaf.BUNDLE: authorities.bundle()}
+        data = {leaf.CERTIFICATE: pem, leaf.KEY: key, leaf.BUNDLE: trusted}
         return Step(RotationAction.ISSUE, reason, data, required_ca)
 
     served = snapshot.leaf
@@ -265,9 +289,9 @@ def _leaf_step(snapshot: Snapshot, authorities: Authorities, policy: RotationPol
             return issue("two thirds of the certificate's lifetime have passed")
     elif required_ca := _settled_fingerprint(snapshot, authorities.current, policy):
         return issue("the certificate was signed by an old CA, and every caBundle has the current one", required_ca)
-    if served.bundle != authorities.bundle():
+    if served.bundle != trusted:
         reason = "the CA bundle stored with the certificate is outdated"
-        return Step(RotationAction.BUNDLE, reason, served.encode(authorities.bundle()))
+        return Step(RotationAction.BUNDLE, reason, served.encode(trusted))
     if authorities.next and snapshot.now < authorities.next.certificate.not_valid_before_utc:
         return _wait_until_valid("next CA", authorities.next.certificate)
     if not authorities.next and is_from_current_ca:

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TypeVar
 
 from cryptography import x509
-from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives import hashes, serialization
 
 from certs import leaf
 from certs.authority import AUTHORITY_NAME, Authority, CertificateError
@@ -24,6 +24,16 @@ POLICY = RotationPolicy(NAMES, ca_lifetime=360 * DAY, leaf_lifetime=30 * DAY)
 
 def authority(*, now: datetime = NOW, days: float = 360, name: str = AUTHORITY_NAME) -> Authority:
     return Authority.create(now=now, lifetime=days * DAY, name=name)
+
+
+def cert_manager_authority(name: str = AUTHORITY_NAME) -> Authority:
+    """Return a CA without a path length, as cert-manager 1.19 issues it. The chart gives it the name of ours."""
+    ca = authority(name=name)
+    subject = ca.certificate.subject
+    builder = x509.CertificateBuilder().subject_name(subject).issuer_name(subject).public_key(ca.key.public_key())
+    builder = builder.serial_number(1).not_valid_before(NOW).not_valid_after(NOW + 3650 * DAY)
+    builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+    return Authority(builder.sign(ca.key, hashes.SHA256()), ca.key)
 
 
 def issue_leaf(

@@ -206,7 +206,8 @@ def signer(serving: Leaf, authorities: Authorities) -> str:
 def _examine_entries(
     observed: ObservedCertificates, authorities: Authorities | None, serving: Leaf | None
 ) -> Iterator[EntryStatus]:
-    current_bundle = authorities.bundle() if authorities else None
+    snapshot = rotation.Snapshot(observed.now, authorities, serving)
+    current_bundle = rotation.desired_bundle(snapshot, authorities) if authorities else None
     for configuration in observed.configurations:
         for entry in configuration.entries:
             verifies = (

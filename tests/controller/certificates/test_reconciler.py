@@ -9,8 +9,10 @@ import pytest
 
 from certs import authorities as cas
 from certs import bundle, leaf
+from certs.authority import AUTHORITY_NAME
+from certs.rotation import FORMER_ISSUER_OVERLAP
 from certs.stores import SecretContent
-from tests.certs.factories import DAY, NAMES, POLICY, authority, issue_leaf
+from tests.certs.factories import DAY, NAMES, POLICY, authority, cert_manager_authority, issue_leaf
 from tests.controller.certificates.fake_cluster import CA, TLS, FakeCluster, ReconcilerHarness, reconcile_for
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.kube.errors import ApiError
@@ -245,6 +247,44 @@ def test_damaged_ca_is_not_overwritten_and_bundles_come_from_the_leaf(
     harness.reconcile()
     assert fake_cluster.is_consistent()
     assert harness.metric("ca_state", state="stable") == 1
+
+
+@pytest.mark.parametrize(("name", "deleted"), [(AUTHORITY_NAME, [TLS]), (AUTHORITY_NAME, [CA, TLS]), ("Acme CA", [])])
+@pytest.mark.usefixtures("harness")
+def test_former_issuer_stays_trusted_until_the_pods_have_our_leaf(
+    fake_cluster: FakeCluster, name: str, deleted: list[str]
+) -> None:
+    former = issue_leaf(cert_manager_authority(name))
+    fake_cluster.damage(TLS, former.encode(former.bundle))  # cert-manager keeps the labels of a Secret that exists.
+    for configuration in fake_cluster.configurations():
+        for index, entry in enumerate(configuration.entries):
+            fake_cluster.set_bundle(configuration.name, index, entry.bundle + former.bundle)
+    for secret in deleted:
+        del fake_cluster.secrets[secret]
+
+    def assert_trusted(_call: str) -> None:
+        assert all(fake_cluster.trusts(former.certificate, entry) for entry in range(3))
+
+    fake_cluster.on_call = assert_trusted
+    ReconcilerHarness(fake_cluster).reconcile()
+    assert fake_cluster.leaf().certificate != former.certificate
+    assert fake_cluster.trusts(fake_cluster.leaf().certificate)
+    fake_cluster.advance(FORMER_ISSUER_OVERLAP.total_seconds() - 20)
+    reconcile_for(fake_cluster, ReconcilerHarness(fake_cluster), seconds=20)
+
+    fake_cluster.on_call = lambda _call: None
+    fake_cluster.request_renewal(TLS)
+    ReconcilerHarness(fake_cluster).reconcile()
+    assert fake_cluster.is_consistent()
+    assert not fake_cluster.trusts(former.certificate)
+
+
+def test_deleting_both_secrets_revokes_our_ca_at_once(fake_cluster: FakeCluster, harness: ReconcilerHarness) -> None:
+    leaked = fake_cluster.leaf().certificate
+    fake_cluster.secrets.clear()
+    harness.reconcile()
+    assert fake_cluster.is_consistent()
+    assert not fake_cluster.trusts(leaked)
 
 
 def test_damaged_leaf_is_reissued(fake_cluster: FakeCluster, harness: ReconcilerHarness) -> None:

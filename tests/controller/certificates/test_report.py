@@ -61,6 +61,14 @@ def test_nothing_is_wrong_after_the_first_reconciliation(fake_cluster: FakeClust
     assert "PRIVATE" not in f"{text} {json.dumps(content)} {result!r}"
 
 
+def test_bundle_with_the_ca_of_the_former_issuer_is_current_only_for_a_while(fake_cluster: FakeCluster) -> None:
+    fake_cluster.set_bundle("habitat-webhook", 0, authority(name="Acme CA").certificate_pem())
+    del fake_cluster.secrets[TLS]
+    ReconcilerHarness(fake_cluster).reconcile()
+    assert codes(status_report(fake_cluster)) == ""
+    assert [entry.is_current for entry in status_report(fake_cluster, later=DAY).entries] == [False, False]
+
+
 def rotating(fake_cluster: FakeCluster) -> None:
     fake_cluster.request_renewal(CA)
     ReconcilerHarness(fake_cluster).reconcile()

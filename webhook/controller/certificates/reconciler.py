@@ -100,6 +100,7 @@ class CertificateReconciler:
                 self.record_event(refused.secret.reference, EventReason.CERTIFICATES_REFUSED, str(refused))
                 return not self._repair_bundles_from_leaf(tls_content, configurations)
             self._logged.pop("refused", None)
+            snapshot = replace(snapshot, bundles=_bundles_of(configurations))
             configurations, all_correct = self._repair_bundles(snapshot, configurations)
             step = self._next_step(
                 replace(snapshot, now=self.now(), time_in_bundles=self._tracker.time_in_bundles(self.monotonic()))
@@ -167,8 +168,7 @@ class CertificateReconciler:
 
     def _is_in_every_bundle(self, fingerprint: str) -> bool:
         """Return whether every caBundle has this CA. This lists the configurations, because the cache may be stale."""
-        bundles = [entry.bundle for configuration in self.configurations.fetch() for entry in configuration.entries]
-        if all(fingerprint in bundle.fingerprints(pem) for pem in bundles):
+        if all(fingerprint in bundle.fingerprints(pem) for pem in _bundles_of(self.configurations.fetch())):
             return True
         self._tracker = BundleTracker()
         return False
@@ -205,7 +205,7 @@ class CertificateReconciler:
             )
             for configuration in configurations
         ]
-        bundles = [entry.bundle for configuration in repaired for entry in configuration.entries]
+        bundles = _bundles_of(repaired)
         wrong_count = sum(pem != desired for pem in bundles)
         self.metrics.wrong_bundles.set(wrong_count)
         fingerprints = [bundle.fingerprint(ca) for ca in snapshot.authorities.certificates]
@@ -261,6 +261,10 @@ class CertificateReconciler:
         if message and self._logged.get(topic) != message:
             self.log(level, f"certificates: {message}")
         self._logged[topic] = message
+
+
+def _bundles_of(configurations: Sequence[Configuration]) -> list[bytes]:
+    return [entry.bundle for configuration in configurations for entry in configuration.entries]
 
 
 def _check_ours(secret: SecretStore, content: SecretContent | None) -> None:
