@@ -174,6 +174,15 @@ def test_documented_api_server_metrics_exist(webhook_down: Cluster) -> None:
         assert all(f'{label}="' in sample for label in selector.labels - {"job", "instance"}), sample
 
 
+def test_selectors_for_velero_parse(cluster: Cluster) -> None:
+    """Velero and this command of kubectl both use `ParseToLabelSelector`, which refuses the operator `!=`."""
+    lines = (shlex.split(command) for command in DOCUMENTED_COMMANDS if command.startswith("velero "))
+    documented = {words[words.index("--selector") + 1] for words in lines if "--selector" in words}
+    parse = ("create", "poddisruptionbudget", "any", "--min-available=1", "--dry-run=client", "--selector")
+    assert documented
+    assert [text for text in (*documented, "a!=b") if cluster.run_kubectl(*parse, text).returncode] == ["a!=b"]
+
+
 @pytest.mark.parametrize(
     "command", [command for command in DOCUMENTED_COMMANDS if command.startswith(("kubectl ", "habitat-webhook "))]
 )
