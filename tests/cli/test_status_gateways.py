@@ -59,7 +59,7 @@ def test_open_member_of_the_ring_is_named_for_the_secret_of_a_closed_one(api):
     closed, other = pods(2, **SECRET, **MANAGED)[0], pods(2)[1]
     other["metadata"]["ownerReferences"][0]["name"] = "web"
     assert findings(api, GroupSummary(), pods=[closed, other])["SecretExposed"]["message"] == (
-        "the open gateway of ReplicaSet/web shows any values of the Secret pass that the package of ReplicaSet/redis "
+        "the open gateway of ReplicaSet/web shows any values of the Secret pass that the package of Deployment/redis "
         "exports"
     )
 

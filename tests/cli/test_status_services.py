@@ -43,7 +43,12 @@ def pods(
         bare["metadata"] |= {"name": f"redis-{number}", "namespace": "shop"}
         bare["spec"]["containers"][0] |= container
         pod = stored(
-            inject_with_engine(bare), address, peers=[a for a in addresses if a != address], ready=ready, owner="redis"
+            inject_with_engine(bare),
+            address,
+            peers=[a for a in addresses if a != address],
+            ready=ready,
+            owner="redis-5d8",
+            labels={"pod-template-hash": "5d8"},
         )
         status = {"name": "redis", "state": {"running": {"startedAt": ago(age)}}, "started": ready, "ready": ready}
         pod["metadata"]["creationTimestamp"], pod["status"]["containerStatuses"] = ago(age), [status]

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from webhook.diagnosis.restarts import Workload, restart_obstacle
+from webhook.common.objects.owners import Workload
+from webhook.diagnosis.restarts import replacement_advice, restart_obstacle
 
 
 def pod_metadata(api_version: str, kind: str, name: str, **labels: str) -> dict[str, Any]:
@@ -22,7 +23,10 @@ def pod_metadata(api_version: str, kind: str, name: str, **labels: str) -> dict[
         (
             pod_metadata("apps/v1", "ReplicaSet", "web-5d8", rollouts_pod_template_hash="5d8"),
             "Rollout/web",
-            "Use kubectl argo rollouts restart web, because kubectl alone cannot restart it.",
+            (
+                "Only Argo can replace its pods: release a new revision of Rollout/web, for example by changing an "
+                "annotation of its pod template."
+            ),
         ),
         (
             pod_metadata("batch/v1", "Job", "web"),
@@ -33,8 +37,8 @@ def pod_metadata(api_version: str, kind: str, name: str, **labels: str) -> dict[
     ],
 )
 def test_workload_advice_depends_on_its_kind(metadata: dict[str, Any], label: str, advice: str) -> None:
-    workload = Workload.from_pod_metadata(metadata)
-    assert (str(workload), workload.advice("restart it")) == (label, advice)
+    workload = Workload.of_pod(metadata)
+    assert (str(workload), replacement_advice(workload, "restart it")) == (label, advice)
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,9 @@ from datetime import UTC, datetime
 from typing import Any
 
 from webhook.common.kube.client import Client
+from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping
-from webhook.diagnosis.explain.resources import BY_KIND, DAEMON_SET, DEPLOYMENT, POD, REPLICA_SET, STATEFUL_SET
+from webhook.diagnosis.explain.resources import BY_KIND, POD
 from webhook.diagnosis.formatting import format_timestamp
 from webhook.rings.pod_parser import pod_owner
 
@@ -21,52 +22,24 @@ RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 
 _FIELD_MANAGER = "habitat-webhook-doctor"
 _BREAKS_ON_NEW_LEADER = "its package does not survive a change of leader: back up the data before you restart it"
-_RESTARTABLE_KINDS = {(resource.group, resource.kind) for resource in (DEPLOYMENT, STATEFUL_SET, DAEMON_SET)}
-_REPLICA_SET_OWNERS = {
-    "pod-template-hash": ("apps", "Deployment"),
-    "rollouts-pod-template-hash": ("argoproj.io", "Rollout"),
-}
-"""The API group and kind of a ReplicaSet's owner, by the label that this owner puts on the pods."""
 
 
-@dataclass(frozen=True, slots=True)
-class Workload:
-    """The top-level object that creates a pod. A pod without a controller is its own workload."""
+def _obstacle_of_kind(workload: Workload) -> str:
+    """Return the obstacle to restarting any workload of this kind."""
+    if workload.is_restartable:
+        return ""
+    if workload.kind == POD.kind:
+        return "it has no controller: delete it, and create it again"
+    if workload.is_argo_rollout:
+        return f"only Argo can replace its pods: {workload.restart_advice}"
+    return f"a {workload.kind} cannot be restarted; its next pods will be up to date"
 
-    namespace: str
-    group: str
-    kind: str
-    name: str
 
-    @classmethod
-    def from_pod_metadata(cls, metadata: Mapping[str, Any]) -> Workload:
-        """Return the workload of a pod: for example its Deployment, rather than the ReplicaSet in between."""
-        owner, namespace = pod_owner(metadata), str(metadata.get("namespace") or "")
-        for label, (group, kind) in _REPLICA_SET_OWNERS.items():
-            hash_suffix = f"-{mapping(metadata, 'labels').get(label)}"
-            if owner.kind == REPLICA_SET.kind and owner.name.endswith(hash_suffix):
-                return cls(namespace, group, kind, owner.name.removesuffix(hash_suffix))
-        return cls(namespace, owner.api_version.rpartition("/")[0], owner.kind, owner.name)
-
-    def __str__(self) -> str:
-        return f"{self.kind}/{self.name}"
-
-    @property
-    def obstacle(self) -> str:
-        """The obstacle to restarting any workload of this kind."""
-        if (self.group, self.kind) in _RESTARTABLE_KINDS:
-            return ""
-        if self.kind == POD.kind:
-            return "it has no controller: delete it, and create it again"
-        if self.kind == "Rollout":
-            return f"use kubectl argo rollouts restart {self.name}, because kubectl alone cannot restart it"
-        return f"a {self.kind} cannot be restarted; its next pods will be up to date"
-
-    def advice(self, default: str) -> str:
-        """Return how to replace the pods. `default` is the advice for kinds that can be restarted."""
-        if self.kind == POD.kind:
-            return "Delete the pod, and create it again: it has no controller that replaces it."
-        return _as_sentence(self.obstacle) or default
+def replacement_advice(workload: Workload, default: str) -> str:
+    """Return how to replace the pods of a workload. `default` is the advice for kinds that can be restarted."""
+    if workload.kind == POD.kind:
+        return "Delete the pod, and create it again: it has no controller that replaces it."
+    return _as_sentence(_obstacle_of_kind(workload)) or default
 
 
 @dataclass(slots=True)
@@ -86,8 +59,8 @@ class RestartTarget:
     @property
     def obstacle(self) -> str:
         """The obstacle to restarting this workload. A workload that could not be read is not restarted."""
-        if self.workload.obstacle:
-            return self.workload.obstacle
+        if obstacle := _obstacle_of_kind(self.workload):
+            return obstacle
         if self.breaks_on_new_leader:
             return _BREAKS_ON_NEW_LEADER
         if self.spec_obstacle is None:
@@ -97,7 +70,7 @@ class RestartTarget:
     def advice(self, default: str) -> str:
         """Return how to replace the pods. `default` is the advice when no obstacle is known."""
         obstacle = _BREAKS_ON_NEW_LEADER if self.breaks_on_new_leader else self.spec_obstacle
-        return self.workload.advice(_as_sentence(obstacle or "") or default)
+        return replacement_advice(self.workload, _as_sentence(obstacle or "") or default)
 
 
 def _as_sentence(obstacle: str) -> str:

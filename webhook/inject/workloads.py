@@ -8,6 +8,7 @@ from functools import cached_property
 from typing import Any
 
 from webhook.common.names.keys import FOLLOW_STATUS, PREFIX
+from webhook.common.objects.owners import ARGO_HASH, DEPLOYMENT_HASH, REVISION_HASH
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.inject.annotations.options import WORKLOAD_OPTIONS
 from webhook.inject.annotations.problems import Problem
@@ -40,13 +41,14 @@ _MAX_TEMPLATE_DEPTH = 8
 
 _JOB_LABELS = ("batch.kubernetes.io/job-name", "batch.kubernetes.io/controller-uid", "job-name", "controller-uid")
 _CONTROLLER_LABELS: Mapping[str, tuple[str, ...]] = {
-    "Deployment": ("pod-template-hash",),
+    "Deployment": (DEPLOYMENT_HASH,),
+    "Rollout": (ARGO_HASH,),
     "StatefulSet": (
         "statefulset.kubernetes.io/pod-name",
         "apps.kubernetes.io/pod-index",
-        "controller-revision-hash",
+        REVISION_HASH,
     ),
-    "DaemonSet": ("controller-revision-hash", "pod-template-generation"),
+    "DaemonSet": (REVISION_HASH, "pod-template-generation"),
     "Job": _JOB_LABELS,
     "CronJob": _JOB_LABELS,
 }

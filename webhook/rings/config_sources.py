@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.toml_syntax import Fault, TomlProblem, check_user_toml
 from webhook.rings.pods import RingPod
@@ -114,7 +115,7 @@ def sources(pod: RingPod) -> list[Source]:
 
 def by_workload(pods: Iterable[RingPod]) -> list[list[RingPod]]:
     """Return the pods of each workload."""
-    workloads: dict[tuple[str, str, str], list[RingPod]] = defaultdict(list)
+    workloads: dict[Workload, list[RingPod]] = defaultdict(list)
     for pod in pods:
         workloads[pod.workload].append(pod)
     return list(workloads.values())

@@ -15,6 +15,7 @@ from typing import Any
 from webhook.admission.protection import read_protection
 from webhook.common.names.keys import CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import template_label
 from webhook.common.objects.raw import containers_of, controller_of, mapping, sequence
 from webhook.inject import copy_script, record
 from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, ServiceBind, service_binds
@@ -51,8 +52,6 @@ from webhook.rings.pods import (
     RingPod,
 )
 from webhook.rings.service import HTTP_PORT, RING_LABEL
-
-_TEMPLATE_LABELS = ("pod-template-hash", "controller-revision-hash")
 
 _MAX_ANNOTATION_LENGTH = 1024
 """deploy/chart/templates/fence.yaml allows the controller to write no longer annotation."""
@@ -96,6 +95,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
     )
     token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
     binds = _service_binds(target, namespace)
+    owner = pod_owner(metadata)
+    hash_label, template_hash = template_label(labels, owner.name)
     return RingPod(
         namespace=namespace,
         name=str(metadata.get("name") or ""),
@@ -136,7 +137,7 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         service_binds=binds,
         cluster_domain=_cluster_domain(target) if binds else "",
         selectable=selectable(labels, containers_of(pod)),
-        owner=pod_owner(metadata),
+        owner=owner,
         gateway=Gateway(
             hostname=_hostname(metadata, spec),
             port=_port("http_port", injection, target),
@@ -149,7 +150,8 @@ def ring_pod(pod: Mapping[str, Any]) -> RingPod:
         has_deletion_cost=DELETION_COST in annotations,
         owns_deletion_cost=DELETION_COST in annotations
         and any(map(_owns_cost, _managed_fields(metadata, LEADER_MANAGER))),
-        template_hash=sys.intern(next((labels[name] for name in _TEMPLATE_LABELS if name in labels), "")),
+        template_hash=sys.intern(template_hash),
+        template_label=hash_label,
         image=sys.intern(_bounded_name(target.get("image"))),
         unready_since=None if ready else transition,
         accepted_at=_parse_time(status.get("startTime")),

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import DEPLOYMENT_HASH, Workload
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.env import RING_KEY
 from webhook.rings.bound_services import Selectable
@@ -113,6 +114,8 @@ class RingPod:
     owner: Owner
     created: float
     template_hash: str = ""
+    template_label: str = DEPLOYMENT_HASH
+    """The name of the label that has this hash."""
     image: str = ""
     """The image of the Supervisor's container."""
     injected: bool
@@ -204,17 +207,16 @@ class RingPod:
         return self.ready or (started is not None and unready is not None and unready > started)
 
     @property
-    def workload(self) -> tuple[str, str, str]:
-        """The namespace, kind, and name of its workload. All ReplicaSets of a Deployment give the same result."""
-        return self.namespace, self.owner.kind, self.owner.name.removesuffix(f"-{self.template_hash}")
+    def workload(self) -> Workload:
+        """Its workload. All ReplicaSets of a Deployment or an Argo Rollout give the same result."""
+        owner, template = self.owner, (self.template_label, self.template_hash)
+        return Workload.of_owner(self.namespace, owner.api_version, owner.kind, owner.name, template)
 
     @property
-    def rollout_kind(self) -> str:
-        """The kind of its workload if that has rollouts, and otherwise an empty string."""
-        kind = "Deployment" if self.owner.kind == "ReplicaSet" and self.template_hash else self.owner.kind
-        return (
-            kind if kind in ("Deployment", "StatefulSet", "DaemonSet") and self.owner.api_version == "apps/v1" else ""
-        )
+    def version(self) -> Workload:
+        """The object that a blue/green release has for each version: a workload, or the ReplicaSet of a Rollout."""
+        workload, owner = self.workload, self.owner
+        return Workload(self.namespace, "apps", owner.kind, owner.name) if workload.is_argo_rollout else workload
 
     @property
     def identity(self) -> tuple[Ring | None, str, bool]:
@@ -222,9 +224,8 @@ class RingPod:
         return self.ring, self.service_group, self.has_leader_topology
 
     def belongs_to(self, kind: str, name: str) -> bool:
-        """Return whether it belongs to a workload of its namespace, directly or through a Deployment's ReplicaSet."""
-        owner = ("ReplicaSet", f"{name}-{self.template_hash}") if kind == "Deployment" else (kind, name)
-        return (self.owner.kind, self.owner.name) == owner
+        """Return whether this is its workload or its direct owner. As in kubectl, the kind's case does not matter."""
+        return any((owner.kind.lower(), owner.name) == (kind.lower(), name) for owner in (self.workload, self.owner))
 
     def elects_separately_from(self, other: RingPod) -> bool:
         """Return whether two pods of one workload elect different leaders.

@@ -10,6 +10,7 @@ from testbed.rings.model.pods import RING, numbered_pod
 from testbed.samples.ring_pods import with_fields
 from tests.controller.rings.harness import Harness
 from webhook.common.kube.client import ApiError
+from webhook.common.objects.owners import ARGO_HASH
 from webhook.controller.rings.reconcile.config_rollouts import DEBOUNCE_SECONDS
 from webhook.controller.rings.reconcile.config_sources import ObjectVersion
 from webhook.rings import service
@@ -156,6 +157,15 @@ def test_event_says_that_a_workload_with_on_delete_replaces_no_pod(clock, monkey
     monkeypatch.setattr(harness.api, "patch", lambda *_, **__: response)
     settle(harness, clock, first)
     assert notes(harness, "ConfigurationChanged")[0].endswith("so delete the pods one at a time.")
+
+
+def test_argo_rollout_gets_one_event_instead_of_a_patch(clock):
+    harness = Harness(start_rollouts=True)
+    first = replace(copying_pod(2, write(harness, "a = 1")), template_label=ARGO_HASH)
+    write(harness, "a = 2")
+    assert settle(harness, clock, first) == settle(harness, clock, first) == []
+    [note] = notes(harness, "RolloutNotStarted")
+    assert "To use the ConfigMap settings, release a new revision of Rollout/web" in note
 
 
 def test_rollout_that_another_tool_starts_is_enough(clock):

@@ -39,7 +39,7 @@ def event(reason: str, message: str, age: float = 0, *, kind: str = "ReplicaSet"
 def pod(age: float = 3600, kind: str = "ReplicaSet", **metadata: str) -> Object:
     result = stored(injected_pod("web-0"), "10.0.0.1", owner="web-abc")
     result["metadata"] |= {"creationTimestamp": ago(age), **metadata}
-    result["metadata"]["ownerReferences"][0]["kind"] = kind
+    result["metadata"]["ownerReferences"][0] |= {"kind": kind, "apiVersion": "batch/v1" if kind == "Job" else "apps/v1"}
     return result
 
 

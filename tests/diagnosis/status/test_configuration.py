@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from testbed.samples.ring_pods import a_ring_pod, with_fields
+from webhook.common.objects.owners import ARGO_HASH, DEPLOYMENT_HASH
 from webhook.diagnosis.status.configuration import configuration_findings
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.update_strategy import UpdateStrategy
@@ -24,6 +25,7 @@ ROLLING, ON_DELETE, PARTITIONED = {}, {"type": "OnDelete"}, {"rollingUpdate": {"
 def pod(name, generation, mode="rollout", kind="ReplicaSet", template="1", **fields):
     owner = Owner("apps/v1", kind, f"web-{template}" if kind == "ReplicaSet" else "web", "u")
     fields = {"running_since": 1.0, "created": float(template), "config_copied_at": 0.0} | fields
+    fields.setdefault("template_label", DEPLOYMENT_HASH)
     member = a_ring_pod(name, config_map="web", config_update=mode, generation=generation)
     return with_fields(member, owner=owner, template_hash=template, **fields)
 
@@ -126,3 +128,8 @@ def test_change_is_blamed_only_if_pods_fail_with_it_beside_pods_without_it(mode)
         assert [(f.kind.code, f.message) for f in found] == [
             ("ConfigurationStalls", "b: failing with the current ConfigMap web")
         ]
+
+
+def test_only_pod_of_an_argo_rollout_is_replaced_by_a_release():
+    [finding] = findings(pod("a", OLD, template_label=ARGO_HASH))
+    assert "release a new revision of Rollout/web" in finding.advice

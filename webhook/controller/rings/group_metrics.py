@@ -213,8 +213,7 @@ def _group_of(pod: RingPod) -> tuple[str, str, str]:
 
 
 def _workload_of(pod: RingPod) -> tuple[str, str, str]:
-    namespace, kind, name = pod.workload
-    return namespace, "Deployment" if pod.belongs_to("Deployment", name) else kind, name
+    return pod.namespace, pod.workload.kind, pod.workload.name
 
 
 def _fair_share(keys: Iterable[Key], limit: int, omitted: Counter[str]) -> list[Key]:

@@ -17,6 +17,7 @@ from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
 from webhook.common.names.keys import FOLLOWED
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.common.objects.selectors import Selector, SelectorError, parse_selector
 from webhook.common.runtime.errors import CommandError
@@ -25,6 +26,7 @@ from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.pod_logs import MAX_LOGS, ObservedPod, PodLogs
 from webhook.diagnosis.cluster.refusals import NO_REFUSALS, read_refusals
+from webhook.diagnosis.explain.resources import BY_KIND
 from webhook.diagnosis.queries import collection_path, list_objects, read_namespace, server_time
 from webhook.diagnosis.status import leader_services
 from webhook.diagnosis.status.causes import UnreadyReason
@@ -39,7 +41,7 @@ from webhook.diagnosis.status.reported import flagged_pods
 from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.diagnosis.status.services import BindTarget, Budgets, Evidence
 from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, unready_container
-from webhook.diagnosis.status.update_strategy import KINDS_WITH_STRATEGY, Strategies, UpdateStrategy, successors
+from webhook.diagnosis.status.update_strategy import Strategies, UpdateStrategy, has_strategy, successors
 from webhook.diagnosis.variables import ABSENT, Values, read_values
 from webhook.rings import service
 from webhook.rings.bound_services import bound_service
@@ -183,12 +185,12 @@ class RingReader:
         }
 
     def _update_strategies(self, pods: Iterable[RingPod]) -> Strategies:
-        def read(namespace: str, kind: str, name: str) -> UpdateStrategy | None:
-            path = path_to("/apis/apps/v1/namespaces", namespace, f"{kind.lower()}s", name)
+        def read(workload: Workload) -> UpdateStrategy | None:
+            path = BY_KIND[workload.group, workload.kind].path(workload.namespace, workload.name)
             return UpdateStrategy.read(self.client.get(path))
 
-        workloads = sorted({pod.workload for pod in pods if pod.rollout_kind in KINDS_WITH_STRATEGY})
-        found = ((key, self._cached(key, partial(read, *key), None)) for key in workloads[:_MAX_CONFIG_SOURCES])
+        workloads = sorted({pod.workload for pod in pods if has_strategy(pod.workload)})
+        found = ((key, self._cached(key, partial(read, key), None)) for key in workloads[:_MAX_CONFIG_SOURCES])
         return {key: strategy for key, strategy in found if strategy}
 
     def _bound_services(self, pods: Iterable[RingPod]) -> dict[tuple[str, str], BindTarget | None]:

@@ -11,6 +11,7 @@ from webhook.common.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
 from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX, WRITTEN
+from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
@@ -22,7 +23,7 @@ from webhook.diagnosis.explain.explanation import Explanation, Result, Subject, 
 from webhook.diagnosis.explain.installation_context import InstallationContext
 from webhook.diagnosis.explain.matching import Match
 from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
-from webhook.diagnosis.restarts import RestartTarget, Workload, restart_obstacle
+from webhook.diagnosis.restarts import RestartTarget, restart_obstacle
 from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
 from webhook.inject.annotations.context import InjectionContext
@@ -88,7 +89,7 @@ class Examiner:
         metadata = mapping(pod, "metadata")
         if not is_live(pod):
             return
-        workload = Workload.from_pod_metadata(metadata)
+        workload = Workload.of_pod(metadata)
         namespace = workload.namespace
         if pod_owner(metadata).kind not in _WORKLOAD_KINDS:
             self._find_unknown_annotations(pod, f"Pod/{metadata.get('name')}", namespace)

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.common.findings.doctor_codes import DoctorCode
 from webhook.common.names.keys import CONFIG_GENERATION, PEERS, SWITCHOVER, SWITCHOVER_REFUSED
+from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, mapping
 from webhook.diagnosis.before_apply import warnings_at_apply
 from webhook.diagnosis.explain.entries import WebhookEntry
@@ -21,7 +22,7 @@ from webhook.diagnosis.explain.matching import ApiRequest, Match, Verdict, match
 from webhook.diagnosis.explain.parts import Lines, injected_parts
 from webhook.diagnosis.explain.resources import POD, Resource
 from webhook.diagnosis.related_objects import RelatedObjects
-from webhook.diagnosis.restarts import Workload
+from webhook.diagnosis.restarts import replacement_advice
 from webhook.inject import Outcome, Pod, apply, inject, record
 from webhook.inject.annotations.context import BUILT_IN, InjectionContext
 from webhook.inject.annotations.options import REGISTRY
@@ -284,7 +285,7 @@ def _slipped_through(pod: Pod) -> Conclusion:
         Result.LEFT_ALONE,
         DoctorCode.SLIPPED_THROUGH.code,
         "The pod was not injected when it was created, but a new one would be.",
-        Workload.from_pod_metadata(mapping(pod, "metadata")).advice(restart),
+        replacement_advice(Workload.of_pod(mapping(pod, "metadata")), restart),
     )
 
 

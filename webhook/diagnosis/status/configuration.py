@@ -11,7 +11,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.causes import UnreadyReason, missing_reference
 from webhook.diagnosis.status.services import Evidence
-from webhook.diagnosis.status.update_strategy import KINDS_WITH_STRATEGY, Strategies, successors
+from webhook.diagnosis.status.update_strategy import Strategies, has_strategy, successors
 from webhook.rings.config_sources import Source, Versions, by_workload, config_source, pods_of_current_template
 from webhook.rings.outdated_config import outdated_sources, pods_needing_rollout
 from webhook.rings.pods import RingPod, full_name
@@ -106,14 +106,16 @@ def _describe(sources: Sequence[Source]) -> str:
 def _renewal_advice(pods: Sequence[RingPod], strategies: Strategies, *, has_begun: bool) -> str:
     """Say how to replace these pods of one workload. `has_begun` says that all of them have an older template."""
     first = min(pods, key=lambda pod: (pod.ready, bool(pod.leader_label), -pod.created))
-    kubectl, kind = f"kubectl -n {first.namespace}", first.rollout_kind
-    strategy = strategies.get(first.workload)
-    rolls_out = bool(strategy and strategy.replaces_pods if kind in KINDS_WITH_STRATEGY else kind)
-    if rolls_out and (first.ready or kind != "StatefulSet"):  # A StatefulSet may wait for a pod that is not Ready.
-        workload = f"{kind.lower()}/{first.workload[2]}"
+    kubectl, workload = f"kubectl -n {first.namespace}", first.workload
+    if workload.is_argo_rollout:
+        step = f"promote the new revision of {workload}" if has_begun else workload.restart_advice
+        return f"To use the current version, {step}."
+    strategy = strategies.get(workload)
+    rolls_out = strategy and strategy.replaces_pods if has_strategy(workload) else workload.is_restartable
+    if rolls_out and (first.ready or workload.kind != "StatefulSet"):  # That may wait for a pod that is not Ready.
         if has_begun:
-            return f"A rollout is replacing them. To follow it, run: {kubectl} rollout status {workload}"
-        return f"To use the current version, run: {kubectl} rollout restart {workload}"
+            return f"A rollout is replacing them. To follow it, run: {kubectl} rollout status {workload.argument}"
+        return f"To use the current version, run: {kubectl} rollout restart {workload.argument}"
     command = f"{kubectl} delete pod {first.name}"
     if len(pods) > 1:
         return f"Delete them one at a time, and wait until each replacement is Ready. Next, run: {command}"

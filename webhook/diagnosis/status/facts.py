@@ -10,6 +10,7 @@ from typing import Any
 
 from webhook.common.findings.model import Finding
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names
 from webhook.diagnosis.status.causes import missing_reference
 from webhook.diagnosis.status.graph import build_graph
@@ -62,7 +63,7 @@ class ClusterFacts:
         return frozenset(pod.node for pod in self.pods if pod.ready and pod.node)
 
     @cached_property
-    def moving_workloads(self) -> frozenset[tuple[str, str, str]]:
+    def moving_workloads(self) -> frozenset[Workload]:
         """The workloads whose pods are in several leader groups, because a rollout changes their ring or group."""
         groups = {(pod.workload, pod.ring, pod.service_group) for pod in self.pods if pod.has_leader_topology}
         counts = Counter(workload for workload, _, _ in groups)

@@ -14,6 +14,7 @@ from typing import Any
 
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
+from webhook.common.objects.owners import Workload, template_label
 from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence, string
 from webhook.controller.detection.slipped_through import requests_injection
 from webhook.diagnosis.status.events import ObjectEvent, parse_time
@@ -51,6 +52,13 @@ class FailedCreate:
     def event(self) -> ObjectEvent:
         return self.events[-1]
 
+    @property
+    def workload(self) -> Workload:
+        """The workload that the missing pods would belong to."""
+        event, labels = self.event, mapping(mapping(self.creator, "metadata"), "labels")
+        template = template_label(labels, event.name)
+        return Workload.of_owner(event.namespace, event.api_version, event.kind, event.name, template)
+
 
 def lacks_pods(kind: str, creator: Object) -> bool:
     """Return whether an object wants more pods than it has."""
@@ -69,14 +77,12 @@ def lacks_pods(kind: str, creator: Object) -> bool:
 
 def failed_create_findings(failures: Iterable[FailedCreate], pods: Iterable[RingPod], now: float) -> Iterator[Finding]:
     """Yield one finding for each of our workloads that is held up by a refusal."""
-    by_workload: dict[tuple[str, str, str], list[RingPod]] = defaultdict(list)
+    by_workload: dict[Workload, list[RingPod]] = defaultdict(list)
     for pod in pods:
         by_workload[pod.workload].append(pod)
     findings: dict[tuple[str, str], Finding] = {}
     for failure in sorted(failures, key=_revision):  # The newest ReplicaSet replaces the others.
-        event = failure.event
-        template_hash = string(mapping(mapping(failure.creator, "metadata"), "labels"), "pod-template-hash")
-        own = by_workload.get((event.namespace, event.kind, event.name.removesuffix(f"-{template_hash}")), [])
+        own = by_workload.get(failure.workload, [])
         if _is_ours(failure, own) and not _is_obsolete(failure, own) and not _waits_briefly(failure, own, now):
             finding = _describe(failure)
             findings[finding.namespace, finding.subject] = finding

@@ -102,12 +102,7 @@ class Evidence:
 
 def workload_names(pods: Iterable[RingPod]) -> list[str]:
     """Return the workloads that own some pods, such as "Deployment/redis", in alphabetical order."""
-    names = set()
-    for pod in pods:
-        _, kind, name = pod.workload
-        if kind != "Pod" and not pod.terminating_or_finished:
-            names.add(f"{pod.rollout_kind or kind}/{name}")
-    return sorted(names)
+    return sorted({str(pod.workload) for pod in pods if pod.owner.kind != "Pod" and not pod.terminating_or_finished})
 
 
 class ServiceExaminer:
@@ -279,8 +274,7 @@ class ServiceExaminer:
         """Yield a note for each workload whose pods would resume their role, with the rollout that cures that."""
         pods_by_advice: dict[str, list[RingPod]] = defaultdict(list)
         for pod in self._with_safeguards(pods, lambda guards: guards.keeps_saved_state):
-            workload = next(iter(workload_names([pod])), "").lower()
-            rollout = f"run: kubectl rollout restart {workload} -n {pod.namespace}" if workload else "replace the pod."
+            rollout = pod.workload.restart_advice
             obstacle = self._evidence.safeguards[pod.uid].script_obstacle
             advice = f"Edit the container: {obstacle}." if obstacle else f"While all members are Ready, {rollout}"
             pods_by_advice[advice].append(pod)

@@ -7,10 +7,14 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from webhook.common.names.keys import PREFIX
+from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, mapping, string
 from webhook.rings.pods import RingPod
 
-KINDS_WITH_STRATEGY = ("StatefulSet", "DaemonSet")
+
+def has_strategy(workload: Workload) -> bool:
+    """Return whether a workload has the field `updateStrategy`."""
+    return workload.is_restartable and workload.kind != "Deployment"
 
 
 class UpdateStrategy(NamedTuple):
@@ -38,8 +42,8 @@ class UpdateStrategy(NamedTuple):
         return replace(pod, config=config)
 
 
-Strategies = Mapping[tuple[str, str, str], UpdateStrategy]
-"""The strategies that could be read, by `RingPod.workload`."""
+Strategies = Mapping[Workload, UpdateStrategy]
+"""The strategies that could be read."""
 
 
 def successors(pods: Iterable[RingPod], strategies: Strategies) -> list[RingPod]:

@@ -10,6 +10,7 @@ import orjson
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX
+from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names, pluralize
 from webhook.rings.pods import RingPod
 from webhook.rings.reporting.health import RingHealth
@@ -31,7 +32,7 @@ def age_findings(health: RingHealth, pods: Sequence[RingPod]) -> Iterator[Findin
     sources, advice, curable = [], [RingCode.MANY_FORMER_MEMBERS.advice], list[RingPod]()
     for cause in health.age_causes:
         group = [pod for pod in pods if pod.service_group == cause.group and not pod.terminating_or_finished]
-        names = " or ".join(reference for _, reference in _workloads(group)) or f"the group {cause.group}"
+        names = " or ".join(workload.argument for workload in _workloads(group)) or f"the group {cause.group}"
         sources.append(f"{names} ({cause.count:,})")
         members = [pod for pod in group if pod.gossips and not pod.has_leader_topology]
         if members and cause.in_group_bind:
@@ -39,7 +40,9 @@ def age_findings(health: RingHealth, pods: Sequence[RingPod]) -> Iterator[Findin
         else:
             curable += members
     commands = [
-        f"kubectl -n {ns} patch {shlex.quote(reference)} -p '{_PATCH}'" for ns, reference in _workloads(curable)
+        f"kubectl -n {workload.namespace} patch {shlex.quote(workload.argument)} -p '{_PATCH}'"
+        for workload in _workloads(curable)
+        if workload.is_restartable  # The template of a Rollout may be in another object.
     ]
     advice += [f"To stop the growth, run: {' && '.join(commands)}"] if commands else []
     groups = f" and {pluralize(health.former_groups, 'former group')}" if health.former_groups else ""
@@ -48,7 +51,6 @@ def age_findings(health: RingHealth, pods: Sequence[RingPod]) -> Iterator[Findin
     yield Finding(RingCode.MANY_FORMER_MEMBERS, message, advice=" ".join(advice))
 
 
-def _workloads(pods: Iterable[RingPod]) -> list[tuple[str, str]]:
-    """Return the namespace and a name such as "deployment/web" of the first few workloads that have rollouts."""
-    found = ((pod.namespace, f"{pod.rollout_kind.lower()}/{pod.workload[2]}") for pod in pods if pod.rollout_kind)
-    return list(dict.fromkeys(found))[:_MAX_WORKLOADS]
+def _workloads(pods: Iterable[RingPod]) -> list[Workload]:
+    """Return the first few workloads that have rollouts."""
+    return list(dict.fromkeys(pod.workload for pod in pods if pod.workload.has_rollouts))[:_MAX_WORKLOADS]

@@ -10,6 +10,7 @@ from testbed.rings.model.client import GROUP, pod, reported
 from testbed.rings.model.pods import NOW, RING
 from tests.rings.leadership.groups import ended, group, leader_of, member, names, new, on_claim, sent, state, view
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import ARGO_HASH
 from webhook.rings.leadership.data import edits, restores
 from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Phase, from_text, to_text
@@ -47,6 +48,13 @@ def test_moved_pod_waits_and_names_the_edit_and_the_three_ways_out() -> None:
         "habitat-webhook switchover statefulset/web -n shop --to web-3 --force",
     ):
         assert text in notice.note
+
+
+def test_moved_pod_of_an_argo_rollout_is_told_the_commands_for_a_rollout() -> None:
+    owner = Owner("apps/v1", "ReplicaSet", "web-5d8", "u")
+    [notice] = decided(moved(3, owner=owner, template_label=ARGO_HASH, template_hash="5d8")).notices
+    assert "kubectl argo rollouts undo web -n shop" in notice.note
+    assert "habitat-webhook switchover rollout/web -n shop" in notice.note
 
 
 def test_moved_pod_waits_even_if_its_own_claim_was_in_sync() -> None:

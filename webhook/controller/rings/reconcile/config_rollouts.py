@@ -23,6 +23,7 @@ from webhook.common.kube.client import ApiError
 from webhook.common.kube.paths import path_to
 from webhook.common.names.keys import CONFIG_CHECKSUM
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping
 from webhook.common.text import join_names
 from webhook.controller.rings.reconcile.context import owners_of, patch_result
@@ -58,7 +59,7 @@ class RolloutReconciler:
 
     def __init__(self, writer: PodWriter) -> None:
         self.context, self.writer = writer.context, writer
-        self._changes: dict[Ring, dict[tuple[str, str, str], _Change]] = {}
+        self._changes: dict[Ring, dict[Workload, _Change]] = {}
         self._digests: dict[Ring, outdated_config.Digests] = {}
 
     def clear(self) -> None:
@@ -92,7 +93,7 @@ class RolloutReconciler:
         for workload in by_workload(pods):
             outdated = outdated_config.pods_needing_rollout(workload, versions)
             pod = (outdated or pods_of_current_template(workload))[0]
-            if not (pod.config.by_rollout and pod.rollout_kind and can_start(pod, versions)):
+            if not (pod.config.by_rollout and pod.workload.has_rollouts and can_start(pod, versions)):
                 continue
             current = [(v.generation, v.changed_at) for source in sources(pod) if (v := versions.get(source))]
             change = before.get(pod.workload)
@@ -103,7 +104,7 @@ class RolloutReconciler:
             else:
                 continue
             if not change.is_started:
-                steps.run(f"rollout of {'/'.join(pod.workload)}", partial(self._start, pod, change, versions))
+                steps.run(f"rollout of {pod.namespace}/{pod.workload}", partial(self._start, pod, change, versions))
         if changes:
             self._changes[ring] = changes
 
@@ -111,10 +112,15 @@ class RolloutReconciler:
         """Patch the workload of an outdated pod, or return the seconds until that is due."""
         if (wait := change.due - time.monotonic()) > 0:
             return wait
-        namespace, _, name = pod.workload
-        path = path_to("/apis/apps/v1/namespaces", namespace, f"{pod.rollout_kind.lower()}s", name)
-        patch = {"spec": {"template": {"metadata": {"annotations": {CONFIG_CHECKSUM: change.checksum(pod)}}}}}
         changed = join_names([f"the {source}" for source in outdated_config.outdated_sources(pod, versions)])
+        namespace, _, kind, name = pod.workload
+        if not pod.workload.is_restartable:
+            change.is_started = True
+            note = f"The controller may not change a {kind}. To use {changed}, {pod.workload.restart_advice}."
+            self.context.events.event(pod.owner.reference(namespace), EventReason.ROLLOUT_NOT_STARTED, note)
+            return None
+        path = path_to("/apis/apps/v1/namespaces", namespace, f"{kind.lower()}s", name)
+        patch = {"spec": {"template": {"metadata": {"annotations": {CONFIG_CHECKSUM: change.checksum(pod)}}}}}
         ring, refusals = self.context.index.ring_of(pod), self.context.refusals
         try:
             raw = self.context.write(
@@ -129,7 +135,7 @@ class RolloutReconciler:
             raise
         refusals.end(ring, Write.ROLLOUT, path)
         change.is_started = True
-        workload = Owner("apps/v1", pod.rollout_kind, name, raw["metadata"]["uid"]).reference(namespace)
+        workload = Owner("apps/v1", kind, name, raw["metadata"]["uid"]).reference(namespace)
         self.context.events.event(workload, EventReason.CONFIGURATION_CHANGED, _describe_rollout(raw, changed))
         return None
 

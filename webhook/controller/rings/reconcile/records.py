@@ -59,7 +59,7 @@ class RecordReconciler:
         rings = {other.ring for other in others if other.ring and other.has_leader_topology}
         for pod in (pod for pod in first_pods if pod.keeps_data):  # The old pods may be gone.
             claims = [f'"claim":"{pod.data_volume.claim}"'] if pod.data_volume and pod.data_volume.claim else []
-            for text in (f'"pod":"{pod.workload[2]}-', *claims):
+            for text in (f'"pod":"{pod.workload.name}-', *claims):
                 rings |= {ring for ring in self.services.rings_with_record(text) if index.admits(ring, pod.namespace)}
         found = (
             (ring, name, record) for ring in sorted(rings) for name, record in from_text(self.stored(ring)).items()

@@ -65,10 +65,8 @@ def _has_data(group: Group, own: Record, other: Record, pods: Sequence[RingPod])
 
 def was_copy_of(pod: RingPod, copy: Copy) -> bool:
     """Return whether a copy is on the claim of a pod that keeps data, or was in an earlier pod of its workload."""
-    _, kind, name = pod.workload
     is_mounted = bool(copy.claim) and status.claim_of(pod) == copy.claim
-    # The pods of a StatefulSet end in an ordinal, and those of a Deployment in a hash and a random suffix.
-    is_sibling = copy.pod.rsplit("-", 2 if kind == "ReplicaSet" else 1)[0] == name
+    is_sibling = pod.workload.may_have_created(copy.pod)
     return pod.keeps_data and copy.namespace == pod.namespace and (is_mounted or is_sibling)
 
 

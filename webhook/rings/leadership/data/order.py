@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from webhook.common.objects.owners import Workload
 from webhook.rings.leadership.data import comparison, replication
 from webhook.rings.leadership.data.in_sync import copy_of
 from webhook.rings.leadership.evidence.group import Group
@@ -95,7 +96,7 @@ def newest(ordered: Sequence[Copy]) -> tuple[Copy, ...]:
     return tuple(copy for copy in ordered if copy.epoch == ordered[0].epoch and copy.since >= ordered[0].since - 1)
 
 
-def _stable_templates(group: Group, record: Record) -> dict[tuple[str, str, str], str]:
+def _stable_templates(group: Group, record: Record) -> dict[Workload, str]:
     """Return the hash of each workload's stable pod template, from its pods. The controller cannot read workloads.
 
     A StatefulSet updates its highest ordinals first, so its lowest has the stable template. In other workloads it is

@@ -93,12 +93,12 @@ def _describe_edit(name: str, record: Record, origin: Origin, pod: RingPod, affe
         edits.append(f"the ring from {origin.ring or 'none'} to {pod.ring}")
     if origin.group != name:
         edits.append(f"the service group from {origin.group} to {name}")
-    workload, namespace = _workload(pod), f"-n {pod.namespace}"
+    workload, namespace = pod.workload.argument, f"-n {pod.namespace}"
     message = (
         f"the rollout of {workload} is stalled, because an edit has changed {join_names(edits)}. "
         f"The data is still in {join_names(list(origin.pods))}"
     )
-    ways = [f"To undo the edit, run: kubectl rollout undo {workload} {namespace}"]
+    ways = [f"To undo the edit, {pod.workload.undo_advice}"]
     ways.append("If it was in a default or a policy, revert that, and delete the waiting pods")
     if record.has_claims and pod.owner.kind == "StatefulSet":
         ways.append(f"To move the data with a short pause, run: kubectl delete pod {' '.join(origin.pods)} {namespace}")
@@ -110,11 +110,6 @@ def _describe_edit(name: str, record: Record, origin: Origin, pod: RingPod, affe
     return Finding(RingCode.DATA_IN_ANOTHER_GROUP, message, affected, advice=". ".join(ways))
 
 
-def _workload(pod: RingPod) -> str:
-    _, kind, name = pod.workload
-    return f"{'deployment' if kind == 'ReplicaSet' and name != pod.owner.name else kind.lower()}/{name}"
-
-
 def force_command(pod: RingPod, name: str = "") -> str:
     """Return the command that makes a pod, or another `name` of its workload, the leader, whatever data it has."""
-    return f"habitat-webhook switchover {_workload(pod)} -n {pod.namespace} --to {name or pod.name} --force"
+    return f"habitat-webhook switchover {pod.workload.argument} -n {pod.namespace} --to {name or pod.name} --force"
