@@ -18,7 +18,7 @@ from testbed.rings.faults.steps import (
     WAYS_OUT,
     Step,
 )
-from testbed.rings.model.cluster import NODE_GRACE_SECONDS, TOLERATION_SECONDS, Cluster
+from testbed.rings.model.cluster import NODE_GRACE_SECONDS, TOLERATION_SECONDS, WORKERS, Cluster
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.common.names.keys import SWITCHOVER
@@ -171,6 +171,21 @@ class Actions:
 
     def block_node(self, pod: Pod, seconds: float) -> None:
         self._mark_node("block", self.cluster.losses.blocked_nodes, pod.stored.node, seconds)
+
+    def reject_node(self, pod: Pod, seconds: float) -> None:
+        self._mark_node("reject", self.cluster.losses.rejecting_nodes, pod.stored.node, seconds)
+
+    def reset_node(self, pod: Pod, seconds: float) -> None:
+        self._mark_node("reset", self.cluster.losses.resetting_nodes, pod.stored.node, seconds)
+
+    def reject_all(self, _: None, seconds: float) -> None:
+        for node in WORKERS:
+            self.faults.append(Fault("reject_node", self.clock.now, self.clock.now + seconds, node=node))
+            self._mark_node("reject", self.cluster.losses.rejecting_nodes, node, seconds)
+
+    def reject_ports(self, _: None, seconds: float) -> None:
+        self.cluster.losses.rejects_service_ports = True
+        self._last("ports", seconds, partial(setattr, self.cluster.losses, "rejects_service_ports", False))
 
     def hang_kubelet(self, pod: Pod, seconds: float) -> None:
         self._mark_node("hang", self.nodes.hanging, pod.stored.node, seconds)

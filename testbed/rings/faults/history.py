@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from random import Random
 
 from testbed.rings.faults.situations import SITUATIONS
-from testbed.rings.faults.steps import EDITS, FAILURES, GLITCHES, OPERATIONS, WAYS_OUT, Kind, Moment, Step
+from testbed.rings.faults.steps import EDITS, FAILURES, GLITCHES, OPERATIONS, REJECTIONS, WAYS_OUT, Kind, Moment, Step
 from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import WORKERS, Setup
 from testbed.rings.model.kubelet import OwnState
@@ -30,6 +30,9 @@ _PACKAGES = {
 
 _OWN_STATES = {OwnState.NONE: 2, OwnState.DISCARDED: 2, OwnState.KEPT: 1}
 _FORMER_MEMBERS = (0, 0, 0, 30)
+
+_REJECTED_SHARE = 0.25
+"""In this share of the histories with failures, a firewall also rejects the controllers."""
 
 _NEED_READY_FOLLOWERS = ("roll_out", "drain")
 """Kubernetes never completes these in a group whose standbys are not Ready."""
@@ -87,6 +90,8 @@ def generate(seed: int) -> History:
         for _ in range(random.choice((0, 1, 1, 2))):
             later = draw(OPERATIONS | GLITCHES | FAILURES, Moment.NOW, random.choice((2, 8, 25)))
             steps.insert(random.randint(1, len(steps)), later if random.random() < 0.6 else aim(GLITCHES | FAILURES))
+        if random.random() < _REJECTED_SHARE:
+            steps.insert(random.randint(0, len(steps)), draw(REJECTIONS, Moment.NOW, 8))
     for index, step in reversed(list(enumerate(steps))):
         if step.action == "scale" and step.amount == 0 and not situation:
             steps.insert(index + 1, Step(random.choice((2, 10, 10)), "scale", "", random.randint(2, 5)))

@@ -24,7 +24,8 @@ REPAIR_SECONDS = 15.0
 """A controller that nothing hinders has made a second leader step down after this time."""
 
 NODE_FAILURES = frozenset({"power_off", "reboot", "lose_node", "shut_down", "cut_off"})
-UNREACHABLE = NODE_FAILURES | {"block_node"}
+BLOCKED = frozenset({"block_node", "reject_node", "reset_node"})
+UNREACHABLE = NODE_FAILURES | BLOCKED
 CRASHES = frozenset({"kill_process", "crash_loop"})
 RESTARTS = frozenset({"panic", "kill_supervisor"})
 MEMBER_FAILURES = NODE_FAILURES | CRASHES | RESTARTS | {"kill_container"}
@@ -107,7 +108,7 @@ def _lag_noticed_at(facts: Facts, loss: Loss) -> float:
     paused = sum(later - time for time, later in pairwise(times) if later - time > REPLICATION_SECONDS)
     noticed_at = start + paused + NOTICE_SECONDS
     blind = facts.during(start, end, UNMANAGED)
-    blind += facts.during(start, end, RESTARTS | {"block_node", "hang_kubelet"}, loss.last.member, loss.leader)
+    blind += facts.during(start, end, RESTARTS | BLOCKED | {"hang_kubelet"}, loss.last.member, loss.leader)
     for fault in sorted(blind, key=lambda fault: fault.start):
         if fault.start <= noticed_at:
             noticed_at = max(noticed_at, fault.end + NOTICE_SECONDS)
@@ -126,7 +127,7 @@ def _is_crash_hidden(facts: Facts, loss: Loss, remaining: list[Copy]) -> bool:
     period = loss.last.time - NOTICE_SECONDS, loss.time
     if not facts.during(*period, CRASHES, loss.last.member, loss.leader):
         return False
-    hiding = (MEMBER_FAILURES - CRASHES) | {"block_node", "deletion"}
+    hiding = (MEMBER_FAILURES - CRASHES) | BLOCKED | {"deletion"}
     return bool(facts.during(*period, UNMANAGED) or facts.during(*period, hiding, loss.last.member, loss.leader))
 
 
@@ -134,7 +135,7 @@ def _is_tie(facts: Facts, loss: Loss, remaining: list[Copy]) -> bool:
     """Return whether the copies with a write fell behind just after it, or while no controller could see that."""
     later = {other.write.entry for other in facts.losses if other.write.time > loss.write.time + HOLD_SECONDS}
     is_close = all(later.isdisjoint(copy.entries) for copy in remaining)
-    return is_close or bool(facts.during(loss.write.time, loss.last.time, UNMANAGED | {"block_node"}))
+    return is_close or bool(facts.during(loss.write.time, loss.last.time, UNMANAGED | BLOCKED))
 
 
 def _needs_warning(facts: Facts, loss: Loss, cause: LostWrite | None) -> bool:
@@ -179,7 +180,7 @@ def cause_of_overlap(facts: Facts, overlap: Overlap) -> SecondWriter | None:
         has_lost_follower = facts.during(cut.start - PROBE_SECONDS, cut.start + PROBE_SECONDS, {"container_end"})
         if has_lost_follower or facts.during(cut.start, since, {"deletion"}, former):
             return SecondWriter.KEPT_QUORUM
-        was_blocked = facts.during(cut.start, cut.start, {"block_node"}, former)
+        was_blocked = facts.during(cut.start, cut.start, BLOCKED, former)
         if time - since < LOOP_SECONDS + (PROBE_SECONDS if was_blocked else 0):
             return SecondWriter.LATE
     return None
@@ -193,7 +194,7 @@ def cause_of_election(facts: Facts, time: float, winner: Member) -> OwnElection 
         return OwnElection.NO_CONTROLLER
     if facts.during(*period, PACKET_LOSS):
         return OwnElection.PACKET_LOSS
-    if facts.during(*period, RESTARTS | {"block_node"}):
+    if facts.during(*period, RESTARTS | BLOCKED):
         return OwnElection.PARTLY_REACHED
     if facts.during(*period, {"unreported_container"}):
         return OwnElection.UNREPORTED

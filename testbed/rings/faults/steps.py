@@ -78,6 +78,17 @@ FAILURES = {
     ),
     "kill_standby": Kind(0.5, _NO_TARGET, (20,), "The standby controller is killed, and down for {amount:g} s"),
 }
+REJECTIONS = {
+    "reject_node": Kind(
+        2, _PODS, _NODE_SECONDS, "The node of {target} rejects the controllers' new connections for {amount:g} s"
+    ),
+    "reset_node": Kind(
+        2, _PODS, _NODE_SECONDS, "The node of {target} resets all connections of the controllers for {amount:g} s"
+    ),
+    "reject_all": Kind(3, _NO_TARGET, _NODE_SECONDS, "All nodes reject the controllers for {amount:g} s"),
+    "reject_ports": Kind(1, _NO_TARGET, (65,), "The ports of the service reject the controllers for {amount:g} s"),
+}
+"""These firewalls send a TCP reset. A rejection by ICMP has the same result for the controller as `block_node`."""
 EDITS = {
     "change_ring": Kind(1, _NO_TARGET, (0,), "An edit moves the workload to another ring"),
     "change_group": Kind(1, _NO_TARGET, (0,), "An edit moves the workload to another group"),
@@ -88,7 +99,7 @@ WAYS_OUT = {
     "move_data": Kind(3, _NO_TARGET, (0,), "The old pods are deleted"),
     "force": replace(FAILURES["force"], weight=1, targets=(NEWEST,)),
 }
-KINDS = OPERATIONS | GLITCHES | FAILURES | EDITS | WAYS_OUT
+KINDS = OPERATIONS | GLITCHES | FAILURES | REJECTIONS | EDITS | WAYS_OUT
 
 
 class Moment(StrEnum):

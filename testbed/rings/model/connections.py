@@ -1,4 +1,4 @@
-"""Simulate a controller's connections to pods: those that time out, and the idle ones to members."""
+"""Simulate a controller's connections to pods: those that time out or are rejected, and the idle ones to members."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from testbed.rings.model.kubelet import Nodes
 from testbed.rings.model.tasks import Task, sleep
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.common.names.rings import Ring
+from webhook.rings.observation.client import Disconnect
 from webhook.rings.pods import RingPod
 
 CONNECT_SECONDS = 1.0
@@ -32,6 +33,12 @@ class Losses:
     """Whether all gossip messages time out."""
     blocked_nodes: set[str] = field(default_factory=set)
     """The nodes whose pods reach each other and the API server, but no controller on another node."""
+    rejecting_nodes: set[str] = field(default_factory=set)
+    """The nodes whose firewall answers the controllers' new connections with a TCP reset. Open ones stay."""
+    resetting_nodes: set[str] = field(default_factory=set)
+    """The same for a firewall that resets the open connections, too."""
+    rejects_service_ports: bool = False
+    """Whether the controllers get a TCP reset from all ports except those of the Supervisors."""
     max_write_seconds: float = 0.0
     """A controller's write takes up to this long to reach the API server. It arrives even after a crash."""
     stall_rate: float = 0.0
@@ -70,6 +77,12 @@ class Link:
         if not self.is_up or (pod and pod.stored.node in self.losses.blocked_nodes and pod.stored.node != self.node):
             return False
         return self.nodes.connects(self.node, pod.stored.node) if pod else self.node not in self.nodes.isolated
+
+    def is_rejected(self, address: str, *, is_open: bool = False) -> bool:
+        """Return whether a firewall resets a new connection to an address, or one that `is_open`."""
+        pod, losses = self.nodes.by_address.get(address), self.losses
+        node = pod.node if pod else ""
+        return node in losses.resetting_nodes or (node in losses.rejecting_nodes and not is_open)
 
     def run(self, call: Callable[[], None], *, connects: bool = True) -> None:
         """Make a call that writes, and possibly `connects` to pods. It gets a task only if it may have to wait."""
@@ -125,7 +138,7 @@ class IdleConnections:
     def __init__(self, link: Link, keepalive: float, on_closed: Callable[[Ring], None]) -> None:
         self._link, self._keepalive, self._on_closed = link, keepalive, on_closed
         self._open: dict[tuple[Ring, str], Supervisor] = {}
-        self._closed_at: dict[Ring, dict[str, float]] = {}
+        self._closed: dict[Ring, dict[str, tuple[float, bool]]] = {}
         link.nodes.on_network_changed.append(self._start_keepalive)
 
     def update(self, ring: Ring, pods: Collection[RingPod], unreachable: Collection[str] = ()) -> None:
@@ -134,23 +147,28 @@ class IdleConnections:
         self._open = {key: process for key, process in self._open.items() if key[1] in kept or key[0] != ring}
         for pod in pods:
             key, process = (ring, pod.uid), self._link.nodes.supervisor_at(pod.address)
-            if key not in self._open and process is not None and process.listening and self._link.reaches(pod.address):
+            if key in self._open or process is None or not process.listening:
+                continue
+            if self._link.reaches(pod.address) and not self._link.is_rejected(pod.address):
                 self._open[key] = process
                 process.on_ended.append(partial(self._on_ended, key, process))
 
-    def pop_closed(self, ring: Ring) -> dict[str, float]:
-        """Return the pods of a ring that have lost their connection since the last call: how long ago, by uid."""
-        return {uid: self._link.nodes.clock.now - moment for uid, moment in self._closed_at.pop(ring, {}).items()}
+    def pop_closed(self, ring: Ring) -> dict[str, Disconnect]:
+        """Return the connections of a ring that have ended since the last call, by pod uid."""
+        now, closed = self._link.nodes.clock.now, self._closed.pop(ring, {})
+        return {uid: Disconnect(now - moment, by_peer) for uid, (moment, by_peer) in closed.items()}
 
     def _on_ended(self, key: tuple[Ring, str], process: Supervisor) -> None:
         if self._link.reaches(process.address):
-            self._close(key, process)
+            self._close(key, process, by_peer=True)
 
     def _start_keepalive(self) -> None:
         nodes = self._link.nodes
         for key, process in self._open.items():
             if self._is_silent(process):
                 nodes.clock.after(self._keepalive + nodes.random.random(), self._on_keepalive_timeout, key, process)
+            elif self._link.is_rejected(process.address, is_open=True):
+                nodes.clock.after(nodes.random.random(), self._close, key, process)
 
     def _is_silent(self, process: Supervisor) -> bool:
         return not process.running or not self._link.reaches(process.address)
@@ -159,9 +177,9 @@ class IdleConnections:
         if self._is_silent(process):
             self._close(key, process)
 
-    def _close(self, key: tuple[Ring, str], process: Supervisor) -> None:
+    def _close(self, key: tuple[Ring, str], process: Supervisor, *, by_peer: bool = False) -> None:
         if self._open.get(key) is process:
             ring, uid = key
             del self._open[key]
-            self._closed_at.setdefault(ring, {})[uid] = self._link.nodes.clock.now
+            self._closed.setdefault(ring, {})[uid] = self._link.nodes.clock.now, by_peer
             self._on_closed(ring)

@@ -56,8 +56,9 @@ class LinkClient(ModelClient):
 
     def connect(self, target: RingPod) -> Supervisor | ProbeError:
         is_message, self._sending = self._sending, False
-        arrives = self.link.connect(target.address, is_message=is_message)
-        return super().connect(target) if arrives else ProbeError.UNREACHABLE
+        if not self.link.connect(target.address, is_message=is_message):
+            return ProbeError.UNREACHABLE
+        return ProbeError.CLOSED if self.link.is_rejected(target.address) else super().connect(target)
 
     def fetch_state(self, target: RingPod, focus: Focus = NO_FOCUS) -> ReportedState | ProbeError:
         """Parse a response only when it has changed, which saves a sixth of the time of a run."""
@@ -72,6 +73,8 @@ class LinkClient(ModelClient):
         """Return whether the service refuses connections, with or without its Supervisor. A timeout is no refusal."""
         if not self.link.connect(target.address, is_message=False):
             return False
+        if self.link.losses.rejects_service_ports or self.link.is_rejected(target.address):
+            return True
         pod = self.link.nodes.by_address.get(target.address)
         return not (pod and pod.process and pod.process.service.listens)
 

@@ -99,5 +99,5 @@ def test_only_a_refusal_on_every_port_counts(monkeypatch):
     with socket.socket() as closed, socket.create_server(("127.0.0.1", 0)) as listening:
         closed.bind(("127.0.0.1", 0))
         assert (refuses(closed), refuses(closed, listening)) == (True, False)
-        monkeypatch.setattr(socket, "create_connection", time_out)
+        monkeypatch.setattr(socket.socket, "connect", time_out)
         assert not refuses(closed)

@@ -14,7 +14,7 @@ from testbed.supervisor.running.supervisor import Supervisor
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.rings.bound_services import bound_service, selectable
 from webhook.rings.healing.healer import Healer, HealResult
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import Disconnect, ProbeError
 
 CLUSTER_IP = "10.96.0.80"
 WEB = selectable({"app": "web"}, [{"ports": [{"name": "http", "containerPort": 8080}]}])
@@ -160,7 +160,7 @@ class Application:
         self.lab.listening[address].kill()
         self.network.silent.add(address)
         if self.pods[address] in self.result.watched:
-            self._round({self.pods[address].uid: 0.0})
+            self._round({self.pods[address].uid: Disconnect(0, by_peer=False)})
 
     def providers(self):
         return [address for address, pod in self.pods.items() if pod.service_group == "web.default"]

@@ -20,7 +20,7 @@ from webhook.rings.leadership.record import to_text
 from webhook.rings.leadership.state import ChangeReason
 from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.tracker import Cluster
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import Disconnect, ProbeError
 from webhook.rings.observation.registry import MAX_ENTRIES_PER_ROUND
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import Repair, RepairKind
@@ -48,8 +48,12 @@ class Ring:
     def change(self, address: str, **fields: Any) -> None:
         self.pods[address] = with_fields(self.pods[address], **fields)
 
-    def heal(self, **connections: dict[str, float]) -> HealResult:
+    def heal(self, **connections: dict[str, Disconnect]) -> HealResult:
         return self.healer.heal(self.pods.values(), NOW + self.lab.clock.now, **connections)
+
+    def heal_after_exit(self, address: str) -> HealResult:
+        """Run the round that follows when a pod closes the controller's idle connection."""
+        return self.heal(disconnected={self.pods[address].uid: Disconnect(0, by_peer=True)})
 
     def round(self) -> HealResult:
         """Run one round, wait for its messages to take effect, and move the leader label as the controller would."""
@@ -136,7 +140,7 @@ def test_no_probe_that_times_out_delays_the_replacement_of_a_silent_leader() -> 
 def test_leader_that_refuses_connections_is_replaced_before_kubernetes_reports_its_end(ring: Ring) -> None:
     address = ring.leader_address()
     ring.processes[address].kill()
-    result = ring.heal(disconnected={ring.pods[address].uid: 0})
+    result = ring.heal_after_exit(address)
     assert [message.kind for message in result.sent][:2] == [RepairKind.FAILOVER, RepairKind.FAILOVER]
     (leadership,) = result.leadership.values()
     assert ring.pods[address].uid in leadership.not_leading
@@ -147,7 +151,9 @@ def test_healer_still_reports_the_crash_of_a_leader_when_the_next_one_is_certain
     """A busy controller never sees the pod without a running container."""
     address = ring.leader_address()
     ring.processes[address].kill()
-    if since != "refuses connections":
+    if since == "refuses connections":
+        ring.heal_after_exit(address)
+    else:
         ring.lab.start(address, leads=True)
         ring.lab.wait(2)
     if since == "is reported as restarted":
@@ -355,7 +361,7 @@ def test_deleted_leader_that_stops_at_once_is_replaced_without_the_delay(ring: R
     ring.change(address, terminating_or_finished=True)
     ring.processes[address].terminate()
     ring.lab.run(1.1)
-    assert RepairKind.FAILOVER in {message.kind for message in ring.heal().sent}
+    assert RepairKind.FAILOVER in {message.kind for message in ring.heal_after_exit(address).sent}
 
 
 def test_group_that_has_no_leader_for_a_month_is_still_healed() -> None:
@@ -394,7 +400,7 @@ def test_failover_is_not_undone_by_a_late_rumor_about_the_former_leader(ring: Ri
     others = [process for process in ring.processes.values() if process is not former]
     old_result = elected(former.identity, former)
     former.kill()
-    sent = ring.heal(disconnected={ring.pods[address].uid: 0}).sent
+    sent = ring.heal_after_exit(address).sent
     for process in others:
         ring.lab.tell(process, old_result)
     assert {process.elections[process.group].leader for process in others} == {sent[0].subject.member_id}

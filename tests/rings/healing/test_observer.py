@@ -12,10 +12,11 @@ from webhook.rings.gossip.reported import Process, SupervisorIdentity
 from webhook.rings.healing.observer import SILENCE_SECONDS, Observer
 from webhook.rings.healing.schedule import ProbeSchedule
 from webhook.rings.leadership.evidence.votes import VoteCache
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import Disconnect, ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.registry import SupervisorRegistry
 from webhook.rings.observation.roles import Adoption
+from webhook.rings.pods import RingPod
 
 
 @pytest.mark.parametrize("probe_fails_first", [False, True])
@@ -28,7 +29,7 @@ def test_silence_counts_from_the_closed_connection(probe_fails_first: bool, seco
     client.blocked.add(uid)
     if probe_fails_first:
         assert observer.observe(pods, {}, NOW + 10).probes_failed
-    observer.observe(pods, {uid: seconds_ago}, NOW + 10.5)
+    observer.observe(pods, {uid: Disconnect(seconds_ago, by_peer=False)}, NOW + 10.5)
     assert registry.last_known(uid).unreachable_since == NOW + 10.5 - counted - SILENCE_SECONDS
 
 
@@ -55,6 +56,7 @@ def test_lost_probe_does_not_bring_back_a_member_that_has_ended() -> None:
     client, target = ScriptedClient(reported(1)), pod(1, service_ports=(6379,))
     registry, client.refusing = SupervisorRegistry(client, map), {target.uid}
     registry.identify_new([target], NOW)
+    registry.record_exit(target.uid, NOW + 1)
     registry.mark_unreachable(target.uid, ProbeError.CLOSED, NOW + 1)
     assert registry.find_ended() == [target]
     registry.mark_unreachable(target.uid, ProbeError.UNREACHABLE, NOW + 2)
@@ -84,6 +86,8 @@ def test_role_is_unknown_after_a_restart_that_follows_a_cut(was_cut_off: bool, a
     client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=Process(30, NOW - 900, False))
     observer.observe(pods, {}, NOW)
     error = ProbeError.UNREACHABLE if was_cut_off else ProbeError.CLOSED
+    if not was_cut_off:
+        registry.record_exit(pods[0].uid, NOW + 10)
     registry.mark_unreachable(pods[0].uid, error, NOW + 10)
     client.identify.return_value = error
     observer.observe(pods, {}, NOW + 30)
@@ -94,3 +98,44 @@ def test_role_is_unknown_after_a_restart_that_follows_a_cut(was_cut_off: bool, a
         observer.observe(pods, {}, NOW + seconds)
         registry.verify(pods, NOW + seconds)
     assert registry.last_known(pods[0].uid).adoption == Adoption(follows="" if was_cut_off else "id2")
+
+
+def refusing_leader(**fields: object) -> tuple[Observer, list[RingPod]]:
+    """Return an observer whose probes of a known leader have been refused since NOW, and the pods."""
+    client = Mock(wraps=ScriptedClient(reported(1, leader=1)))
+    pods = [pod(1, leader_label="true", service_ports=(6379,), **fields)]
+    observer = Observer(SupervisorRegistry(client, map), ContainerHistory(), ProbeSchedule(VoteCache()))
+    observer.observe(pods, {}, NOW - 5)
+    client.identify.return_value = client.fetch_state.return_value = ProbeError.CLOSED
+    client.refuses_ports.return_value = True
+    observer.observe(pods, {}, NOW)
+    return observer, pods
+
+
+@pytest.mark.parametrize(
+    ("seconds", "by_peer", "has_ended"),
+    [(0.1, True, True), (0.1, False, False), (20, True, False)],
+    ids=["closed just after the probe", "reset", "closed long after the first refusal"],
+)
+def test_refusal_ends_a_member_only_with_its_idle_connection(seconds: float, by_peer: bool, has_ended: bool) -> None:
+    observer, pods = refusing_leader()
+    assert observer.registry.unreachable == {pods[0].uid: ProbeError.UNREACHABLE}
+    observer.observe(pods, {pods[0].uid: Disconnect(0, by_peer)}, NOW + seconds)
+    assert (observer.registry.last_known(pods[0].uid).unreachable_since is None) is has_ended
+
+
+@pytest.mark.parametrize("ready", [False, True])
+def test_member_that_stays_ready_long_after_its_exit_has_not_ended(ready: bool) -> None:
+    observer, pods = refusing_leader(ready=ready)
+    observer.observe(pods, {pods[0].uid: Disconnect(0, by_peer=True)}, NOW + 1)
+    observer.observe(pods, {}, NOW + 70)
+    known = observer.registry.last_known(pods[0].uid)
+    assert (known.member_id, known.unreachable_since is not None) == ("id1", ready)
+
+
+def test_known_supervisor_that_refuses_connections_may_be_alive() -> None:
+    """It would otherwise depart with the container that has ended before it at the same address."""
+    registry, target = SupervisorRegistry(ScriptedClient(reported(1)), map), pod(1, has_leader_topology=False)
+    registry.identify_new([target], NOW)
+    registry.mark_unreachable(target.uid, ProbeError.CLOSED, NOW + 1)
+    assert registry.unidentified_addresses(NOW + 1) == {target.address}

@@ -41,7 +41,7 @@ MESSAGES: dict[RepairKind, str] = {
 }
 
 PROBE_ERRORS: dict[ProbeError, str] = {
-    ProbeError.UNREACHABLE: "The connection timed out.",
+    ProbeError.UNREACHABLE: "The connection timed out, or the network rejected it.",
     ProbeError.CLOSED: "The connection was refused.",
     ProbeError.INVALID_RESPONSE: "The response did not come from a Supervisor.",
     ProbeError.TOO_LARGE: "The response was larger than the controller reads.",

@@ -20,7 +20,7 @@ from webhook.rings.healing.sender import RepairSender
 from webhook.rings.leadership.state import Leadership
 from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.tracker import Cluster, LeaderTracker
-from webhook.rings.observation.client import MapPods, ProbeError, SupervisorClient
+from webhook.rings.observation.client import Disconnect, MapPods, ProbeError, SupervisorClient
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.ports import PortChecker
 from webhook.rings.observation.registry import SupervisorRegistry
@@ -85,13 +85,13 @@ class Healer:
         now: float,
         *,
         records: str = "",
-        disconnected: Mapping[str, float] | None = None,
+        disconnected: Mapping[str, Disconnect] | None = None,
         standby: bool = False,
     ) -> HealResult:
         """Run one round for the pods that Kubernetes lists in the ring. `now` is in seconds since the epoch.
 
         `records` is the annotation habitat.sh/leader-records. The controller keeps a connection to the members of
-        leader groups, and `disconnected` has the seconds since one was closed, by pod uid. A `standby` only holds
+        leader groups, and `disconnected` has those that have ended, by pod uid. A `standby` only holds
         elections open.
         """
         self.last_round_at = now

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 from webhook.rings.gossip.reported import ReportedState
 from webhook.rings.healing.schedule import ProbeSchedule
-from webhook.rings.observation.client import ProbeError
+from webhook.rings.observation.client import Disconnect, ProbeError
 from webhook.rings.observation.containers import ContainerHistory
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.registry import SupervisorRegistry
@@ -31,9 +31,12 @@ class Observer:
     containers: ContainerHistory
     schedule: ProbeSchedule
 
-    def observe(self, pods: Sequence[RingPod], disconnected: Mapping[str, float], now: float) -> Observation:
+    def observe(self, pods: Sequence[RingPod], disconnected: Mapping[str, Disconnect], now: float) -> Observation:
         """Return what Kubernetes and the Supervisors report. The `disconnected` pods are probed first."""
         container_ended = self.containers.update(pods, now)
+        for uid, disconnect in disconnected.items():
+            if disconnect.by_peer:
+                self.registry.record_exit(uid, now - disconnect.seconds_ago)
         # Terminating members of leader groups still take part in elections.
         running = [p for p in pods if p.address and p.running_since is not None and (p.live or p.has_leader_topology)]
         new_supervisor = self.registry.identify_new(running, now, hurried=self.schedule.is_hurried)
@@ -44,7 +47,7 @@ class Observer:
         membership_changed = container_ended or new_supervisor
         known = self.registry.supervisors
         responses = self._probe(known, disconnected, now, thorough=membership_changed or bool(disconnected))
-        for uid, seconds_ago in disconnected.items():
+        for uid, (seconds_ago, _) in disconnected.items():
             self.registry.backdate_failure(uid, now - min(seconds_ago, _MAX_CLOSED_SECONDS) - SILENCE_SECONDS)
         self._notice_ends(_with_reports(known, responses), now)
         answering = _with_reports(self.registry.supervisors, responses)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
 from enum import StrEnum
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from webhook.rings.gossip.message import Rumor
 from webhook.rings.gossip.reported import Focus, Position, ReportedState, SupervisorIdentity
@@ -25,6 +25,14 @@ class ProbeError(StrEnum):
     KEY = "key"
 
 
+class Disconnect(NamedTuple):
+    """The end of the controller's idle connection to a Supervisor."""
+
+    seconds_ago: float
+    by_peer: bool
+    """Whether the pod has closed it in order, as its kernel does when a process exits. A firewall can only reset it."""
+
+
 class SupervisorClient(Protocol):
     """Talks to Supervisors. Its methods block, and several threads call them."""
 
@@ -41,7 +49,7 @@ class SupervisorClient(Protocol):
         """Return the position that the last health check of the pod's service has printed, if any."""
 
     def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
-        """Return whether the pod refuses connections on all of these ports. A timeout is no refusal."""
+        """Return whether the pod refuses connections on all of these ports. Only a TCP reset is a refusal."""
 
     def key_of(self, pod: RingPod) -> bytes | None:
         """Return the pod's ring key, or None if it has none or the controller does not know it."""

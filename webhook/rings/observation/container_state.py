@@ -1,4 +1,9 @@
-"""Remember what the Supervisor in one container has answered, and derive when to probe it again."""
+"""Remember what the Supervisor in one container has answered, and derive when to probe it again.
+
+A firewall that rejects connections with a TCP reset looks like a closed port. So the refusal of a known member of a
+leader group counts like a timeout, unless its pod has also closed the controller's idle connection. Without that
+evidence, only the kubelet and the other members can show that it has failed.
+"""
 
 from __future__ import annotations
 
@@ -21,6 +26,12 @@ Supervisor is then found within a second, and one behind a NetworkPolicy costs o
 
 STARTUP_SECONDS = 5.0
 """A Supervisor that refuses connections for less than this time is assumed to be starting."""
+
+_SAME_EXIT_SECONDS = 5.0
+"""The first failed probe and the end of the idle connection are at most this far apart if one exit has caused both."""
+
+_EXIT_REPORT_SECONDS = 60.0
+"""A pod that is still Ready this long after its Supervisor has exited runs another one, whatever the probes show."""
 
 _FREQUENT_CHECK_SECONDS = 2.0
 """A service that has crashed, or is not Ready, is checked this often at first, and less often later."""
@@ -50,6 +61,8 @@ class ContainerState:
     """When the first probe failed after the last response."""
     returned_at: float = 0.0
     """When a Supervisor in this pod first answered after a long silence."""
+    exited_at: float | None = None
+    """When the pod last closed the controller's idle connection."""
     has_ended: bool = False
     """Whether the Supervisor that answered last and its service have both ended, before Kubernetes reports it."""
     census: CensusCheck = field(default_factory=CensusCheck)
@@ -105,7 +118,14 @@ class ContainerState:
             self.crashes.crashed_at = process.since  # The service has ended while its Supervisor was down.
         self.pid = process.pid or (None if process.has_ended_before and not self.crashes.in_a_row else self.pid)
 
+    def record_replacement(self, now: float) -> None:
+        """Record that another Supervisor answers at the address."""
+        self.has_ended, self.exited_at = True, None
+        self.record_failure(ProbeError.CLOSED, now)
+
     def record_failure(self, error: ProbeError, now: float) -> None:
+        if error is ProbeError.CLOSED and self._may_be_rejected(now):
+            error, self.has_ended = ProbeError.UNREACHABLE, False
         if self.failing_since is None:
             self.failing_since = now
         self.identity, self.error = None, error
@@ -116,6 +136,15 @@ class ContainerState:
             self.has_ended, self.member_id = False, f"next in {self.pod.uid}" if self.member_id else ""
         delay = (now - self.last_contact) * _RETRY_FRACTION
         self.retry_at = now + min(_MAX_RETRY_SECONDS, max(_MIN_RETRY_SECONDS, delay))
+
+    def _may_be_rejected(self, now: float) -> bool:
+        """Return whether it is a known member of a leader group, and nothing confirms that its Supervisor is down."""
+        if not (self.pod.has_leader_topology and self.member_id):
+            return False
+        if self.exited_at is None:
+            return not self.has_ended
+        is_refuted = self.pod.ready and now - self.exited_at > _EXIT_REPORT_SECONDS
+        return is_refuted or abs(self.exited_at - self.last_contact) > _SAME_EXIT_SECONDS
 
     @property
     def is_down(self) -> bool:

@@ -4,14 +4,14 @@ Unless habitat.sh/ready-port requires a port, the injected startup probe gives u
 pod that became Ready sooner has opened all of its ports, if only on localhost. The controller connects only to the
 others, so a quiet ring costs nothing.
 
-It connects to the pod's own address, sends nothing, and reads nothing. Only a refusal counts, because a NetworkPolicy
-causes timeouts.
+It connects to the pod's own address, sends nothing, and reads nothing. Only a TCP reset counts, because a NetworkPolicy
+usually causes timeouts or ICMP errors. The result is only reported, and decides nothing.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from webhook.inject.startup import OPTIONAL_PORT_SECONDS
@@ -24,7 +24,7 @@ _GRACE_SECONDS = 15.0
 _MAX_RETRY_SECONDS = 300.0
 _MAX_CHECKS_PER_ROUND = 8
 
-_Service = tuple[tuple[str, str, str], tuple[int, ...]]
+_Service = tuple[Hashable, tuple[int, ...]]
 """A workload, and the ports that its pods declare."""
 
 

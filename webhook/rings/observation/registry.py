@@ -19,6 +19,7 @@ _LEADER_ROUTINE_SECONDS = 4.0
 """A leader is checked in each sweep, in case its readiness probe is slow. A sweep of many rings is too slow, too."""
 
 _MAX_CHECKS_PER_ROUND = 8
+_MAX_PEERS_COMPARED = 2
 
 MAX_ENTRIES_PER_ROUND = 30_000
 """This limits the members and elections in all responses of a round. Each takes 400 bytes, and rounds overlap."""
@@ -82,8 +83,7 @@ class SupervisorRegistry:
             elif hostname_matches(container.pod, response.hostname):
                 container.record(response, now)
             else:  # Another pod has the address now.
-                container.record_failure(ProbeError.CLOSED, now)
-                container.has_ended = True
+                container.record_replacement(now)
 
     def _worth_probing(self, now: float, *, hurried: bool) -> list[ContainerState]:
         """Return the containers. A `hurried` round leaves out those that keep timing out, which takes a second.
@@ -112,6 +112,11 @@ class SupervisorRegistry:
             container.last_contact = since
             container.record_failure(error, since)
 
+    def record_exit(self, uid: str, exited_at: float) -> None:
+        """Record that a pod has closed the idle connection. If a probe has already failed, the next is due at once."""
+        if container := self._containers.get(uid):
+            container.exited_at, container.retry_at = exited_at, 0.0
+
     def find_ended(self) -> list[RingPod]:
         """Return the members of leader groups whose service has ended with their Supervisor since the last call.
 
@@ -119,11 +124,22 @@ class SupervisorRegistry:
         """
         down = (c for c in self._containers.values() if c.is_down and c.pod.service_ports)
         pods = [container.pod for container in down]
-        refusals = self.map_pods(lambda pod: self.client.refuses_ports(pod, pod.service_ports), pods)
+        refusals = self.map_pods(self._has_closed_ports, pods)
         ended = [pod for pod, refuses in zip(pods, refusals, strict=True) if refuses]
         for pod in ended:
             self._containers[pod.uid].has_ended = True
         return ended
+
+    def _has_closed_ports(self, pod: RingPod) -> bool:
+        """Return whether a service refuses connections. If its Ready peers do too, a firewall may be the cause."""
+        running = (c for c in self._containers.values() if c.pod.ready and not (c.is_down or c.has_ended))
+        in_group = (c for c in running if c.pod.service_group == pod.service_group and c.pod.service_ports)
+        peers = [c.pod for c in sorted(in_group, key=lambda c: c.identity is None)[:_MAX_PEERS_COMPARED]]
+
+        def refuses(target: RingPod) -> bool:
+            return self.client.refuses_ports(target, target.service_ports)
+
+        return refuses(pod) and not (peers and all(map(refuses, peers)))
 
     def doubt_roles(self, uids: Iterable[str], now: float) -> None:
         """Record that another controller may have changed the roles of the services in these pods until now."""
@@ -212,8 +228,8 @@ class SupervisorRegistry:
             elif response.member_id == container.identity.member_id:
                 container.record(response, now)
             else:
-                self.mark_unreachable(pod.uid, ProbeError.CLOSED, now)
-                container.has_ended = True
+                container.last_contact = now
+                container.record_replacement(now)
         return responses
 
     def check_services(self, now: float) -> None:
@@ -279,7 +295,9 @@ class SupervisorRegistry:
         return {
             container.pod.address
             for container in unreachable
-            if container.error is not ProbeError.CLOSED or now - container.last_contact > STARTUP_SECONDS
+            if container.error is not ProbeError.CLOSED
+            or container.is_down
+            or now - container.last_contact > STARTUP_SECONDS
         }
 
     def next_due(self, now: float, *, hurried: bool = False) -> float | None:

@@ -18,7 +18,7 @@ from webhook.rings.reporting.health import KeyProblem, NameSample, RingHealth, U
 from webhook.rings.reporting.service_state import ServiceState
 
 _PROBE_ERRORS = {
-    ProbeError.UNREACHABLE: (RingCode.CONTROLLER_BLOCKED, "connections from the controller time out"),
+    ProbeError.UNREACHABLE: (RingCode.CONTROLLER_BLOCKED, "connections from the controller time out or are rejected"),
     ProbeError.CLOSED: (RingCode.GATEWAY_CLOSED, "the HTTP gateway refuses connections"),
     ProbeError.INVALID_RESPONSE: (RingCode.GATEWAY_CLOSED, "the HTTP gateway sends an invalid response"),
     ProbeError.TOO_LARGE: (RingCode.RESPONSE_TOO_LARGE, "the HTTP gateway sends more than the controller reads"),
@@ -58,7 +58,7 @@ _BIND_PROBLEMS = {
 def health_findings(ring: Ring, health: RingHealth, ring_pods: Sequence[RingPod] = ()) -> Iterator[Finding]:
     """Yield what is wrong with a ring's membership and leaders, and what keeps the controller from reaching it."""
     if health.stopped:
-        yield _finding_about(ring, health.stopped, RingCode.NO_ANSWER, "connections have just begun to time out")
+        yield _finding_about(ring, health.stopped, RingCode.NO_ANSWER, "connections have just begun to fail")
     if health.lost:
         yield _finding_about(ring, health.lost, RingCode.SPLIT, "running, but lost by the rest of the ring")
     if health.never_joined:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import queue
 import socket
+import struct
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -65,6 +66,16 @@ def test_end_of_a_member_is_noticed_at_once(server: LeaderServer) -> None:
     supervisor.close()
     assert server.ended.get(timeout=TIMEOUT_SECONDS) == RING
     assert [list(server.connections.pop_closed(RING)) for _ in range(2)] == [[leader.uid], []]
+
+
+@pytest.mark.parametrize("is_reset", [False, True])
+def test_connection_that_is_reset_was_not_closed_by_its_peer(server: LeaderServer, is_reset: bool) -> None:
+    [supervisor] = server.update(server.leaders[0], accept=1)
+    supervisor.recv(4096)  # A socket with unread data is always reset.
+    supervisor.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", is_reset, 0))
+    supervisor.close()
+    assert server.ended.get(timeout=TIMEOUT_SECONDS) == RING
+    assert [closed.by_peer for closed in server.connections.pop_closed(RING).values()] == [not is_reset]
 
 
 def test_kernel_closes_a_connection_whose_peer_is_silent(server: LeaderServer) -> None:

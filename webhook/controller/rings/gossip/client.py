@@ -21,6 +21,7 @@ from weakref import WeakValueDictionary
 
 import orjson
 
+from webhook.controller.rings.gossip.rejections import open_connection
 from webhook.rings.gossip.large_response import (
     TooLargeError,
     parse_large_census_leader,
@@ -218,7 +219,7 @@ class HttpGossipClient:
         address = pod.address.partition(":")[0]
         received = bytearray()
         with contextlib.ExitStack() as stack:
-            connection = stack.enter_context(socket.create_connection((address, pod.gateway.port), CONNECT_SECONDS))
+            connection = stack.enter_context(open_connection(address, pod.gateway.port, CONNECT_SECONDS))
             deadline = time.monotonic() + RESPONSE_SECONDS
             if pod.gateway.tls:
                 connection = stack.enter_context(self._tls.wrap_socket(connection))
@@ -259,7 +260,7 @@ def _decode(body: bytearray, query: _Query[T]) -> T:
 
 def _refuses(host: str, port: int) -> bool:
     try:
-        socket.create_connection((host, port), CONNECT_SECONDS).close()
+        open_connection(host, port, CONNECT_SECONDS).close()
     except OSError as error:
         return isinstance(error, ConnectionRefusedError)
     return False

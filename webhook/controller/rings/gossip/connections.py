@@ -20,6 +20,7 @@ from webhook.common.names.rings import Ring
 from webhook.controller.rings.gossip.client import connect
 from webhook.rings.gossip.message import endpoint
 from webhook.rings.healing.observer import SILENCE_SECONDS
+from webhook.rings.observation.client import Disconnect
 from webhook.rings.pods import RingPod
 
 _CONNECT_SECONDS = 1.0
@@ -56,7 +57,7 @@ class IdleConnections:
         self._lock = threading.Lock()
         self._open: dict[Ring, dict[_Member, socket.socket]] = {}
         self._attempted_at: dict[Ring, dict[_Member, float]] = {}
-        self._closed_at: dict[Ring, dict[str, float]] = {}
+        self._closed: dict[Ring, dict[str, tuple[float, bool]]] = {}
         self._stopping = threading.Event()
         self._thread = threading.Thread(target=self._watch, name="idle-connections", daemon=True)
 
@@ -97,6 +98,7 @@ class IdleConnections:
                 connection = connect(endpoint(members[member].address), timeout=_CONNECT_SECONDS)
             except OSError:
                 break  # The others follow after the next round, so that this one is delayed only once.
+            connection.settimeout(0)
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
             for name in _KEEPALIVE.keys() & vars(socket).keys():  # macOS lacks one of them.
                 connection.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), _KEEPALIVE[name])
@@ -107,10 +109,11 @@ class IdleConnections:
             with self._lock:
                 self._attempted_at[ring] = recent
 
-    def pop_closed(self, ring: Ring) -> dict[str, float]:
-        """Return the pods of a ring that have lost their connection since the last call: how long ago, by uid."""
+    def pop_closed(self, ring: Ring) -> dict[str, Disconnect]:
+        """Return the connections of a ring that have ended since the last call, by pod uid."""
         with self._lock:
-            return {uid: time.monotonic() - closed_at for uid, closed_at in self._closed_at.pop(ring, {}).items()}
+            closed = self._closed.pop(ring, {})
+        return {uid: Disconnect(time.monotonic() - closed_at, by_peer) for uid, (closed_at, by_peer) in closed.items()}
 
     def _watch(self) -> None:
         while not self._stopping.is_set():
@@ -119,8 +122,9 @@ class IdleConnections:
                 with self._lock:
                     if key.data not in self._open.get(key.data.ring, ()):  # It was dropped meanwhile.
                         continue
+                    by_peer = _is_closed_by_peer(self._open[key.data.ring][key.data])
                     self._drop(key.data)
-                    self._closed_at.setdefault(key.data.ring, {})[key.data.uid] = time.monotonic()
+                    self._closed.setdefault(key.data.ring, {})[key.data.uid] = time.monotonic(), by_peer
                 self._on_closed(key.data.ring)
 
     def _drop(self, member: _Member) -> None:
@@ -129,3 +133,10 @@ class IdleConnections:
             del self._open[member.ring]
         self._selector.unregister(connection)
         connection.close()
+
+
+def _is_closed_by_peer(connection: socket.socket) -> bool:
+    try:
+        return not connection.recv(1)
+    except OSError:  # It was reset, or has timed out.
+        return False

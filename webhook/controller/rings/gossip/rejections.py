@@ -1,0 +1,42 @@
+"""Tell a closed port from a firewall that rejects the connection with ICMP, as kube-router does for a NetworkPolicy.
+
+`connect` fails with ECONNREFUSED in both cases. With IP_RECVERR, Linux also puts the ICMP message into the error queue
+of the socket (ip(7)). A firewall that sends a TCP reset still looks like a closed port, so no refusal proves that a
+process has ended. See `rings/observation/container_state.py` for the other evidence.
+"""
+
+from __future__ import annotations
+
+import errno
+import socket
+import sys
+
+_IP_RECVERR = 11
+"""This is the value in <linux/in.h>. The module `socket` of Python 3.11 lacks it."""
+
+
+def open_connection(host: str, port: int, timeout: float) -> socket.socket:
+    """Connect to an IPv4 address. Raise ConnectionRefusedError for a TCP reset, and otherwise another OSError."""
+    connection = socket.socket()
+    try:
+        connection.settimeout(timeout)
+        if sys.platform == "linux":
+            connection.setsockopt(socket.IPPROTO_IP, _IP_RECVERR, 1)
+        connection.connect((host, port))
+    except OSError as error:
+        with connection:
+            if isinstance(error, ConnectionRefusedError) and _has_icmp_error(connection):
+                raise OSError(errno.EHOSTUNREACH, "the network has rejected the connection") from None
+        raise
+    return connection
+
+
+def _has_icmp_error(connection: socket.socket) -> bool:
+    if sys.platform != "linux":
+        return False
+    connection.settimeout(0)
+    try:
+        connection.recvmsg(0, 0, socket.MSG_ERRQUEUE)
+    except OSError:
+        return False
+    return True
