@@ -34,6 +34,7 @@ from webhook.diagnosis.status.examine import build_report, managed_keys, rings_w
 from webhook.diagnosis.status.failed_creates import failed_create_findings
 from webhook.diagnosis.status.leaders import has_majority_on_one_node
 from webhook.diagnosis.status.mounts import Mount, reason_from_mounts
+from webhook.diagnosis.status.network_policies import with_policy_names
 from webhook.diagnosis.status.outages import visible_outages
 from webhook.diagnosis.status.refusals import refused_secrets
 from webhook.diagnosis.status.report import RingReport, Scope
@@ -47,7 +48,7 @@ from webhook.rings import service
 from webhook.rings.bound_services import bound_service
 from webhook.rings.config_sources import Source, SourceVersion, Versions, sources
 from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import SELECTOR, RingPod
+from webhook.rings.pods import SELECTOR, RingPod, full_name
 
 SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
@@ -116,8 +117,11 @@ class RingReader:
         refusals = self._cached("refusals", partial(read_refusals, self.client, scope.namespace), NO_REFUSALS)
         secrets = self._existing_secrets(managed_keys(pods) | refused_secrets(pods, refusals.writes))
         evidence = replace(self._gather_evidence(objects), refused_writes=refusals.writes)
+        report = build_report(pods, objects.services, secrets, scope, evidence)
+        labels = {full_name(pod.member): pod.safeguards.labels for pod in objects.pods if pod.safeguards}
         return replace(
-            build_report(pods, objects.services, secrets, scope, evidence),
+            report,
+            rings=tuple(with_policy_names(ring, labels, self._network_policies) for ring in report.rings),
             workload_findings=(*failed_create_findings(refusals.creates, pods, evidence.now), *refusals.followers),
             refusals_unchecked=refusals.unchecked,
         )
@@ -260,6 +264,10 @@ class RingReader:
             for node in page
             if all(taint.get("effect") == "PreferNoSchedule" for taint in sequence(mapping(node, "spec"), "taints"))
         )
+
+    def _network_policies(self, namespace: str) -> list[Object]:
+        path = collection_path("/apis/networking.k8s.io/v1", "networkpolicies", namespace)
+        return self._cached(path, lambda: list(list_objects(self.client, path)), [])
 
     def _list_budgets(self) -> Budgets | None:
         """Return the selectors of PodDisruptionBudgets. A budget without a valid selector selects nothing."""

@@ -80,7 +80,8 @@ class _Group:
         if not self.active and self.facts.failed_nodes.isdisjoint(pod.node for pod in self.pods):
             return None
         if record.phase is Phase.WAITING:
-            return describe_wait(self.name, record, self.active, self._reachable())
+            wait = describe_wait(self.name, record, self.active, self._reachable())
+            return replace(wait, advice=RingCode.CONTROLLER_BLOCKED.advice) if self._has_blocked_pod() else wait
         is_overdue = self._is_change_overdue
         if record.phase is Phase.HELD:
             outcome = "holds its election open" if self.leader else "has no leader"
@@ -126,6 +127,13 @@ class _Group:
         """Return whether the controller labels this group, and the leader is among the pods that were read."""
         health = self.facts.health
         return not (health is None or self.facts.partial or health.external or ProbeError.TOKEN in health.unreachable)
+
+    def _has_blocked_pod(self) -> bool:
+        """Return whether the controller cannot connect to a pod on a working node, whose data may be intact."""
+        errors = (self.facts.health or RingHealth()).unreachable
+        samples = (names for error, names in errors.items() if error in (ProbeError.UNREACHABLE, ProbeError.CLOSED))
+        blocked = {name for names in samples for name in names.first}
+        return any(pod.has_been_ready and self.facts.name(pod) in blocked for pod in self.running)
 
     def _reachable(self) -> list[RingPod]:
         """Return the pods that answer the controller. Its report names only a few of those that do not."""
