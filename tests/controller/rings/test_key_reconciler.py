@@ -12,6 +12,7 @@ from tests.controller.rings.harness import Api, Harness
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
 from webhook.controller.rings.reconcile.services import WATCH_LAG_SECONDS
+from webhook.inject.annotations.binds import ServiceBind
 from webhook.rings import keys, service
 from webhook.rings.keys import RingKey
 
@@ -56,8 +57,9 @@ def test_key_is_the_same_in_every_namespace_and_only_the_master_key_is_read() ->
     ]
 
 
-def test_standby_has_the_key_of_a_ring_with_leaders_and_writes_nothing() -> None:
-    active, member = KeyHarness(), keyed_pod(has_leader_topology=True)
+@pytest.mark.parametrize("fields", [{"has_leader_topology": True}, {"service_binds": (ServiceBind("db", "db"),)}])
+def test_standby_has_the_key_of_a_ring_with_leaders_or_binds_and_writes_nothing(fields: dict[str, object]) -> None:
+    active, member = KeyHarness(), keyed_pod(**fields)
     active.reconcile(member)
     standby = KeyHarness(active.api)
     standby.leading, active.api.calls = False, []

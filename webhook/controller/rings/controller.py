@@ -185,6 +185,7 @@ class RingController:
                 self._log("warning", "a write is still in progress after leadership has ended")
         self._reconciler.clear()
         self._healing.forget_leaders()
+        self._enqueue_healing(*(r for r in self._index.rings() if any(p.service_binds for p in self._index.pods(r))))
 
     def _allowed(self) -> bool:
         return self._leading.is_set() and self._context.leading()
@@ -281,8 +282,10 @@ class RingController:
             self._queue.done(ring)
 
     def _stand_by(self, ring: Ring) -> None:
-        """Have the key and the tokens of a ring with leaders at hand, to hold its elections without the API server."""
-        pods = [pod for pod in self._index.pods(ring) if pod.has_leader_topology]
+        """Have the key and the tokens of a ring at hand, to hold elections and repeat binds without the API server."""
+        members = self._index.pods(ring)
+        has_binds = any(pod.service_binds for pod in members)
+        pods = [pod for pod in members if has_binds or pod.has_leader_topology]
         steps = Steps()
 
         def load_managed_key() -> None:
@@ -290,7 +293,6 @@ class RingController:
                 self._enqueue_healing(ring)
 
         def load_tokens() -> float | None:
-            members = self._index.pods(ring)
             # The ring's Service names the key from which the tokens are derived.
             if any(pod.gateway.managed_token for pod in members) and "services" in self.unsynced_watches():
                 return _SYNC_CHECK_SECONDS

@@ -39,7 +39,7 @@ class Deliverer:
 
     def forget(self) -> None:
         """Forget what the Supervisors have, because another controller may have sent them more."""
-        self._views, self._changes = Views(), ChangeWatch()
+        self.views, self._changes = Views(), ChangeWatch()
         self._due_times: list[float] = []
         self._first_pods: dict[str, RingPod] = {}
         self.problems: dict[str, list[BindProblem]] = {}
@@ -72,14 +72,14 @@ class Deliverer:
         reporting = [s for s in supervisors if s.reported]
         if len(reporting) < 2:
             return []
-        self._views.update(reporting, now)
+        self.views.update(reporting, now)
         repairs = self._plan_by_key(observed.pods, reporting, now, ring_is_old=False)
         self.forget()
         return repairs
 
     def record_sent(self, repairs: Iterable[Repair], now: float) -> None:
         for repair in repairs:
-            self._views.record_sent(repair.recipient, repair.rumors, now)
+            self.views.record_sent(repair.recipient, repair.rumors, now)
 
     def _count_former_members(self, supervisors: Iterable[LiveSupervisor]) -> None:
         ages = {s.member_id: s.reported.age if s.reported else self._ages.get(s.member_id) for s in supervisors}
@@ -97,18 +97,18 @@ class Deliverer:
             supervisors = [replace(s, service=services[s.member_id]) for s in supervisors if s.member_id in services]
             groups = self._groups_in_binds(supervisors)
             self._changes.update(groups, now)
-        self._views.update(supervisors, now)
+        self.views.update(supervisors, now)
         needed = supervisors if ring_is_old else [s for group in groups for s in group]
-        due_times = self._views.due_times(needed, now)
+        due_times = self.views.due_times(needed, now)
         unread = {s.pod.uid: s for s in reversed(needed) if due_times.get(s.member_id, now + 1) <= now}
         pods = [supervisor.pod for supervisor in unread.values()][:_MAX_REPORTS_PER_ROUND]
         for uid, response in self._registry.fetch_states(pods).items():
             if isinstance(response, ProbeError):
                 self._registry.mark_unreachable(uid, response, now)
             else:
-                self._views.read(unread[uid], response, now)
+                self.views.read(unread[uid], response, now)
                 self._ages[unread[uid].member_id] = response.age
-        self._due_times = [*self._views.due_times(needed, now).values(), *self._changes.due_times()]
+        self._due_times = [*self.views.due_times(needed, now).values(), *self._changes.due_times()]
         return list(supervisors)
 
     def _groups_in_binds(self, supervisors: Sequence[LiveSupervisor]) -> list[list[LiveSupervisor]]:
@@ -146,14 +146,14 @@ class Deliverer:
     ) -> Iterator[Repair]:
         """Yield the messages for Supervisors that have the same key."""
         ring_members = members_of(supervisors)
-        providers = providers_by_group(ring_members, self._views)
+        providers = providers_by_group(ring_members, self.views)
         without_peers = {pod.service_group for pod in pods if pod.live and not pod.gossips}
 
         @cache
         def backend(namespace: str, name: str, port: str) -> Backend:
             key = self._key_of(supervisors[0].pod)
             with_key = (pod for pod in pods if self._key_of(pod) == key)
-            return find_backend(self._find_service(namespace, name), port, with_key, supervisors, self._views)
+            return find_backend(self._find_service(namespace, name), port, with_key, supervisors, self.views)
 
         @cache
         def bound_group(name: str) -> BoundGroup:
@@ -161,7 +161,7 @@ class Deliverer:
             return BoundGroup(members, providers.get(name, ()), self._silent_pods(members, now), now)
 
         for consumer in supervisors:
-            if (view := self._views.of(consumer)) is None or consumer.service is None:
+            if (view := self.views.of(consumer)) is None or consumer.service is None:
                 continue
             yield from plan_copies(consumer, view, providers, ring_is_old=ring_is_old)
             targets = {bind.group(consumer.pod.uid): bind for bind in consumer.pod.service_binds}

@@ -127,6 +127,11 @@ class Views:
         if not report.truncated and (before is None or now - before.sent_at >= SETTLE_SECONDS):
             self._views[supervisor.member_id] = View.from_report(supervisor, report, now)
 
+    def expire(self, supervisor: LiveSupervisor, read_before: float) -> None:
+        """Forget the view of a Supervisor if its report is older than a time, so that another one is read."""
+        if (view := self.of(supervisor)) and view.read_at < read_before:
+            del self._views[supervisor.member_id]
+
     def record_sent(self, recipient: LiveSupervisor, rumors: Iterable[Rumor], now: float) -> None:
         if view := self.of(recipient):
             view.sent_at = now

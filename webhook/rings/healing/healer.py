@@ -12,6 +12,7 @@ from webhook.rings.bound_services import FindService
 from webhook.rings.delivery.deliverer import Deliverer
 from webhook.rings.delivery.forwarding import is_old
 from webhook.rings.delivery.problems import BindProblem
+from webhook.rings.delivery.repeater import BindRepeater
 from webhook.rings.gossip.reported_age import Age
 from webhook.rings.healing.observer import Observer
 from webhook.rings.healing.planner import plan_repairs
@@ -54,7 +55,7 @@ class HealResult:
 
 
 class Healer:
-    """Heals one ring. Apart from holds, it sends a message only while `allowed` returns True."""
+    """Heals one ring. Apart from holds and repeated binds, it sends a message only while `allowed` returns True."""
 
     def __init__(
         self,
@@ -78,6 +79,8 @@ class Healer:
         self._sender = RepairSender(self._registry, containers, self._history, allowed)
         self._deliverer = Deliverer(self._registry, find_service)
         self._delivery_sender = RepairSender(self._registry, containers, RepairHistory(), allowed)
+        self._repeater = BindRepeater(self._registry, self._deliverer)
+        self._repeat_sender = RepairSender(self._registry, containers, RepairHistory(), lambda: True)
 
     def heal(
         self,
@@ -87,12 +90,13 @@ class Healer:
         records: str = "",
         disconnected: Mapping[str, Disconnect] | None = None,
         standby: bool = False,
+        repeats_binds: bool = False,
     ) -> HealResult:
         """Run one round for the pods that Kubernetes lists in the ring. `now` is in seconds since the epoch.
 
         `records` is the annotation habitat.sh/leader-records. The controller keeps a connection to the members of
         leader groups, and `disconnected` has those that have ended, by pod uid. A `standby` only holds
-        elections open.
+        elections open, and `repeats_binds` if no controller seems to be active.
         """
         self.last_round_at = now
         observed = self._observer.observe(list(pods), disconnected or {}, now)
@@ -103,14 +107,17 @@ class Healer:
         planned += [] if standby else self._plan_repairs(members, leadership, now)
         sent, errors = self._sender.send(planned, now)
         self._leaders.record_sent(sent, now)
-        deliveries = [] if standby else self._plan_deliveries(observed, leadership, now)
-        delivered, delivery_errors = self._delivery_sender.send(deliveries, now)
+        if standby:
+            sender, deliveries = self._repeat_sender, self._repeater.plan(observed, now) if repeats_binds else []
+        else:
+            sender, deliveries = self._delivery_sender, self._plan_deliveries(observed, leadership, now)
+        delivered, delivery_errors = sender.send(deliveries, now)
         self._deliverer.record_sent(delivered, now)
         self._schedule.update(observed, planned + deliveries, sent, leadership)
         due = self._schedule.next_due(), self._registry.next_due(now, hurried=self._schedule.is_hurried)
         delays = [delay for delay in (*due, self._deliverer.next_due(now)) if delay is not None]
         unreachable = self._registry.unreachable | delivery_errors | errors
-        is_idle = standby and all(group.settled for group in leadership.values())
+        is_idle = standby and not repeats_binds and all(group.settled for group in leadership.values())
         requeue_after = None if is_idle else min(delays, default=None)
         # A connection can take a second, which is too long while clients may be waiting for a new leader.
         answering = [] if standby or self._schedule.is_hurried else [s.pod for s in observed.supervisors]
@@ -131,6 +138,10 @@ class Healer:
         """Forget all decisions and deliveries, because the Lease has moved. What was observed stays."""
         self._leaders.forget()
         self._deliverer.forget()
+
+    def stop_repeating_binds(self) -> None:
+        """Forget the binds that were kept for repeating, because a controller is active again."""
+        self._repeater.forget()
 
     def _plan_repairs(self, observed: Observation, leadership: Mapping[str, Leadership], now: float) -> list[Repair]:
         ended = set(observed.ended).difference(*(group.not_departing for group in leadership.values()))

@@ -22,6 +22,7 @@ from webhook.controller.rings.gossip import loop
 from webhook.controller.rings.gossip.client import NamespaceLimiter
 from webhook.controller.rings.gossip.loop import HealingLoop
 from webhook.controller.rings.gossip.workers import WORKERS
+from webhook.inject.annotations.binds import ServiceBind
 from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
@@ -121,6 +122,18 @@ def test_standby_probes_a_quiet_group_only_after_a_change_or_while_the_lease_is_
     vacant.append(True)
     assert probes()
     assert not healing.on_healed.called
+
+
+@pytest.mark.parametrize("has_bind", [False, True])
+@pytest.mark.parametrize("is_vacant", [False, True])
+def test_standby_probes_consumers_only_while_the_lease_is_vacant(has_bind: bool, is_vacant: bool) -> None:
+    client = Mock(wraps=ScriptedClient(reported(1)))
+    pods = [numbered_pod(1, service_binds=(ServiceBind("backend", "web", "shop"),) * has_bind)]
+    healing = HealingLoop(
+        client, lambda _: pods, lambda: False, Mock(), Log("error"), lease_is_vacant=lambda: is_vacant
+    )
+    healing._heal(RING)
+    assert client.identify.called is (has_bind and is_vacant)
 
 
 def test_supervisor_that_starts_is_probed_again_though_the_clock_was_set_back(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,12 +1,13 @@
 """Heal all rings: each one right after a change, and otherwise in a slow sweep.
 
-A standby controller runs rounds too, because the active one may die together with a leader. It only holds elections
-open, and only after something has happened to a leader group, or while no controller is active.
+A standby controller runs rounds too, because the active one may die together with a leader. It holds elections open
+after something has happened to a leader group. While no controller is active, it keeps doing that, and repeats binds.
 """
 
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Callable, Sequence
 from concurrent.futures import CancelledError
 from dataclasses import dataclass, field, replace
@@ -22,13 +23,15 @@ from webhook.rings.leadership.timings import HANDOVER_DELAY
 from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.observation.client import SupervisorClient
 from webhook.rings.pods import RingPod
+from webhook.rings.repairs import RepairKind
 
 _MAX_WORKERS_PER_NAMESPACE = 16
 """A namespace with many slow rings must not delay the others."""
 
 _SWEEP_SECONDS = 15.0
-_LEADER_SWEEP_SECONDS = 5.0
-"""A ring with leaders is probed more often, to notice an election that the members hold by themselves."""
+_QUICK_SWEEP_SECONDS = 5.0
+"""A ring with leaders is probed more often, to notice an election that the members hold by themselves. So is a
+ring whose binds are repeated, to notice a restart."""
 _MAX_RINGS_PER_SECOND = 10
 """With many rings, a sweep takes longer, so that the cost of quiet rings has an upper limit."""
 
@@ -105,10 +108,13 @@ class HealingLoop:
         if not self.can_probe(ring, pods):
             return
         has_leaders = any(pod.has_leader_topology for pod in pods)
-        requeue_after = None
-        if not standby or (has_leaders and (ring not in self._quiet or self.lease_is_vacant())):
+        guards_binds = standby and any(pod.service_binds for pod in pods)
+        repeats_binds, requeue_after = guards_binds and self.lease_is_vacant(), None
+        if not repeats_binds and (healer := self._healers.get(ring)):
+            healer.stop_repeating_binds()
+        if not standby or repeats_binds or (has_leaders and (ring not in self._quiet or self.lease_is_vacant())):
             self._quiet.add(ring)
-            requeue_after = self._run_round(ring, pods, standby=standby)
+            requeue_after = self._run_round(ring, pods, standby=standby, repeats_binds=repeats_binds)
         elif not has_leaders:
             self._connections.update(ring, ())
             self._connections.pop_closed(ring)
@@ -121,10 +127,10 @@ class HealingLoop:
             self._queue.add_after(ring, max(requeue_after, self._debounce(ring)))
         else:
             # A standby sweeps too, because a Lease that is renewed late comes back without a callback.
-            seconds = _LEADER_SWEEP_SECONDS if has_leaders else _SWEEP_SECONDS
+            seconds = _QUICK_SWEEP_SECONDS if has_leaders or guards_binds else _SWEEP_SECONDS
             self._queue.add_after(ring, max(seconds, len(self._sizes) / _MAX_RINGS_PER_SECOND))
 
-    def _run_round(self, ring: Ring, pods: Sequence[RingPod], *, standby: bool) -> float | None:
+    def _run_round(self, ring: Ring, pods: Sequence[RingPod], *, standby: bool, repeats_binds: bool) -> float | None:
         healer, now = self._healers.get(ring), time.time()
         # If the clock was set back, the times that a healer waits for are too far away.
         if healer is None or now < healer.last_round_at:
@@ -137,11 +143,20 @@ class HealingLoop:
             self._outdated.discard(ring)
             healer.forget_leaders()
         closed = self._connections.pop_closed(ring)
-        result = healer.heal(pods, now, records=self.read_records(ring), disconnected=closed, standby=standby)
+        result = healer.heal(
+            pods,
+            now,
+            records=self.read_records(ring),
+            disconnected=closed,
+            standby=standby,
+            repeats_binds=repeats_binds,
+        )
         if not standby:
             self.on_healed(ring, result)
-        elif result.sent:
-            self.log("info", "election held open by a standby", ring=str(ring), members=len(result.sent))
+        else:
+            for is_bind, count in Counter(repair.kind is RepairKind.SERVICE_BIND for repair in result.sent).items():
+                action = "bind repeated" if is_bind else "election held open"
+                self.log("info", f"{action} by a standby", ring=str(ring), members=count)
         self._sizes[ring] = len(pods)
         self._connections.update(ring, result.watched, result.unreachable)
         return result.requeue_after
