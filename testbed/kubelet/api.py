@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
-from webhook.common.kube.access import Access
+from webhook.common.kube.access import Access, Credentials
 from webhook.common.kube.client import Client
-from webhook.common.kube.transport import api_client
+from webhook.common.kube.transport import Server
 
 if TYPE_CHECKING:
     from testbed.controlplane.client import Access as ClusterAccess
@@ -19,9 +19,9 @@ class KubeletClient(Client):
     """Connects with an administrator's certificate and key, so that it needs no kubeconfig."""
 
     def __init__(self, url: str, *, ca: Path, certificate: Path, key: Path) -> None:
-        api = api_client(url, CONNECTIONS, ssl_ca_cert=str(ca), cert_file=str(certificate), key_file=str(key))
-        access = Access(api, "default", lambda: "")
-        super().__init__(lambda: access, user_agent="simulated-kubelet")
+        authority, credentials = ca.read_bytes(), Credentials("", certificate.read_bytes(), key.read_bytes())
+        access = Access(Server(url, CONNECTIONS), lambda: authority, lambda: credentials)
+        super().__init__(lambda _context: access, user_agent="simulated-kubelet")
 
     @classmethod
     def of(cls, access: ClusterAccess) -> Self:

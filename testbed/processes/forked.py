@@ -20,7 +20,7 @@ _forkserver.set_forkserver_preload(
     [
         *("webhook.cli.main", "webhook.cli.commands.controller", "webhook.cli.commands.serve"),
         *("webhook.controller.run", "webhook.admission.server.run", "testbed.processes.faulty_serve"),
-        *("kubernetes.client.api_client", "webhook.common.kube.plugins", "testbed.processes.preloaded"),
+        *("kubernetes.client.api_client", "testbed.processes.preloaded"),
     ]
 )
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import select
 import socket
 import socketserver
-import threading
 
 from testbed.servers.scripted import serving
 
@@ -36,10 +36,7 @@ class Handler(socketserver.StreamRequestHandler):
     def connect(self, response: bytes) -> None:
         with socket.create_connection(self.server.target) as target:
             self.wfile.write(response)
-            back = threading.Thread(target=_copy, args=(target, self.connection))
-            back.start()
-            _copy(self.connection, target)
-            back.join()
+            _relay(self.connection, target)
 
 
 class Http(Handler):
@@ -61,11 +58,14 @@ class Socks(Handler):
         self.connect(b"\x05\x00\x00\x01" + bytes(6))
 
 
-def _copy(source: socket.socket, sink: socket.socket) -> None:
+def _relay(client: socket.socket, server: socket.socket) -> None:
+    """Copy in both directions until one side closes. One thread does both, because a TLS socket cannot be shared."""
     with contextlib.suppress(OSError):
-        while content := source.recv(65536):
-            sink.sendall(content)
-        sink.shutdown(socket.SHUT_WR)
+        while True:
+            for source in select.select([client, server], [], [])[0]:
+                if not (content := source.recv(65536)):
+                    return
+                (server if source is client else client).sendall(content)
 
 
 def proxy(kind: type[Handler], port: int) -> contextlib.AbstractContextManager[Proxy]:

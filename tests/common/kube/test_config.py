@@ -21,11 +21,11 @@ load = partial(config.load, connections=1)
 
 
 @pytest.fixture
-def token(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
+def token(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, tls: CertificateFiles) -> Path:
     """Set up the variables and the ServiceAccount files of a pod, and return the path of the token."""
     monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", "443")
-    for name, content in {"token": SECRET, "namespace": "habitat-webhook\n", "ca.crt": "a CA"}.items():
+    for name, content in {"token": SECRET, "namespace": "habitat-webhook\n", "ca.crt": tls.ca.read_text()}.items():
         (tmp_path / name).write_text(content)
     monkeypatch.setattr(serviceaccount, "DIRECTORY", tmp_path)
     return tmp_path / "token"
@@ -100,12 +100,10 @@ def test_serviceaccount_uses_the_proxy_unless_no_proxy_has_the_api_server(
     assert (load(None, "").connections.proxy is not None) == proxied
 
 
-@pytest.mark.parametrize(("name", "content"), [("ca.crt", None), ("ca.crt", ""), ("token", " \n")])
-def test_unusable_serviceaccount_file_is_named(token: Path, name: str, content: str | None) -> None:
+@pytest.mark.parametrize(("name", "content"), [("ca.crt", "not PEM"), ("token", " \n")])
+def test_unusable_serviceaccount_file_is_named(token: Path, name: str, content: str) -> None:
     file = token.with_name(name)
-    file.unlink()
-    if content is not None:
-        file.write_text(content)
+    file.write_text(content)
     with pytest.raises(ConfigError, match=f"the ServiceAccount of this pod cannot be used: {file}"):
         load(None, "")
 
@@ -128,3 +126,5 @@ def test_serviceaccount_follows_the_files_of_the_kubelet(
             )
             token.write_text("new\n")
             assert (client.get("/version"), len(server.requests)) == ({}, 5)
+            CertificateFiles(token.parent).issue()
+            assert "certificate verify failed" in str(assert_api_error(client.get, "/version"))

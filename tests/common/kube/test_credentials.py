@@ -10,6 +10,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
+from urllib.parse import parse_qsl
 
 import pytest
 import yaml
@@ -35,6 +36,7 @@ def authorization_header(connect: Connect, tls: CertificateFiles | None, user: d
     ("user", "authorization"),
     [
         ({}, None),
+        ({"auth-provider": {"name": "gcp", "config": {"access-token": SECRET}}}, f"Bearer {SECRET}"),
         ({"token": SECRET, "as": "another"}, f"Bearer {SECRET}"),
         ({"username": "jürgen", "password": "x"}, "Basic " + b64encode("jürgen:x".encode()).decode()),
         ({"token": SECRET, "exec": {"command": "false"}}, f"Bearer {SECRET}"),
@@ -88,30 +90,6 @@ def test_client_certificate_of_a_credential_plugin_is_used(
         )
 
 
-@pytest.mark.parametrize(
-    ("user", "message"),
-    [
-        (
-            plugin("-c", "import sys; sys.exit('log in\\nfirst')"),
-            r"of the user 'me' returned no credential \(exec: process returned 1. log in first\); run it manually",
-        ),
-        (plugin("-c", PLUGIN, "count", '{"token": ""}'), r"returned no credential; run it manually"),
-        (plugin(command="no-such-plugin"), "'no-such-plugin' of the user 'me' was not found; install it"),
-    ],
-)
-def test_credential_plugin_that_fails_is_an_error_rather_than_an_anonymous_user(
-    connect: Connect,
-    tmp_path: Path,
-    tls: CertificateFiles,
-    monkeypatch: pytest.MonkeyPatch,
-    user: dict[str, Any],
-    message: str,
-) -> None:
-    monkeypatch.chdir(tmp_path)
-    with pytest.raises(ConfigError, match=message):
-        authorization_header(connect, tls, user)
-
-
 def id_token(expires: float) -> str:
     parts = ({"alg": "none"}, {"exp": expires}, {})
     return ".".join(urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") for part in parts)
@@ -138,11 +116,34 @@ def test_token_of_an_identity_provider_is_renewed_and_saved(
             assert server.requests == [], "nothing is sent to a provider that is not verified"
             return
         replace = Mock(wraps=replace_content)
-        monkeypatch.setattr("webhook.common.kube.plugins.replace_content", replace)
+        monkeypatch.setattr("webhook.common.kube.auth_providers.replace_content", replace)
         assert authorization_header(connect, tls, user) == f"Bearer {new}"
         replace.assert_called_once()
     [saved] = yaml.safe_load((tmp_path / "config").read_text())["users"]
     assert saved["user"]["auth-provider"]["config"] == settings | {"refresh-token": "second", "id-token": new}
+
+
+def test_public_client_of_an_identity_provider_saves_each_renewal(
+    connect: Connect, tmp_path: Path, tls: CertificateFiles
+) -> None:
+    """It has no secret or ID token. The provider expects the client in the form, and its tokens have expired."""
+
+    def provider(request: Request) -> None:
+        form = dict(parse_qsl(request.body.decode()))
+        if request.path == "/realm/.well-known/openid-configuration":
+            request.send(200, {"token_endpoint": f"{request.server.url}/token"})
+        elif form.get("client_id") == "c" and form["refresh_token"] != "r++":
+            request.send(200, {"id_token": id_token(1), "refresh_token": form["refresh_token"] + "+"})
+        else:
+            request.send(400, {"error": SECRET})
+
+    with scripted(provider, tls) as server:
+        settings = {"client-id": "c", "refresh-token": "r", "idp-issuer-url": f"{server.url}/realm/"}
+        settings["idp-certificate-authority"] = str(tls.ca)
+        client, _ = connect(echo, tls, **{"auth-provider": {"name": "oidc", "config": settings}})
+        assert client.get("/version") == f"Bearer {id_token(1)}"
+        assert "status 400, and no ID token); log in again" in str(assert_api_error(client.get, "/version"))
+    assert "refresh-token: r++\n" in (tmp_path / "config").read_text()
 
 
 def test_token_file_wins_and_is_read_for_each_request(connect: Connect, tmp_path: Path, tls: CertificateFiles) -> None:

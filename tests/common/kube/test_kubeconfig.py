@@ -73,7 +73,7 @@ def test_paths_are_relative_to_the_file_that_has_them(
             assert client.get("/version") == {}
 
 
-@pytest.mark.parametrize(("kind", "scheme"), [(Http, "http"), (Socks, "socks5")])
+@pytest.mark.parametrize(("kind", "scheme"), [(Http, "http"), (Socks, "socks5"), (Socks, "socks5h")])
 def test_proxy_of_the_cluster_is_used_whatever_the_environment_has(
     tmp_path: Path, tls: CertificateFiles, monkeypatch: pytest.MonkeyPatch, kind: Any, scheme: str
 ) -> None:
@@ -135,6 +135,7 @@ def kubeconfig_text(**content: Any) -> str:
         (kubeconfig_text(clusters=[]), "the context 'x' names the cluster 'c', which does not exist"),
         (kubeconfig_text(users=[]), "the context 'x' names the user 'u', which does not exist"),
         (kubeconfig_text(clusters=[{"name": "c", "cluster": {}}]), "the cluster 'c' has no `server`"),
+        (kubeconfig_text().replace("0.1:1", "0.1:x"), "has a `server` that is not a valid address"),
         (kubeconfig_text(clusters=CLUSTERS * 2), "has two clusters with the name 'c'"),
         (kubeconfig_text(users=[{"name": "u", "token": SECRET}]), r"users\[0\] needs `name` and `user`"),
         (with_user({"token": [SECRET]}), "the user 'u' has a `token` that is not a string"),
@@ -157,3 +158,26 @@ def test_invalid_kubeconfig_is_named_and_not_quoted(tmp_path: Path, content: str
     assert str(path) in str(refused.value)
     assert SECRET not in str(refused.value)
     assert refused.value.__cause__ is None
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        kubeconfig_text().replace(", ", ",\n\t"),
+        kubeconfig_text(users=[{"name": "u"}]),
+        kubeconfig_text(users=[]).replace("https", "http"),
+        with_user({"exec": None, "auth-provider": None}),
+    ],
+)
+def test_unusual_kubeconfig_is_accepted_as_by_kubectl(tmp_path: Path, content: str) -> None:
+    (tmp_path / "config").write_text(content)
+    assert config.load(tmp_path / "config", "", connections=1).context == "x"
+
+
+def test_reload_stays_in_its_cluster_after_use_context(connect: Connect, tmp_path: Path) -> None:
+    client, server = connect(lambda request: request.send(401, {}))
+    content = yaml.safe_load((tmp_path / "config").read_text())
+    for section, entries in json.loads(kubeconfig_text()).items():
+        content[section] = entries if section == "current-context" else content[section] + entries
+    (tmp_path / "config").write_text(json.dumps(content))
+    assert (assert_api_error(client.get, "/version").status, len(server.requests)) == (401, 2)

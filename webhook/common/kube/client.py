@@ -26,6 +26,7 @@ from urllib3.exceptions import HTTPError
 from webhook.common.kube import config, transport
 from webhook.common.kube.access import Access
 from webhook.common.kube.errors import (
+    NO_CREDENTIAL,
     NO_RESPONSE,
     ApiError,
     ConfigError,
@@ -85,14 +86,16 @@ class Client:
     default_metadata: Mapping[str, Mapping[str, str]] = MappingProxyType({})
     """The "labels" and "annotations" that every created or replaced object gets, unless it has their keys."""
 
-    def __init__(self, load: Callable[[], Access], *, user_agent: str, page_bytes: int = PAGE_BYTES) -> None:
+    def __init__(
+        self, load: Callable[[str], Access], *, context: str = "", user_agent: str, page_bytes: int = PAGE_BYTES
+    ) -> None:
         self._load = load
         self._user_agent = user_agent
         self._page_bytes = page_bytes
         self._lock = threading.Lock()
         self._reloaded_at = float("-inf")
         self._server_date = "", 0.0  # The Date header of the last response, and when it arrived.
-        self._access = load()  # It is replaced as a whole, so reading it needs no lock.
+        self._access = load(context)  # It is replaced as a whole, so reading it needs no lock.
 
     @classmethod
     def connect(
@@ -106,8 +109,8 @@ class Client:
         as_user: bool = False,
     ) -> Client:
         """Return a client for the cluster that `config.load` finds. Raises ConfigError. Does not connect yet."""
-        load = partial(config.load, kubeconfig, context, connections=connections, as_user=as_user)
-        return cls(load, user_agent=user_agent, page_bytes=page_bytes)
+        load = partial(config.load, kubeconfig, connections=connections, as_user=as_user)
+        return cls(load, context=context, user_agent=user_agent, page_bytes=page_bytes)
 
     @property
     def url(self) -> str:
@@ -119,7 +122,7 @@ class Client:
 
     @property
     def verified(self) -> bool:
-        return bool(self._access.api.configuration.verify_ssl)
+        return self._access.server.verify
 
     def close(self) -> None:
         """Close idle connections. The others close when their calls end."""
@@ -273,11 +276,12 @@ class Client:
             patch = "application/json-patch+json" if isinstance(body, list) else "application/merge-patch+json"
             headers["Content-Type"] = patch if verb == "patch" else _JSON
         has_reloaded, retries = False, 0
-        deadline = boot_clock() + (LIST_RETRY_SECONDS if verb == "list" else seconds)
+        remaining = LIST_RETRY_SECONDS if verb == "list" else seconds
         while True:
             access, credential = self._auth_headers(call)
+            sent_at = boot_clock()  # A login may wait for a person, so its time does not count.
             try:
-                timeout = min(seconds, deadline - boot_clock())
+                timeout = min(seconds, remaining)
                 response = transport.send(access.api, method, target, credential | headers, body, timeout)
                 # Reading the body releases the connection.
                 content = b"" if stream and response.status < 300 else response.data
@@ -292,7 +296,8 @@ class Client:
                 has_reloaded = True
                 continue
             delay = _retry_delay(response, method)
-            if delay is not None and retries < _MAX_RETRIES and boot_clock() + delay < deadline:
+            remaining -= boot_clock() - sent_at + (delay or 0)
+            if delay is not None and retries < _MAX_RETRIES and remaining > 0:
                 retries += 1
                 time.sleep(delay)
                 continue
@@ -307,11 +312,13 @@ class Client:
         with self._lock:
             access = self._access
             try:
-                authorization = access.authorization()
+                authorization = access.refresh()
+            except ConfigError as error:
+                raise ApiError(NO_RESPONSE, NO_CREDENTIAL, str(error), call=call) from None
             except Exception as error:  # noqa: BLE001 - this reads files, runs plugins and calls identity providers
                 message = f"the credential could not be renewed ({type(error).__name__})"
                 # Omit the cause, which may contain a credential.
-                raise ApiError(NO_RESPONSE, "Credential", message, call=call) from None
+                raise ApiError(NO_RESPONSE, NO_CREDENTIAL, message, call=call) from None
         # Strip the final newline of a token file, which would cause an exception that contains the token.
         authorization = "".join(authorization.splitlines()).strip()
         headers = HTTPHeaderDict(access.impersonation)
@@ -329,7 +336,7 @@ class Client:
                 return False
             self._reloaded_at = now
             try:
-                self._access = self._load()
+                self._access = self._load(rejected.context)  # The current context may be another cluster by now.
             except ConfigError:
                 return False  # Report the 401. The files may be valid again at the next attempt.
             rejected.connections.clear()

@@ -5,9 +5,8 @@ from __future__ import annotations
 import ssl
 from base64 import b64encode
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from pathlib import Path
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote
 
 import urllib3
 from urllib3 import HTTPHeaderDict
@@ -15,8 +14,11 @@ from urllib3 import HTTPHeaderDict
 from webhook.common.kube import service_account as serviceaccount
 from webhook.common.kube import transport
 from webhook.common.kube.access import Access, Credentials
+from webhook.common.kube.auth_providers import provider_authorization
 from webhook.common.kube.errors import ConfigError
 from webhook.common.kube.kubeconfig import Entry, select_context
+from webhook.common.kube.plugins import Plugin
+from webhook.common.runtime.files import LatestContent
 
 _HEADER_NAME_PUNCTUATION = "!#$&'*+^`|"
 """The characters that a header name may contain, besides letters, digits and `_.-~`."""
@@ -31,7 +33,11 @@ def load(files: Sequence[Path], context: str, connections: int) -> Access:
 
 
 def _build_access(context: Entry, cluster: Entry, user: Entry, connections: int) -> Access:
-    ca, verify = cluster.content("certificate-authority"), cluster.fields.get("insecure-skip-tls-verify") is not True
+    read_ca, verify = (
+        cluster.reader("certificate-authority"),
+        cluster.fields.get("insecure-skip-tls-verify") is not True,
+    )
+    ca = read_ca()
     if ca and not verify:
         raise cluster.error("has a certificate authority and `insecure-skip-tls-verify: true`; remove one of them")
     url = cluster.text("server").partition("?")[0].rstrip("/")
@@ -39,50 +45,50 @@ def _build_access(context: Entry, cluster: Entry, user: Entry, connections: int)
         raise cluster.error("has no `server`")
     if "://" not in url:
         url = f"http{'s' if ca or not verify else ''}://{url}"
-    credentials, tls = Credentials(), None
-    if urlsplit(url).scheme == "https":
-        credentials = _user_credentials(user, cluster, ca)  # Like kubectl, send credentials only over TLS.
-        try:
-            tls = transport.tls_context(ca, credentials.certificate, credentials.key, verify=verify)
-        except ssl.SSLError as error:
-            problem = f"a certificate or key of {cluster.label} or {user.label} is invalid"
-            raise ConfigError(f"{context.file}: {problem} ({error.reason or error})") from None
-    proxy, name = cluster.text("proxy-url"), cluster.text("tls-server-name")
-    api = transport.api_client(url, connections, proxy=proxy, tls=tls, tls_server_name=name, verify_ssl=verify)
+    server = transport.Server(url, connections, cluster.text("proxy-url"), cluster.text("tls-server-name"), verify)
+    if not server.is_valid:
+        raise cluster.error("has a `server` that is not a valid address; allowed: https://HOST:PORT")
     if not verify:
         # urllib3 would warn on every request. Callers check `Client.verified` instead.
         urllib3.disable_warnings(urllib3.exceptions.InsecureRequestWarning)
-    namespace = context.text("namespace") or serviceaccount.namespace()
-    return Access(api, namespace, credentials.authorization, _impersonation_headers(user))
+    try:
+        return Access(
+            server,
+            read_ca,
+            _user_credentials(user, cluster) if server.has_tls else Credentials,  # kubectl sends none without TLS.
+            namespace=context.text("namespace") or serviceaccount.namespace(),
+            context=context.name,
+            impersonation=_impersonation_headers(user),
+        )
+    except ssl.SSLError as error:
+        problem = f"a certificate or key of {cluster.label} or {user.label} is invalid"
+        raise ConfigError(f"{context.file}: {problem} ({getattr(error, 'reason', None) or error})") from None
 
 
-def _user_credentials(user: Entry, cluster: Entry, ca: bytes) -> Credentials:
-    """Return the credentials of a user, with the precedence of client-go. Raises ConfigError or OSError.
+def _user_credentials(user: Entry, cluster: Entry) -> Callable[[], Credentials]:
+    """Return a function that returns the credentials of a user, with the precedence of client-go.
 
-    `ca` has the certificate authorities of the cluster, which credential plugins may need.
+    Both raise ConfigError or OSError.
     """
-    certificate = user.content("client-certificate")
-    key = user.content("client-key") if certificate else b""
-    if certificate and not key:
+    certificate = user.reader("client-certificate")
+    key = user.reader("client-key") if certificate() else bytes
+    if certificate() and not key():
         raise user.error("has a `client-certificate` without a `client-key`")
     authorization = _static_authorization(user)
     if not authorization:
-        if "exec" in user.fields and not certificate:
-            from webhook.common.kube.plugins import exec_credentials
-
-            return exec_credentials(user, cluster, ca)
-        if "auth-provider" in user.fields:
-            from webhook.common.kube.plugins import provider_authorization
-
+        if user.fields.get("exec") is not None and not certificate():
+            return Plugin(user, cluster)
+        if user.fields.get("auth-provider") is not None:
             authorization = provider_authorization(user)
-    return Credentials(authorization or str, certificate, key)
+    return lambda: Credentials(authorization() if authorization else "", certificate(), key())
 
 
 def _static_authorization(user: Entry) -> Callable[[], str] | None:
     """Return a function that returns the Authorization header, or None if the user has no token or password."""
     token, file = user.text("token"), user.path("tokenFile")
     if file:
-        return _TokenFile(file, token or file.read_text())
+        read_token = LatestContent(file, token.encode() or file.read_bytes())
+        return lambda: f"Bearer {read_token().decode('latin-1').strip()}"
     if token:
         return lambda: f"Bearer {token}"
     name, password = user.text("username"), user.text("password")
@@ -90,18 +96,6 @@ def _static_authorization(user: Entry) -> Callable[[], str] | None:
         login = b64encode(f"{name}:{password}".encode()).decode()
         return lambda: f"Basic {login}"
     return None
-
-
-class _TokenFile:
-    """Reads the current token for each request. If the file cannot be read, the last token stays valid."""
-
-    def __init__(self, file: Path, token: str) -> None:
-        self._file, self._token = file, token
-
-    def __call__(self) -> str:
-        with suppress(OSError):
-            self._token = self._file.read_text() or self._token
-        return f"Bearer {self._token}"
 
 
 def _impersonation_headers(user: Entry) -> HTTPHeaderDict:

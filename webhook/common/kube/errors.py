@@ -14,6 +14,9 @@ T = TypeVar("T")
 NO_RESPONSE = 0
 """The status if the connection failed. It is then unknown whether a write has succeeded."""
 
+NO_CREDENTIAL = "Credential"
+"""The reason if a request was not sent, because its credential could not be renewed."""
+
 _STATUSES_THAT_QUOTE_VALUES = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.UNPROCESSABLE_ENTITY})
 """With these statuses, the API server rejects values and may quote them in its message."""
 

@@ -6,15 +6,20 @@ the context.
 
 from __future__ import annotations
 
+import json
 from base64 import b64decode
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import yaml
 
 from webhook.common.kube.errors import ConfigError
+from webhook.common.runtime.files import LatestContent
+
+T = TypeVar("T")
 
 _SECTIONS = {"clusters": "cluster", "users": "user", "contexts": "context"}
 
@@ -34,6 +39,7 @@ class Entry:
     """How messages refer to the entry, such as "the user 'admin'"."""
 
     fields: Mapping[str, Any]
+    name: str = ""
 
     def text(self, key: str) -> str:
         """Return a string field, or "" if it is missing."""
@@ -42,20 +48,39 @@ class Entry:
             raise self.error(f"has a `{key}` that is not a string; put it in quotes")
         return value or ""
 
-    def path(self, key: str) -> Path | None:
-        """Return a field as an absolute path, or None if it is missing."""
-        text = self.text(key)
-        return self.file.absolute().parent / text if text else None
+    def list_of(self, key: str, kind: type[T]) -> list[T]:
+        """Return a list of strings or of maps, or [] if it is missing."""
+        values = self.fields.get(key) or []
+        if not isinstance(values, list) or not all(isinstance(value, kind) for value in values):
+            raise self.error(f"needs a list of {'strings' if kind is str else 'maps'} in `{key}`")
+        return values
 
-    def content(self, key: str) -> bytes:
-        """Return the content of `<key>-data`, or else of the file `<key>`, or b""."""
+    def child(self, key: str) -> Entry:
+        """Return a field that is a map."""
+        fields = self.fields.get(key) or {}
+        if not isinstance(fields, dict):
+            raise self.error(f"needs a map in `{key}`")
+        return Entry(self.file, self.label, fields)
+
+    def children(self, key: str) -> list[Entry]:
+        """Return a field that is a list of maps."""
+        return [Entry(self.file, self.label, fields) for fields in self.list_of(key, dict)]
+
+    def path(self, key: str, directory: Path | None = None) -> Path | None:
+        """Return a field as an absolute path, or None if it is missing. `directory` replaces that of the kubeconfig."""
+        text = self.text(key)
+        return (directory or self.file.parent).absolute() / text if text else None
+
+    def reader(self, key: str, directory: Path | None = None) -> Callable[[], bytes]:
+        """Return a function that returns `<key>-data`, or else the current content of the file `<key>`, or b""."""
         if data := self.text(f"{key}-data"):
             try:
-                return b64decode("".join(data.split()), validate=True)
+                content = b64decode("".join(data.split()), validate=True)
             except ValueError:
                 raise self.error(f"has a `{key}-data` that is not base64") from None
-        path = self.path(key)
-        return path.read_bytes() if path else b""
+            return lambda: content
+        path = self.path(key, directory)
+        return LatestContent(path, path.read_bytes()) if path else bytes
 
     def error(self, problem: str) -> ConfigError:
         return ConfigError(f"{self.file}: {self.label} {problem}")
@@ -91,14 +116,24 @@ def select_context(files: Sequence[Path], context: str) -> tuple[Entry, Entry, E
     user = entries["users"].get(selected.text("user"))
     if cluster is None:
         raise selected.error(f"names the cluster {selected.text('cluster')!r}, which does not exist")
-    if user is None and selected.text("user"):
+    if user is None and selected.text("user") and not cluster.text("server").startswith("http://"):
         raise selected.error(f"names the user {selected.text('user')!r}, which does not exist")
     return selected, cluster, user or Entry(selected.file, "no user", {})
 
 
+def parse_document(content: bytes) -> Any:
+    """Parse JSON or YAML. Raises yaml.YAMLError."""
+    with suppress(ValueError):
+        return json.loads(content)  # PyYAML rejects JSON that is indented with tabs.
+    try:
+        return yaml.safe_load(content)
+    except ValueError:  # A value looks like a date, but is not one.
+        raise yaml.YAMLError from None
+
+
 def _read_file(file: Path) -> Mapping[str, Any]:
     try:
-        content = yaml.safe_load(file.read_bytes()) or {}
+        content = parse_document(file.read_bytes()) or {}
     except yaml.YAMLError as error:
         # Omit the error's text, which may contain a token or a key.
         mark = getattr(error, "problem_mark", None)
@@ -112,10 +147,10 @@ def _parse_section(file: Path, content: Mapping[str, Any], section: str) -> dict
     kind, entries = _SECTIONS[section], {}
     for number, entry in enumerate(content.get(section) or ()):
         name = entry.get("name") if isinstance(entry, dict) else None
-        fields = entry.get(kind, "") if isinstance(entry, dict) else None
+        fields = entry.get(kind, "") if isinstance(entry, dict) and len(entry) > 1 else None
         if not isinstance(name, str) or not isinstance(fields, dict | None):
             raise ConfigError(f"{file}: {section}[{number}] needs `name` and `{kind}`")
         if name in entries:
             raise ConfigError(f"{file} has two {section} with the name {name!r}; rename or remove one")
-        entries[name] = Entry(file, f"the {kind} {name!r}", fields or {})
+        entries[name] = Entry(file, f"the {kind} {name!r}", fields or {}, name)
     return entries

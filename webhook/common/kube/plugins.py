@@ -1,120 +1,129 @@
-"""Run credential plugins and renew the tokens of identity providers, using the `kubernetes` package."""
+"""Run credential plugins by the rules of `plugin/pkg/client/auth/exec/exec.go` in client-go.
+
+`kubernetes.config.exec_provider` (version 37) is not used. It hides a plugin's prompt if standard output is a pipe,
+lets the plugin consume piped input, ignores `interactiveMode`, and crashes if a plugin fails in a terminal.
+"""
 
 from __future__ import annotations
 
+import json
 import os
-import ssl
+import shutil
+import subprocess
 from base64 import b64encode
-from collections.abc import Callable, Mapping
-from copy import deepcopy
 from datetime import UTC, datetime
 from typing import Any
 
-import certifi
 import yaml
-from kubernetes.client import Configuration
-from kubernetes.config import ConfigException
-from kubernetes.config.dateutil import parse_rfc3339
-from kubernetes.config.exec_provider import ExecProvider
-from kubernetes.config.kube_config import ConfigNode, KubeConfigLoader
 
 from webhook.common.kube.access import Credentials
 from webhook.common.kube.errors import ConfigError
-from webhook.common.kube.kubeconfig import Entry
-from webhook.common.runtime.files import replace_content
+from webhook.common.kube.kubeconfig import Entry, parse_document
+from webhook.common.objects.raw import mapping, string
+from webhook.common.text import escape_controls
 
-_CA_KEY = "idp-certificate-authority"
-_MAX_DETAILS_LENGTH = 300
+_STDIN = 0
+_MODES = ("Never", "IfAvailable", "Always")
+_CLUSTER_FIELDS = ("server", "tls-server-name", "insecure-skip-tls-verify", "proxy-url", "disable-compression")
+_EXTENSION = "client.authentication.k8s.io/exec"
 
 
-class _Plugin:
-    """Returns the Authorization header from a credential plugin, and runs the plugin again when the token expires."""
+class Plugin:
+    """Returns the credentials from a user's plugin, and runs the plugin again when they expire. Raises ConfigError.
 
-    def __init__(self, user: Entry, cluster: Mapping[str, Any]) -> None:
-        self._user, self._cluster = user, cluster
-        self.status = self._run()
+    The plugin writes to our standard error, and has no timeout, because it may wait for a person to log in.
+    """
 
-    def __call__(self) -> str:
-        expires = self.status.get("expirationTimestamp")
-        if expires and datetime.now(UTC) >= parse_rfc3339(expires):  # type: ignore[no-untyped-call]  # it ships no types
-            self.status = self._run()
-        return f"Bearer {self.status['token']}" if self.status.get("token") else ""
+    def __init__(self, user: Entry, cluster: Entry) -> None:
+        settings = user.child("exec")
+        for key in ("command", "apiVersion"):
+            if not settings.text(key):
+                raise user.error(f"has an `exec` without `{key}`")
+        label = f"the credential plugin {settings.text('command')!r} of {user.label}"
+        self._settings, self._cluster = Entry(user.file, label, settings.fields), cluster
+        self._credentials: Credentials | None = None
+        self._expires: datetime | None = None
 
-    def _run(self) -> Mapping[str, Any]:
-        settings = dict(self._user.fields["exec"] or {})
-        command = settings.get("command")
-        if isinstance(command, str) and "/" in command:
-            settings["command"] = str(self._user.file.absolute().parent / command)
-        plugin_name, details = f"the credential plugin {command!r} of {self._user.label}", ""
+    def __call__(self) -> Credentials:
+        if self._credentials is None or (self._expires and datetime.now(UTC) >= self._expires):
+            self._credentials, self._expires = self._parse(self._run())
+        return self._credentials
+
+    def _run(self) -> bytes:
+        """Run the plugin, and return its standard output."""
+        settings, interactive = self._settings, self._is_interactive()
+        name = settings.text("command")
+        # Search our own PATH first. `subprocess` would search only the one that `env` sets for the plugin.
+        command = str(settings.path("command")) if "/" in name else shutil.which(name) or name
+        variables = {variable.text("name"): variable.text("value") for variable in settings.children("env")}
         try:
-            node, cluster = ConfigNode("exec", settings), ConfigNode("cluster", self._cluster)  # type: ignore[no-untyped-call]
-            status = ExecProvider(node, None, cluster).run()  # type: ignore[no-untyped-call]
-            if status and (
-                status.get("token") or (status.get("clientCertificateData") and status.get("clientKeyData"))
-            ):
-                return dict(status)
+            return subprocess.run(
+                [command, *settings.list_of("args", str)],
+                env=os.environ | variables | {"KUBERNETES_EXEC_INFO": self._request(interactive=interactive)},
+                stdin=None if interactive else subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                check=True,
+            ).stdout
         except FileNotFoundError:
-            hint = " ".join(str(settings.get("installHint") or "install it").split())
-            raise ConfigError(f"{self._user.file}: {plugin_name} was not found; {hint}") from None
-        except ConfigException as error:
-            # Cut the message before any JSON object, which may contain a credential.
-            details = " ".join(str(error).partition("{")[0].split())[:_MAX_DETAILS_LENGTH]
-        suffix = f" ({details})" if details else ""
-        raise ConfigError(f"{self._user.file}: {plugin_name} returned no credential{suffix}; run it manually")
+            hint = escape_controls(" ".join(settings.text("installHint").split()))
+            problem = f"was not found; {hint or 'install it'}"
+        except (OSError, ValueError) as error:
+            problem = f"cannot be started ({error}); check `exec` in the kubeconfig"
+        except subprocess.CalledProcessError as error:
+            cause = f"exit code {error.returncode}" if error.returncode > 0 else f"signal {-error.returncode}"
+            problem = f"failed with {cause}; log in again, or run it manually"
+        raise settings.error(problem)
+
+    def _is_interactive(self) -> bool:
+        mode, is_terminal = self._settings.text("interactiveMode") or "IfAvailable", os.isatty(_STDIN)
+        if mode not in _MODES:
+            raise self._settings.error(f"has the `interactiveMode` {mode!r}; allowed: {', '.join(_MODES)}")
+        if mode == "Always" and not is_terminal:
+            raise self._settings.error(
+                "has `interactiveMode: Always`, but standard input is not a terminal; "
+                "run the command in a terminal, and pass manifests as files"
+            )
+        return is_terminal and mode != "Never"
+
+    def _request(self, *, interactive: bool) -> str:
+        spec: dict[str, Any] = {"interactive": interactive}
+        if self._settings.fields.get("provideClusterInfo"):
+            spec["cluster"] = _cluster_info(self._cluster)
+        request = {"kind": "ExecCredential", "apiVersion": self._settings.text("apiVersion"), "spec": spec}
+        # Shell scripts search this text, so it has no spaces, as in Go. YAML may have parsed dates in an extension.
+        return json.dumps(request, separators=(",", ":"), default=str)
+
+    def _parse(self, output: bytes) -> tuple[Credentials, datetime | None]:
+        """Return the credentials in a plugin's output, and when they expire. Errors never quote the output."""
+        try:
+            response = parse_document(output)
+        except yaml.YAMLError:
+            response = None
+        version = self._settings.text("apiVersion")
+        if not isinstance(response, dict) or response.get("apiVersion") != version:
+            raise self._invalid(f"no ExecCredential of the version {version}")
+        status = mapping(response, "status")
+        token, certificate, key = (string(status, name) for name in ("token", "clientCertificateData", "clientKeyData"))
+        if not token and not (certificate and key):
+            raise self._invalid("no credential")
+        timestamp = status.get("expirationTimestamp")
+        try:
+            expires = datetime.fromisoformat(str(timestamp)) if timestamp else None
+        except ValueError:
+            raise self._invalid("an `expirationTimestamp` that is not in RFC 3339 format") from None
+        if expires is not None:
+            # Go's zero time, in the year 1, means that the credentials do not expire.
+            expires = expires.replace(tzinfo=expires.tzinfo or UTC) if expires.year > 1 else None
+        return Credentials(f"Bearer {token}" if token else "", certificate.encode(), key.encode()), expires
+
+    def _invalid(self, result: str) -> ConfigError:
+        return self._settings.error(f"returned {result}; run it manually")
 
 
-def exec_credentials(user: Entry, cluster: Entry, ca: bytes) -> Credentials:
-    """Run the credential plugin of a user, and return its credentials. Raises ConfigError.
-
-    `ca` has the certificate authorities of the cluster. Plugins get this content, not the name of its file.
-    """
-    cluster_info = {key: value for key, value in cluster.fields.items() if key != "certificate-authority"}
-    plugin = _Plugin(user, cluster_info | ({"certificate-authority-data": b64encode(ca).decode()} if ca else {}))
-    certificate, key = (str(plugin.status.get(name) or "") for name in ("clientCertificateData", "clientKeyData"))
-    return Credentials(plugin, certificate.encode(), key.encode())
-
-
-def provider_authorization(user: Entry) -> Callable[[], str]:
-    """Return a function that returns the Authorization header for an identity provider. Raises ConfigError.
-
-    An expired token is renewed and saved in the kubeconfig, because some providers accept a refresh token only once.
-    """
-    original = user.fields["auth-provider"]
-    provider = deepcopy(original)
-    settings = provider.setdefault("config", {})
-    if _CA_KEY not in settings and f"{_CA_KEY}-data" not in settings:
-        # Without one, the package would not verify the provider.
-        settings[_CA_KEY] = (
-            os.environ.get("REQUESTS_CA_BUNDLE") or ssl.get_default_verify_paths().cafile or certifi.where()
-        )
-
-    def save() -> None:
-        content = yaml.safe_load(user.file.read_bytes())
-        renewed = {key: value for key, value in settings.items() if key != _CA_KEY}
-        for entry in content["users"]:
-            if (entry.get("user") or {}).get("auth-provider") == original:
-                entry["user"]["auth-provider"]["config"] |= renewed
-        replace_content(user.file, yaml.safe_dump(content, sort_keys=False).encode())
-
-    configuration = Configuration()
-    try:
-        KubeConfigLoader(  # type: ignore[no-untyped-call]
-            {
-                "current-context": "it",
-                "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
-                "clusters": [{"name": "it", "cluster": {}}],
-                "users": [{"name": "it", "user": {"auth-provider": provider}}],
-            },
-            config_persister=save,
-        ).load_and_set(configuration)
-        if _authorization_header(configuration):
-            return lambda: _authorization_header(configuration)
-        reason = "no valid token"
-    except Exception as error:  # noqa: BLE001 - the package lets errors of several HTTP libraries pass
-        reason = type(error).__name__  # The error's text may contain a token.
-    raise user.error(f"got no token from its identity provider ({reason}); log in again")
-
-
-def _authorization_header(configuration: Configuration) -> str:
-    bearer = configuration.auth_settings().get("BearerToken")
-    return (bearer["value"] or "") if bearer else ""
+def _cluster_info(cluster: Entry) -> dict[str, Any]:
+    """Return what a plugin gets with `provideClusterInfo` (`ConfigToExecCluster` in `rest/exec.go`)."""
+    info = {key: cluster.fields[key] for key in _CLUSTER_FIELDS if cluster.fields.get(key)}
+    if ca := cluster.reader("certificate-authority")():
+        info["certificate-authority-data"] = b64encode(ca).decode()
+    extensions = {entry.text("name"): entry.fields.get("extension") for entry in cluster.children("extensions")}
+    return info | {"config": extensions.get(_EXTENSION)}

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+import ssl
 from pathlib import Path
 
 from webhook.common.kube import transport
-from webhook.common.kube.access import Access
+from webhook.common.kube.access import Access, Credentials
 from webhook.common.kube.errors import ConfigError
+from webhook.common.runtime.files import LatestContent
 
 DIRECTORY = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 
@@ -28,8 +30,8 @@ def namespace() -> str:
 def load(connections: int) -> Access:
     """Return the access of this pod. Raises ConfigError.
 
-    The kubelet replaces the token before it expires, and the CA when it changes. So each request reads the token, and
-    each new connection the CA.
+    The kubelet replaces the token before it expires, and the CA when it changes. So each request reads both.
+    Without a CA, those of the system apply, as with `InClusterConfig` in `rest/config.go` of client-go.
     """
     host, port = os.environ.get(_HOST_VARIABLE, ""), os.environ.get(_PORT_VARIABLE, "")
     if not host or not port:
@@ -38,11 +40,14 @@ def load(connections: int) -> Access:
             "Kubernetes sets both in a pod"
         )
     token, ca = DIRECTORY / "token", DIRECTORY / "ca.crt"
-    for file in (token, ca):
-        _check_readable(file)
-    url = f"https://{f'[{host}]' if ':' in host else host}:{port}"
-    api = transport.api_client(url, connections, ssl_ca_cert=str(ca))
-    return Access(api, namespace(), lambda: f"Bearer {token.read_text()}")
+    _check_readable(token)
+    server = transport.Server(f"https://{f'[{host}]' if ':' in host else host}:{port}", connections)
+    try:
+        return Access(
+            server, LatestContent(ca), lambda: Credentials(f"Bearer {token.read_text()}"), namespace=namespace()
+        )
+    except ssl.SSLError as error:
+        raise ConfigError(f"the ServiceAccount of this pod cannot be used: {ca}: {error}") from None
 
 
 def _check_readable(file: Path) -> None:

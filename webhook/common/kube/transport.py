@@ -9,22 +9,20 @@ from __future__ import annotations
 import json
 import os
 import re
-import ssl
 from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import partial
 from ipaddress import ip_address, ip_network
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, cast
 from urllib.parse import unquote, urlsplit
 
 from urllib3 import BaseHTTPResponse, Timeout
 from urllib3.exceptions import ProtocolError, SSLError
-from urllib3.util.ssl_ import create_urllib3_context
 
 from webhook.common.kube.errors import ConfigError
+from webhook.common.kube.tls import Certificates, tls_context
 
 if TYPE_CHECKING:
     from kubernetes.client import ApiClient
@@ -35,22 +33,51 @@ _WITH_PORT = re.compile(r"(\[.*]|[^:]*):([0-9]+)")
 _GO_ESCAPES = {ord(character): f"\\u{ord(character):04x}" for character in "<>&\u2028\u2029"}
 
 
-def api_client(
-    url: str, max_idle: int, *, proxy: str = "", tls: ssl.SSLContext | None = None, **settings: Any
-) -> ApiClient:
-    """Return a client that keeps up to `max_idle` connections to a server open. Raises ConfigError.
+@dataclass(frozen=True, slots=True)
+class Server:
+    """The address of a server, and how to connect to it."""
 
-    If `proxy` is empty, the proxy of the environment is used, unless $NO_PROXY matches the server. `settings` has
-    further arguments for the package's `Configuration`.
-    """
+    url: str
+
+    max_idle: int = 1
+    """The number of connections that stay open."""
+
+    proxy: str = field(default="", repr=False)
+    """If this is empty, the proxy of the environment is used, unless $NO_PROXY matches the server."""
+
+    tls_name: str = ""
+    """The name that the certificate must have, if it differs from the host in `url`."""
+
+    verify: bool = True
+
+    @property
+    def has_tls(self) -> bool:
+        return urlsplit(self.url).scheme == "https"
+
+    @property
+    def is_valid(self) -> bool:
+        return _is_address(self.url, ("http", "https"))
+
+
+def api_client(server: Server, certificates: Certificates) -> ApiClient:
+    """Return a client for a server. Raises ConfigError, ssl.SSLError or OSError."""
     from kubernetes.client import ApiClient, Configuration
     from kubernetes.utils.keepalive import tcp_keepalive_socket_options
 
-    settings |= _proxy_settings(proxy or _environment_proxy(url), url)
-    settings["socket_options"] = tcp_keepalive_socket_options(idle=15, interval=5, count=3)  # Fail within 30 s.
-    client = ApiClient(Configuration(url, connection_pool_maxsize=max_idle, retries=False, no_proxy="", **settings))
-    if tls:
-        client.rest_client.pool_manager.connection_pool_kw["ssl_context"] = tls
+    configuration = Configuration(
+        server.url,
+        connection_pool_maxsize=server.max_idle,
+        retries=False,
+        no_proxy="",
+        socket_options=tcp_keepalive_socket_options(idle=15, interval=5, count=3),  # Fail within 30 s.
+        tls_server_name=server.tls_name,
+        verify_ssl=server.verify,
+        **_proxy_settings(server, certificates),
+    )
+    client = ApiClient(configuration)
+    if server.has_tls:
+        context = tls_context(certificates, verify=server.verify)
+        client.rest_client.pool_manager.connection_pool_kw["ssl_context"] = context
     return client
 
 
@@ -84,46 +111,35 @@ def _encode_patch(operations: list[Any]) -> bytes:
     return json.dumps(operations, ensure_ascii=False).translate(_GO_ESCAPES).encode(errors="backslashreplace")
 
 
-def _proxy_settings(address: str, url: str) -> dict[str, Any]:
-    """Return the arguments of `Configuration` that send the requests for `url` through a proxy, or through none."""
+def _proxy_settings(server: Server, certificates: Certificates) -> dict[str, Any]:
+    """Return the arguments of `Configuration` that send the requests for a server through a proxy, or through none."""
+    address = server.proxy or _environment_proxy(server.url)
     if not address:
         return {"proxy": ""}
-    with suppress(ValueError):  # The address or its port may be malformed.
-        parts = urlsplit(address)
-        if parts.scheme in _PROXY_SCHEMES and parts.hostname and parts.port != 0:
-            if parts.scheme == "socks5":
-                return {"proxy": f"socks5h://{parts.netloc}"}  # As in Go, the proxy resolves the name of the server.
-            login = b64encode(f"{unquote(parts.username or '')}:{unquote(parts.password or '')}".encode()).decode()
-            headers = {"Proxy-Authorization": f"Basic {login}"} if parts.username else {}
-            return {"proxy": f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}", "proxy_headers": headers}
-    # Omit the address, which may contain a password.
-    raise ConfigError(f"the proxy for {url} is not a valid address; allowed: {', '.join(_PROXY_SCHEMES)}://HOST:PORT")
-
-
-def tls_context(ca: bytes, certificate: bytes, key: bytes, *, verify: bool) -> ssl.SSLContext:
-    """Return the TLS settings for a server. Raises ssl.SSLError if a certificate or the key is invalid.
-
-    All arguments are PEM. An empty `ca` selects the CAs of the system, and an empty `certificate` means that the client
-    has none.
-    """
-    context = create_urllib3_context()
-    if not verify:
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_NONE
-    elif ca:
-        context.load_verify_locations(cadata=ca.decode("ascii", "ignore"))
-        # As in Go, an intermediate CA can be trusted, and a CA may lack extensions, as those of some providers do.
-        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    else:
+    if not _is_address(address, (*_PROXY_SCHEMES, "socks5h")):
+        # Omit the address, which may contain a password.
+        allowed = f"{', '.join(_PROXY_SCHEMES)}://HOST:PORT"
+        raise ConfigError(f"the proxy for {server.url} is not a valid address; allowed: {allowed}")
+    parts = urlsplit(address)
+    if parts.scheme.startswith("socks5"):
+        return {"proxy": f"socks5h://{parts.netloc}"}  # As in Go, the proxy resolves the name of the server.
+    settings: dict[str, Any] = {"proxy": f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}"}
+    if parts.username is not None:
+        login = b64encode(f"{unquote(parts.username)}:{unquote(parts.password or '')}".encode()).decode()
+        settings["proxy_headers"] = {"Proxy-Authorization": f"Basic {login}"}
+    if parts.scheme == "https":
+        # Go uses the server's CA and the client certificate for the proxy, too (`addTLS` in net/http/transport.go).
+        settings["proxy_ssl_context"] = context = tls_context(certificates, verify=server.verify)
         context.load_default_certs()
-    if certificate:
-        with TemporaryDirectory() as directory:  # `ssl` reads certificates only from files.
-            files = Path(directory, "tls.crt"), Path(directory, "tls.key")
-            for file, content in zip(files, (certificate, key), strict=True):
-                file.write_bytes(content)
-            context.load_cert_chain(files[0], files[1], password="")  # "" prevents a prompt for the key's password.
-    return context
+    return settings
+
+
+def _is_address(url: str, schemes: tuple[str, ...]) -> bool:
+    try:
+        parts = urlsplit(url)
+        return parts.scheme in schemes and bool(parts.hostname) and parts.port != 0
+    except ValueError:  # The host or the port is malformed.
+        return False
 
 
 def _environment_proxy(url: str) -> str:

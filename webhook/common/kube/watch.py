@@ -7,6 +7,7 @@ model; it silently skips invalid lines; it reconnects without a delay; and it wa
 from __future__ import annotations
 
 import contextlib
+import socket
 import threading
 from collections.abc import Iterator
 from typing import Any
@@ -14,6 +15,7 @@ from typing import Any
 import orjson
 from urllib3 import BaseHTTPResponse
 from urllib3.exceptions import HTTPError
+from urllib3.util.ssltransport import SSLTransport
 
 from webhook.common.kube.errors import NO_RESPONSE, ApiError, error_from_status
 
@@ -74,7 +76,12 @@ class Watch(contextlib.AbstractContextManager["Watch"]):
         self._stopped = True
         # These errors mean that the watch has just ended by itself.
         with self._close_lock, contextlib.suppress(ValueError, RuntimeError, OSError):
-            if not self._closed:
+            if self._closed:
+                return
+            tunnel = getattr(self._response.connection, "sock", None)
+            if isinstance(tunnel, SSLTransport):  # urllib3 cannot shut down a response from an HTTPS proxy.
+                tunnel.socket.shutdown(socket.SHUT_RD)
+            else:
                 self._response.shutdown()
 
     def __exit__(self, *_error: object) -> None:

@@ -22,6 +22,18 @@ def file_identity(path: Path) -> FileIdentity:
     return status.st_ino, status.st_mtime_ns, status.st_size
 
 
+class LatestContent:
+    """Returns the current content of a file, or the last known content while the file is empty or cannot be read."""
+
+    def __init__(self, path: Path, initial: bytes = b"") -> None:
+        self._path, self._content = path, initial
+
+    def __call__(self) -> bytes:
+        with contextlib.suppress(OSError):
+            self._content = self._path.read_bytes() or self._content
+        return self._content
+
+
 def replace_content(path: Path, content: bytes) -> None:
     """Replace the content of an existing file, so that readers and crashes see either the old or the new content.
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from webhook.common.kube.client import Client
-from webhook.common.kube.errors import NO_RESPONSE, ApiError, ConfigError
+from webhook.common.kube.errors import NO_CREDENTIAL, NO_RESPONSE, ApiError, ConfigError
 from webhook.common.runtime.errors import CommandError
 from webhook.common.runtime.terminal import echo
 
@@ -43,6 +43,8 @@ def api_errors(client: Client, action: str, advice: str = "") -> Iterator[None]:
 
 def describe_api_error(client: Client, error: ApiError, action: str, advice: str = "") -> str:
     """Return the message of `api_errors`."""
+    if error.reason == NO_CREDENTIAL:
+        return error.message
     if error.status == NO_RESPONSE:
         return (
             f"cannot reach the API server at {client.url}: {describe_connection_error(error)}. Check that the "

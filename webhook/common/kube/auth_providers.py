@@ -1,0 +1,133 @@
+"""Renew the token of an `auth-provider` by the rules of `plugin/pkg/client/auth/oidc/oidc.go` in client-go.
+
+The OIDC code of `kubernetes` (version 37) is not used. It requires a client secret and an old token, has its own rules
+for TLS and proxies, and does not verify a provider without a configured CA.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from base64 import urlsafe_b64decode
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from http import HTTPStatus
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote_plus
+
+import yaml
+from urllib3 import make_headers
+from urllib3.exceptions import HTTPError
+
+from webhook.common.kube import transport
+from webhook.common.kube.errors import ConfigError
+from webhook.common.kube.kubeconfig import Entry, parse_document
+from webhook.common.kube.tls import Certificates
+from webhook.common.objects.raw import mapping, string
+from webhook.common.runtime.files import replace_content
+
+_EXPIRY_MARGIN_SECONDS = 10
+_TIMEOUT_SECONDS = 30.0
+
+
+def provider_authorization(user: Entry) -> Callable[[], str]:
+    """Return a function that returns the current Authorization header. Both raise ConfigError."""
+    provider = user.child("auth-provider")
+    if provider.text("name") == "oidc":
+        return _OidcProvider(provider.child("config"))
+    authorization = _legacy_authorization(provider)
+    return lambda: authorization
+
+
+class _OidcProvider:
+    """Renews an expired token and saves it in the kubeconfig, because a refresh token may be valid only once."""
+
+    def __init__(self, settings: Entry) -> None:
+        self._settings = settings
+
+    def __call__(self) -> str:
+        if _has_expired(self._settings.text("id-token")):
+            previous, tokens = self._settings, self._renew()
+            self._settings = replace(previous, fields={**previous.fields, **tokens})
+            _save(previous, tokens)
+        return f"Bearer {self._settings.text('id-token')}"
+
+    def _renew(self) -> dict[str, str]:
+        text = self._settings.text
+        for key in ("idp-issuer-url", "client-id", "refresh-token"):
+            if not text(key):
+                raise _no_token(self._settings, f"`{key}` is missing")
+        _, discovery = self._request("GET", f"{text('idp-issuer-url').rstrip('/')}/.well-known/openid-configuration")
+        url = string(discovery, "token_endpoint")
+        if not url:
+            raise _no_token(self._settings, "it names no token endpoint")
+        form = {"grant_type": "refresh_token", "refresh_token": text("refresh-token")}
+        client = {"client_id": text("client-id"), "client_secret": text("client-secret")}
+        # Providers expect the client in a header or in the form. kubectl tries both, in this order.
+        login = make_headers(basic_auth=":".join(map(quote_plus, client.values())))
+        status, response = self._request("POST", url, fields=form, headers=login, encode_multipart=False)
+        if status != HTTPStatus.OK:
+            form |= {key: value for key, value in client.items() if value}
+            status, response = self._request("POST", url, fields=form, encode_multipart=False)
+        if not string(response, "id_token"):
+            raise _no_token(self._settings, f"the response has status {status}, and no ID token")
+        refresh_token = string(response, "refresh_token") or text("refresh-token")
+        return {"id-token": response["id_token"], "refresh-token": refresh_token}
+
+    def _request(self, method: str, url: str, **options: Any) -> tuple[int, Mapping[str, Any]]:
+        """Return the status of a request, and the content of a successful response."""
+        # Unlike other paths of a kubeconfig, this one is relative to the working directory.
+        ca = self._settings.reader("idp-certificate-authority", Path())()
+        try:
+            with transport.api_client(transport.Server(url), Certificates(ca)).rest_client.pool_manager as connections:
+                response = connections.request(method, url, timeout=_TIMEOUT_SECONDS, **options)
+            content = response.json() if response.status == HTTPStatus.OK else {}
+        except (HTTPError, OSError, ValueError) as error:
+            raise _no_token(self._settings, type(error).__name__) from None  # The error's text may contain a token.
+        return response.status, content if isinstance(content, dict) else {}
+
+
+def _has_expired(token: str) -> bool:
+    """Return whether an ID token is about to expire, or is missing or malformed."""
+    try:
+        claims = json.loads(urlsafe_b64decode(token.split(".")[1] + "=="))
+        return "exp" in claims and float(claims["exp"]) < time.time() + _EXPIRY_MARGIN_SECONDS
+    except (LookupError, TypeError, ValueError):
+        return True
+
+
+def _save(settings: Entry, tokens: Mapping[str, str]) -> None:
+    """Write new tokens to each user of the kubeconfig that has these settings."""
+    content = parse_document(settings.file.read_bytes())
+    for entry in content["users"]:
+        provider = mapping(mapping(entry, "user"), "auth-provider")
+        if provider.get("config") == settings.fields:
+            provider["config"].update(tokens)
+    replace_content(settings.file, yaml.safe_dump(content, sort_keys=False).encode())
+
+
+def _legacy_authorization(provider: Entry) -> str:
+    """Return the header for the provider `gcp`, which kubectl has removed, and the `kubernetes` package still has."""
+    from kubernetes.client import Configuration
+    from kubernetes.config.kube_config import KubeConfigLoader
+
+    configuration = Configuration()
+    kubeconfig = {
+        "current-context": "it",
+        "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}],
+        "clusters": [{"name": "it", "cluster": {}}],
+        "users": [{"name": "it", "user": {"auth-provider": provider.fields}}],
+    }
+    try:
+        KubeConfigLoader(kubeconfig).load_and_set(configuration)  # type: ignore[no-untyped-call]  # it ships no types
+        authorization = string(mapping(configuration.auth_settings(), "BearerToken"), "value")
+    except Exception as error:  # noqa: BLE001 - the package lets errors of several HTTP libraries pass
+        raise _no_token(provider, type(error).__name__) from None
+    if not authorization:
+        raise provider.error(f"has the unknown `auth-provider` {provider.text('name')!r}; use `oidc`, or `exec`")
+    return authorization
+
+
+def _no_token(user: Entry, reason: str) -> ConfigError:
+    return user.error(f"got no token from its identity provider ({reason}); log in again")
