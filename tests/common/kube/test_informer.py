@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -116,6 +117,7 @@ def test_events_change_the_store_before_they_are_reported(log: CapturedLog) -> N
     both = {"shop/a", "shop/b"}
     assert stored_keys == [{"shop/a"}, both, both, {"shop/a"}, both, {"shop/a"}, both, {"shop/b"}]
     assert client.watch_versions == ["100", "110"]
+    assert max(client.watch_seconds) <= 45
 
 
 def test_relist_after_410_reports_only_what_differs_and_deletions_first(log: CapturedLog) -> None:
@@ -135,28 +137,71 @@ def test_410_during_a_watch_or_a_list_causes_a_relist(log: CapturedLog) -> None:
     assert informer.relists == 1
 
 
-def test_broken_watch_resumes_from_the_last_version(log: CapturedLog) -> None:
-    broken = ApiError(0, "ProtocolError", "Connection broken")
-    client = FakeClient(
-        lists=[[[]]], watches=[[("ADDED", raw("a", version=101)), broken], broken, [("ADDED", raw("b", version=102))]]
-    )
-    with running(client, log) as (informer, changes):
-        wait_for("the last watch", lambda: len(client.watch_versions) == 4)
-    assert values(changes) == ["+a=", "+b="]
-    assert client.watch_versions == ["100", "101", "101", "102"]
-    assert informer.relists == 0
-    assert [line["failures"] for line in log.with_message("informer interrupted")] == [1, 2]
-    assert len(log.with_message("informer recovered")) == 1
+BROKEN = ApiError(0, "ProtocolError", "Connection broken")
+REFUSED = ApiError(0, "NewConnectionError", "Connection refused")
+SILENT = ApiError(0, "ReadTimeoutError", "Read timed out")
+BUSY = ApiError(429, "TooManyRequests", "later")
 
 
-def test_repeatedly_refused_version_causes_a_relist(log: CapturedLog) -> None:
-    """Such as `Too large resource version` after etcd was restored from a backup."""
-    informer, _ = run(log, [[[raw("a")]], [[raw("a")]]], [ApiError(504, "Timeout", "Too large resource version")] * 5)
-    assert informer.relists == 1
+@pytest.mark.parametrize("error", [BROKEN, SILENT, ApiError(502, "BadGateway", "")])
+def test_lost_server_causes_a_relist_because_etcd_may_have_been_restored(log: CapturedLog, error: ApiError) -> None:
+    relists: list[float] = []
+    watches = [[("MODIFIED", raw("a", "2", version=900)), error]]
+    _, changes = run(log, [[[raw("a", "1")]], [[raw("a", "1")]]], watches, on_relist=relists.append)
+    assert values(changes) == ["+a=1", "-a=1 +a=2", "-a=2 +a=1"]
+    assert len(relists) == len(log.with_message("informer recovered")) == 1
+
+
+def test_balancer_that_cuts_idle_watches_causes_a_list_every_five_minutes(
+    log: CapturedLog, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = Mock(monotonic=Mock(return_value=0))
+    monkeypatch.setattr("webhook.common.kube.informer.time", clock)
+
+    def idle_watch() -> Iterator[ApiError]:
+        clock.monotonic.return_value += 30
+        yield BROKEN
+
+    relists: list[float] = []
+    run(log, [[[]]] * 4, [idle_watch() for _ in range(25)], on_relist=relists.append)
+    assert relists == [30, 330, 630]
+
+
+@pytest.mark.parametrize(
+    ("failures", "version"),
+    [([BROKEN], "101"), ([BUSY] * 4, "101"), ([BUSY] * 5, "100"), ([REFUSED] * 5, "100"), ([SILENT], "100")],
+)
+def test_watch_resumes_soon_after_a_relist_unless_there_was_an_outage(
+    log: CapturedLog, failures: list[ApiError], version: str
+) -> None:
+    client = FakeClient(lists=[[[]]] * 3, watches=[[BROKEN], [("ADDED", raw("a", version=101))], *failures])
+    with running(client, log):
+        wait_for("the last watch", lambda: len(client.watch_versions) == len(failures) + 3)
+    assert client.watch_versions[-1] == version
+
+
+@pytest.mark.parametrize(
+    ("lists", "watches", "last_backoff"),
+    [
+        ([[REFUSED]] * 30 + [[[]]], [], (29, 2)),
+        ([[REFUSED]] * 30 + [[BUSY], [[]]], [], (0, 10)),
+        ([[[], BROKEN]] * 30 + [[[]]], [], (29, 10)),
+        ([[[]]] * 2, [[("ADDED", raw("a"))], *[BUSY] * 4, [expired()]], (0, 10)),
+        ([[[]]] * 31, [[expired()]] * 30, (29, 10)),
+    ],
+    ids=["down", "starting", "lists break", "expired after failures", "always expired"],
+)
+def test_backoff_is_long_only_if_retries_would_load_the_server(
+    log: CapturedLog, monkeypatch: pytest.MonkeyPatch, lists: Any, watches: Any, last_backoff: tuple[int, int]
+) -> None:
+    monkeypatch.setattr("webhook.common.kube.informer.backoff", backoff := Mock(return_value=0))
+    run(log, lists, watches)
+    failures, _, maximum = backoff.call_args.args
+    assert (failures, maximum) == last_backoff
 
 
 def test_watch_that_ends_at_once_causes_no_busy_loop(log: CapturedLog) -> None:
-    run(log, [[[]]], [[], [], []])
+    run(log, [[[]]] * 2, [[], [], []])
     assert [line["failures"] for line in log.with_message("informer interrupted")] == [1, 2, 3]
 
 
@@ -196,7 +241,11 @@ def test_malformed_response_does_not_end_the_thread(log: CapturedLog) -> None:
 
 
 def test_resync_reports_every_object_without_a_list(log: CapturedLog) -> None:
-    client = FakeClient(lists=[[[raw("a"), raw("b")]]], watches=[[]] * 12)
+    def slow_watch() -> Iterator[tuple[str, dict[str, Any]]]:
+        time.sleep(0.02)
+        yield "BOOKMARK", raw("a")
+
+    client = FakeClient(lists=[[[raw("a"), raw("b")]]], watches=(slow_watch() for _ in range(12)))
     with running(client, log, resync=0.02) as (informer, changes):
         wait_for("two rounds", lambda: len(changes) >= 6)
     assert values(changes[2:6]) == ["-a= +a=", "-b= +b="] * 2

@@ -49,9 +49,24 @@ def test_watch_notices_a_dead_server(connect: Connect, monkeypatch: pytest.Monke
     client, _ = connect(lambda request: request.stream([]))
     with client.watch("/api/v1/pods", "1", seconds=0) as watch:
         read = watch._response.connection.sock.getsockopt
-        options = (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL, socket.TCP_KEEPCNT)
+        options = (
+            getattr(socket, "TCP_KEEPIDLE", None) or socket.TCP_KEEPALIVE,
+            socket.TCP_KEEPINTVL,
+            socket.TCP_KEEPCNT,
+        )
         assert [read(socket.IPPROTO_TCP, option) for option in options] == [15, 5, 3]
-        assert read(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1
+        assert read(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
         error = assert_api_error(list, watch)
     watch.stop()  # another thread may be too late
     assert (error.status, error.reason) == (0, "ReadTimeoutError")
+
+
+def test_timeout_of_a_watch_discards_the_idle_connections(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Behind a load balancer, each of them would cost another timeout."""
+    monkeypatch.setattr("webhook.common.kube.client.WATCH_GRACE_SECONDS", 0.01)
+    client, server = connect(lambda request: request.stream([]) if "watch" in request.path else request.send(200, {}))
+    with client.watch("/api/v1/pods", "1", seconds=0) as watch:
+        client.get("/version")
+        assert_api_error(list, watch)
+    with client.watch("/api/v1/pods", "1"), client.watch("/api/v1/pods", "1"):
+        assert len({request.connection for request in server.requests}) == 4

@@ -42,7 +42,7 @@ from webhook.common.kube.watch import Watch
 __all__ = ["ApiError", "Client", "ConfigError"]
 
 READ_TIMEOUT_SECONDS = 30.0
-WATCH_GRACE_SECONDS = 30.0
+WATCH_GRACE_SECONDS = 10.0
 """How long a watch may stay silent after the server should have ended it."""
 
 LIST_RETRY_SECONDS = 100.0
@@ -178,7 +178,7 @@ class Client:
         # The headers arrive within the usual timeout. After that, the server is silent until something changes.
         if isinstance(response.connection, HTTPConnection) and response.connection.sock is not None:
             response.connection.sock.settimeout(seconds + WATCH_GRACE_SECONDS)
-        return Watch(response, f"WATCH {path}")
+        return Watch(response, f"WATCH {path}", self._connection_failed)
 
     def log(
         self,
@@ -250,7 +250,7 @@ class Client:
             try:
                 return response.read(max_bytes)
             except (HTTPError, OSError) as error:
-                raise ApiError(NO_RESPONSE, type(error).__name__, str(error), call=f"GET {path}") from error
+                raise self._connection_failed(error, f"GET {path}") from error
 
     def _request_json(self, verb: str, method: str, path: str, query: Query | None = None, **options: Any) -> Object:
         response = self._send(verb, method, path, query or {}, **options)
@@ -287,7 +287,7 @@ class Client:
                 content = b"" if stream and response.status < 300 else response.data
             except (HTTPError, OSError) as error:
                 self._observe(verb, resource, NO_RESPONSE)
-                raise ApiError(NO_RESPONSE, type(error).__name__, str(error), call=call) from error
+                raise self._connection_failed(error, call) from error
             self._server_date = response.headers.get("Date", ""), boot_clock()
             self._observe(verb, resource, response.status)
             if response.status < 300:
@@ -302,6 +302,13 @@ class Client:
                 time.sleep(delay)
                 continue
             raise error_from_response(response.status, response.headers, content, call=call, resource=resource)
+
+    def _connection_failed(self, cause: Exception, call: str) -> ApiError:
+        """Return the error to raise. After a timeout, close the idle connections, each of which may be dead, too."""
+        error = ApiError(NO_RESPONSE, type(cause).__name__, str(cause), call=call)
+        if error.timed_out:
+            self.close()
+        return error
 
     def _observe(self, verb: str, resource: str, status: int) -> None:
         if self.on_call is not None:

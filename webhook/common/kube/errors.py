@@ -84,6 +84,11 @@ class ApiError(Exception):
         """Whether the object does not exist."""
         return self.status == HTTPStatus.NOT_FOUND and not self.denied
 
+    @property
+    def timed_out(self) -> bool:
+        """Whether the server has stayed silent on an open connection."""
+        return self.status == NO_RESPONSE and self.reason == "ReadTimeoutError"
+
     def __str__(self) -> str:
         call = f"{self.call}: " if self.call else ""
         status = f"{self.status} " if self.status else ""

@@ -6,6 +6,10 @@
 - It uses no bookmarks, so a quiet selector ends in a 410 and a new list. A resync is a new list, too.
 - It retries a failed watch without a delay, and has the problems of `kubernetes.watch` (see watch.py).
 - Its handlers do not get the previous version of an object.
+
+Unlike client-go, an informer lists again after it has lost the API server. etcd may have been restored meanwhile, and
+the server accepts a watch from a version that it has not reached yet. It then silently skips all changes up to that
+version. Comparing versions would not be enough, because the restored etcd may have passed ours by then.
 """
 
 from __future__ import annotations
@@ -18,7 +22,7 @@ from functools import partial
 from typing import Any, Generic, TypeVar
 
 from webhook.common.kube.client import Client
-from webhook.common.kube.errors import NO_RESPONSE, ApiError
+from webhook.common.kube.errors import NO_CREDENTIAL, NO_RESPONSE, ApiError
 from webhook.common.kube.watch import Watch
 from webhook.common.runtime.backoff import backoff
 from webhook.common.runtime.log import Log, format_stack
@@ -27,15 +31,29 @@ T = TypeVar("T")
 
 _INITIAL_RETRY_SECONDS, _MAX_RETRY_SECONDS = 0.2, 10.0
 _MAX_RETRY_AFTER_SECONDS = 60.0
-_WATCH_SECONDS = 300
+_MAX_RECONNECT_SECONDS = 2.0
+"""The longest delay while the server is down. A controller gets its Lease back about as fast."""
+
+_WARNING_INTERVAL = 10
+"""While the server is down, one in this many attempts is logged as a warning."""
+
+_WATCH_SECONDS = 45
+"""A load balancer may answer TCP keepalives for a dead server. Only a watch that does not end on time reveals that."""
+
+_WORKING_WATCH_SECONDS = 10.0
+"""A watch that has lasted this long resets the backoff, even if it breaks without any events."""
+
 _MIN_WATCH_SECONDS = 1.0
 """A watch that ends sooner without any events counts as a failure, to avoid a busy loop."""
 
-_MAX_REFUSED_WATCHES = 5
-"""After this many refused watches in a row, list again.
+_MAX_FAILED_WATCHES = 5
+"""After this many failed watches in a row, list again."""
 
-The server may never have the last known version, for instance after a restore of etcd.
-"""
+_RELIST_INTERVAL_SECONDS = 300.0
+"""Single broken watches cause at most one list in this time, because some load balancers cut every idle watch."""
+
+_UNREACHABLE = (NO_RESPONSE, 502, 503, 504)
+"""The statuses of a lost server, without and with a proxy."""
 
 _STOP_SECONDS = 5.0
 
@@ -63,7 +81,7 @@ class Store(Mapping[str, T]):
 
 
 class Informer(Generic[T]):
-    """Lists and watches the collection at `path`, and lists again if the server cannot continue the watch.
+    """Lists and watches the collection at `path`, and lists again if the watch may have missed changes.
 
     `labels` and `fields` are selectors that the server applies. `name` identifies the informer in logs.
 
@@ -76,6 +94,8 @@ class Informer(Generic[T]):
 
     `on_error` is called on the informer's thread with a description of each failure that interrupts the informer, and
     with "" when it has recovered.
+
+    `on_relist` is called on that thread after each list but the first, with the `time.monotonic()` of its start.
 
     Every `resync` seconds, `on_change(x, x)` is called for every object, in case a handler has missed something. This
     sends no requests to the API server. 0 disables it.
@@ -94,6 +114,7 @@ class Informer(Generic[T]):
         metadata_only: bool = False,
         resync: float = 0.0,
         on_error: Callable[[str], None] = lambda _: None,
+        on_relist: Callable[[float], None] = lambda _: None,
         log: Log,
     ) -> None:
         self._objects: dict[str, T] = {}
@@ -103,13 +124,14 @@ class Informer(Generic[T]):
         """The number of lists after the first one."""
 
         self.last_contact = float("-inf")
-        """When the API server last sent something (`time.monotonic()`). It sends bookmarks about every minute."""
+        """When the API server last sent something (`time.monotonic()`). It ends each watch within a minute."""
 
         self._client = client
         self._path = path
         self._project = project
         self._on_change = on_change
         self._on_error = on_error
+        self._on_relist = on_relist
         self._list_options: dict[str, Any] = {"labels": labels, "fields": fields, "metadata_only": metadata_only}
         self._resync = resync
         self._log = partial(log, informer=name)
@@ -117,7 +139,11 @@ class Informer(Generic[T]):
         self._resource_version = ""  # The version to watch from, or "" if a list is needed.
         self._resynced_at = 0.0
         self._failures = 0
-        self._refused_watches = 0
+        self._failed_watches = 0
+        self._just_listed = False  # Whether no watch has worked since the last list.
+        self._server_is_down = False
+        self._may_be_stale = False  # Whether a watch has lost the server since the last list.
+        self._next_relist_at = float("-inf")
         self._interrupted = False
         self._stop = threading.Event()
         self._synced = threading.Event()
@@ -149,6 +175,9 @@ class Informer(Generic[T]):
 
     def _run(self) -> None:
         while not self._stop.is_set():
+            started_at = time.monotonic()
+            if self._may_be_stale and started_at >= self._next_relist_at:
+                self._resource_version, self._next_relist_at = "", started_at + _RELIST_INTERVAL_SECONDS
             try:
                 if not self._resource_version:
                     self._list()
@@ -158,7 +187,12 @@ class Informer(Generic[T]):
                     self._resync_all()
                 self._watch_once()
             except ApiError as error:
-                self._handle_error(error)
+                if self._stop.is_set():
+                    return
+                if self._resource_version:
+                    self._watch_failed(error)
+                else:
+                    self._list_failed(error, has_pages=self.last_contact > started_at)
             except Exception as error:  # noqa: BLE001 - this thread must continue, whatever the response looks like
                 self._resource_version = ""
                 self._back_off("error", "informer failed", exception=format_stack(error))
@@ -167,7 +201,7 @@ class Informer(Generic[T]):
 
     def _list(self) -> None:
         listed: dict[str, tuple[str, T]] = {}
-        version = ""
+        version, started_at = "", time.monotonic()
         for objects, page_version in self._client.list(self._path, **self._list_options):
             self.last_contact = time.monotonic()
             version = page_version
@@ -185,6 +219,9 @@ class Informer(Generic[T]):
             self._update_store(key, uid, new)
         if self._synced.is_set():
             self.relists += 1
+            self._on_relist(started_at)
+        self._set_server_down(is_down=False)
+        self._may_be_stale, self._just_listed, self._failed_watches = False, True, 0
         self._resource_version = version
         self._resynced_at = time.monotonic()
         if not self._synced.is_set() and not self._stop.is_set():
@@ -222,11 +259,14 @@ class Informer(Generic[T]):
             if self._stop.is_set():
                 return
             self._watch_started()
-            for event_type, raw in watch:
-                self._handle_event(event_type, raw)
-                del raw  # Free its memory before the next event.
-                events += 1
-                self._failures = self._refused_watches = 0
+            try:
+                for event_type, raw in watch:
+                    self._handle_event(event_type, raw)
+                    del raw  # Free its memory before the next event.
+                    events += 1
+            finally:
+                if events or time.monotonic() - self.last_contact >= _WORKING_WATCH_SECONDS:
+                    self._watch_worked()
         self.last_contact = time.monotonic()
         if (
             events == 0
@@ -234,7 +274,10 @@ class Informer(Generic[T]):
             and not self._stop.is_set()
         ):
             raise ApiError(NO_RESPONSE, "WatchEnded", "the watch ended immediately", call=f"WATCH {self._path}")
-        self._failures = self._refused_watches = 0
+        self._watch_worked()
+
+    def _watch_worked(self) -> None:
+        self._failures, self._failed_watches, self._just_listed = 0, 0, False
 
     def _handle_event(self, event_type: str, raw: dict[str, Any]) -> None:
         self.last_contact = time.monotonic()
@@ -276,36 +319,49 @@ class Informer(Generic[T]):
 
     # Handling failures
 
-    def _handle_error(self, error: ApiError) -> None:
-        if self._stop.is_set():
-            return
-        if error.status == 410:  # The resource version has expired, so the objects must be listed again.
+    def _watch_failed(self, error: ApiError) -> None:
+        has_expired = error.status == 410
+        self._failed_watches += 1
+        self._may_be_stale |= error.status in _UNREACHABLE
+        # A timeout takes long enough to hide an outage, and too long to cause many lists.
+        if has_expired or error.timed_out or self._failed_watches >= _MAX_FAILED_WATCHES:
             self._resource_version = ""
-        elif error.status != NO_RESPONSE:
-            self._refused_watches += 1
-            if self._refused_watches % _MAX_REFUSED_WATCHES == 0:
-                self._resource_version = ""
-        level = "debug" if error.status == 410 and self._failures == 0 else "warning"
+        if has_expired and not self._just_listed:
+            self._failures = 0  # The server is back, and the cache is known to be stale.
+        level = "debug" if has_expired and self._failures == 0 else "warning"
         self._back_off(level, "informer interrupted", min_delay=error.retry_after, error=str(error))
 
+    def _list_failed(self, error: ApiError, *, has_pages: bool) -> None:
+        is_down = error.status in _UNREACHABLE and error.reason != NO_CREDENTIAL and not has_pages
+        is_known = is_down and self._server_is_down and self._failures % _WARNING_INTERVAL != 0
+        self._set_server_down(is_down=is_down)
+        level = "debug" if is_known else "warning"
+        self._back_off(level, "informer interrupted", min_delay=error.retry_after, error=str(error))
+
+    def _set_server_down(self, *, is_down: bool) -> None:
+        if self._server_is_down and not is_down:
+            self._failures = 0  # A starting server refuses requests for a moment, which must not cause a long delay.
+        self._server_is_down = is_down
+
     def _back_off(self, level: str, message: str, *, min_delay: float = 0.0, **fields: Any) -> None:
+        maximum = _MAX_RECONNECT_SECONDS if self._server_is_down else _MAX_RETRY_SECONDS
         delay = max(
             min(min_delay, _MAX_RETRY_AFTER_SECONDS),
-            backoff(self._failures, _INITIAL_RETRY_SECONDS, _MAX_RETRY_SECONDS, jitter=0.5),
+            backoff(self._failures, _INITIAL_RETRY_SECONDS, maximum, jitter=0.5),
         )
         self._failures += 1
         self._interrupted = True
         self._log(level, message, failures=self._failures, retry_in=round(delay, 2), **fields)
-        if level != "debug":  # A single expired resource version is routine.
+        if level != "debug":  # Other failures are routine, or have been reported.
             self._on_error(fields.get("error", message))
         self._stop.wait(delay)
 
     def _watch_started(self) -> None:
-        """Record that a watch has started. The backoff is reset only after the first event."""
+        """Record that a watch has started. The backoff is reset only when it has worked."""
         self.last_contact = time.monotonic()
         if self._interrupted:
             self._interrupted = False
-            self._log("info", "informer recovered", failures=self._failures)
+            self._log("info", "informer recovered")
             self._on_error("")
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 import socket
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import orjson
@@ -26,12 +26,13 @@ class Watch(contextlib.AbstractContextManager["Watch"]):
     """Yields events: ("ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK", the object).
 
     It ends when the server ends it, or after `stop`. Raises ApiError for an ERROR event (status 410: the
-    resourceVersion is too old, so list again) and for a broken connection.
+    resourceVersion is too old, so list again). For a broken connection, it raises what `on_broken` returns.
 
     Only one thread may iterate and close it. Any thread may call `stop`.
     """
 
-    def __init__(self, response: BaseHTTPResponse, call: str) -> None:
+    def __init__(self, response: BaseHTTPResponse, call: str, on_broken: Callable[[Exception, str], ApiError]) -> None:
+        self._on_broken = on_broken
         self._response = response
         self._call = call
         self._close_lock = threading.Lock()
@@ -67,7 +68,7 @@ class Watch(contextlib.AbstractContextManager["Watch"]):
         except (HTTPError, OSError, ValueError) as error:  # ValueError means a shutdown between two reads.
             if self._stopped:
                 return b""
-            raise ApiError(NO_RESPONSE, type(error).__name__, str(error), call=self._call) from error
+            raise self._on_broken(error, self._call) from error
         # After `stop`, the connection may return bytes of the closing TLS session.
         return b"" if self._stopped else chunk
 

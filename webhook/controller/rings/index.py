@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections import defaultdict
 from itertools import islice
 
@@ -28,7 +29,7 @@ class PodIndex:
         self._lock = threading.Lock()
         self._rings: dict[Ring, dict[str, RingPod]] = defaultdict(dict)
         self._pods: dict[str, RingPod] = {}
-        self._newer_than_watch: set[str] = set()  # These uids were stored from the response to a write.
+        self._newer_than_watch: dict[str, float] = {}  # When each uid was stored from the response to a write.
         self._uids_by_key: dict[_Key, set[str]] = defaultdict(set)  # uids, by each of `_lookup_keys`
 
     def admits(self, ring: Ring, namespace: str) -> bool:
@@ -50,7 +51,7 @@ class PodIndex:
                 # The response to one of our writes already had this change, but no ring was reconciled for it.
                 return {self.ring_of(cached), self.ring_of(pod)}
             # Any other version of the watch counts, also a lower one: a cluster may have been restored from a backup.
-            self._newer_than_watch.discard(pod.uid)
+            self._newer_than_watch.pop(pod.uid, None)
             return self._put(pod)
 
     def put_written(self, pod: RingPod) -> None:
@@ -61,13 +62,24 @@ class PodIndex:
         with self._lock:
             cached = self._pods.get(pod.uid)
             if cached is not None and cached.resource_version < pod.resource_version and pod.injected:
-                self._newer_than_watch.add(pod.uid)
+                self._newer_than_watch[pod.uid] = time.monotonic()
                 self._put(pod)
+
+    def expire_writes(self, listed_at: float) -> list[RingPod]:
+        """Let `put` replace the responses to writes from before a list, and return their pods.
+
+        A restore of etcd may have undone these writes, and their versions would then hide all later changes.
+        """
+        with self._lock:
+            uids = [uid for uid, written_at in self._newer_than_watch.items() if written_at < listed_at]
+            for uid in uids:
+                del self._newer_than_watch[uid]
+            return [self._pods[uid] for uid in uids]
 
     def remove(self, pod: RingPod) -> set[Ring]:
         """Forget a pod that no longer exists, and return the ring that it was in."""
         with self._lock:
-            self._newer_than_watch.discard(pod.uid)
+            self._newer_than_watch.pop(pod.uid, None)
             return self._drop(pod.uid)
 
     def _put(self, pod: RingPod) -> set[Ring]:
