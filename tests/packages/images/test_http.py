@@ -60,3 +60,11 @@ def test_early_response_to_an_oversized_body_is_read() -> None:
         response = HttpClient().send(f"http://127.0.0.1:{server.getsockname()[1]}/", {}, "PUT", bytes(50_000_000))
         refused.result()
     assert (response.status, response.body) == (413, b"limit")
+
+
+def test_plain_request_reaches_a_proxy_with_its_login_and_an_unchanged_url(monkeypatch: pytest.MonkeyPatch) -> None:
+    url = "http://localhost:1/a/../b?signature=%2f[|]"
+    with scripted(lambda r: r.send(200, [r.path, r.headers["Host"], r.headers["Proxy-Authorization"]])) as forwarder:
+        monkeypatch.setenv("no_proxy", "")
+        monkeypatch.setenv("http_proxy", f"me:s%40#/@127.0.0.1:{forwarder.server_port}")
+        assert HttpClient().send(url, {}).json() == [url, "localhost:1", "Basic bWU6c0AjLw=="]

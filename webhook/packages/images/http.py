@@ -1,26 +1,28 @@
-"""The HTTP client for Builder, registries, and the image builder.
+"""Send requests to Builder, registries, and the image builder through urllib3, with limits on duration and size.
 
-It limits the duration and the size of responses, and never follows redirects on its own.
+Each request has its own connection, and redirects go to the caller, so that credentials never reach another host.
+urllib3's pools are not used, because they normalize signed URLs, and hide the socket until a response has begun.
 """
 
 from __future__ import annotations
 
 import io
-import shutil
 import socket
 import ssl
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
-from email.message import Message
-from functools import partial
 from http import HTTPStatus
-from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
-from typing import IO, Any, BinaryIO
-from urllib.error import HTTPError, URLError
-from urllib.request import HTTPHandler, HTTPRedirectHandler, HTTPSHandler, ProxyHandler, Request, build_opener
+from http.client import HTTPException, HTTPResponse, IncompleteRead
+from typing import Any, BinaryIO
+from urllib.parse import SplitResult, unquote, urlsplit
+from urllib.request import getproxies, proxy_bypass
 
 import orjson
+from urllib3 import BaseHTTPResponse, HTTPHeaderDict, make_headers
+from urllib3.connection import HTTPConnection, HTTPSConnection
+from urllib3.exceptions import HTTPError
 
 from webhook import __version__
 from webhook.common.text import MAX_VALUE_LENGTH, escape_controls
@@ -44,7 +46,10 @@ _CHUNK_BYTES = 256 * 1024
 _CLIENT_CERTIFICATE_ALERTS = frozenset(
     {"TLSV13_ALERT_CERTIFICATE_REQUIRED", "SSLV3_ALERT_BAD_CERTIFICATE", "TLSV1_ALERT_UNKNOWN_CA"}
 )
-_DEFAULT_HEADERS = {"User-Agent": f"habitat-webhook/{__version__}"}
+_DEFAULT_HEADERS = {"User-Agent": f"habitat-webhook/{__version__}", "Connection": "close"}
+_PORTS = {"http": 80, "https": 443}
+_SUCCESS = range(200, 300)
+_CONNECTION_ERRORS = (OSError, HTTPException, HTTPError)
 
 OnConnect = Callable[[socket.socket], None]
 
@@ -66,7 +71,7 @@ class Response:
     """An HTTP response with any status. The body of an error response may be truncated."""
 
     status: int
-    headers: Message
+    headers: HTTPHeaderDict
     body: bytes
     url: str = ""
     """The URL of the request."""
@@ -93,13 +98,6 @@ class Response:
             return f"{self.status} {HTTPStatus(self.status).phrase}"
         except ValueError:
             return str(self.status)
-
-
-class _NoRedirectHandler(HTTPRedirectHandler):
-    """Returns redirects to the caller, so that credentials never reach another host."""
-
-    def redirect_request(self, req: Request, fp: IO[bytes], code: int, msg: str, headers: Message, newurl: str) -> None:
-        del req, fp, code, msg, headers, newurl
 
 
 class _DeadlineReader(io.RawIOBase):
@@ -130,64 +128,6 @@ class _DeadlineResponse(HTTPResponse):
         self.fp = io.BufferedReader(_DeadlineReader(sock, self.fp.detach()))
 
 
-class _Connection(HTTPConnection):
-    """Reads the response even if the server closes the connection before it has received the whole request."""
-
-    response_class = _DeadlineResponse
-
-    def request(self, *args: Any, **kwargs: Any) -> None:
-        try:
-            super().request(*args, **kwargs)
-        except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
-            if self.sock is None:  # The connection was never established.
-                raise
-
-
-class _TLSConnection(_Connection, HTTPSConnection):
-    pass
-
-
-class _DownloadConnection(HTTPConnection):
-    """Has no overall deadline, and passes its socket to a callback as soon as it is connected."""
-
-    def __init__(self, *args: Any, on_connect: OnConnect, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        self._on_connect = on_connect
-
-    def connect(self) -> None:
-        super().connect()
-        self._on_connect(self.sock)
-
-
-class _TLSDownloadConnection(_DownloadConnection, HTTPSConnection):
-    pass
-
-
-class _DownloadRequest(Request):
-    def __init__(self, url: str, headers: dict[str, str], on_connect: OnConnect) -> None:
-        super().__init__(url, headers=headers)
-        self.on_connect = on_connect
-
-
-class _HTTPHandler(HTTPHandler):
-    def http_open(self, req: Request) -> HTTPResponse:
-        if isinstance(req, _DownloadRequest):
-            return self.do_open(partial(_DownloadConnection, on_connect=req.on_connect), req)
-        return self.do_open(_Connection, req)
-
-
-class _HTTPSHandler(HTTPSHandler):
-    def __init__(self, context: ssl.SSLContext) -> None:
-        super().__init__(context=context)
-        self._tls_context = context
-
-    def https_open(self, req: Request) -> HTTPResponse:
-        if isinstance(req, _DownloadRequest):
-            connection = partial(_TLSDownloadConnection, on_connect=req.on_connect)
-            return self.do_open(connection, req, context=self._tls_context)
-        return self.do_open(_TLSConnection, req, context=self._tls_context)
-
-
 class HttpClient:
     """Sends HTTP requests.
 
@@ -207,9 +147,7 @@ class HttpClient:
         if ca:
             self.context.load_verify_locations(ca)
         self._setting = setting
-        self._opener = build_opener(
-            _NoRedirectHandler, _HTTPHandler, _HTTPSHandler(self.context), ProxyHandler({} if direct else None)
-        )
+        self._proxies = {} if direct else getproxies()
 
     def send(
         self,
@@ -226,25 +164,19 @@ class HttpClient:
         chunk of the request body separately. If a file is given, the body of a successful response is written to it,
         without a size limit.
         """
-        try:
-            request = Request(url, body, _DEFAULT_HEADERS | headers, method=method)  # noqa: S310 - HTTP(S) only
-            with self._opener.open(request, timeout=timeout or TIMEOUT_SECONDS) as response:
-                if output is None:
-                    content = response.read(MAX_RESPONSE_BYTES + 1)
-                    if len(content) > MAX_RESPONSE_BYTES:
-                        raise HttpRequestError("sent a response that is too large", "check the address")
-                    return Response(response.status, response.headers, content, url)
-                shutil.copyfileobj(response, output, _CHUNK_BYTES)
-                if response.length:
-                    raise HttpRequestError("ended the connection before the end of a layer")
-                return Response(response.status, response.headers, b"", url)
-        except HTTPError as error:
-            with error:
-                return Response(error.code, error.headers, _read_error_body(error), url)
-        except (OSError, HTTPException) as error:  # URLError is an OSError
-            raise self._translate_error(error) from None
-        except ValueError:  # For example, the host name has two consecutive dots.
-            raise HttpRequestError("is not a valid address", "check it") from None
+        content = bytearray()
+
+        def collect(chunk: bytes) -> None:
+            content.extend(chunk)
+            if len(content) > MAX_RESPONSE_BYTES:
+                raise HttpRequestError("sent a response that is too large", "check the address")
+
+        with self._errors():
+            response = self._request(method, url, headers, body, timeout=timeout)
+            error_body = self._receive(
+                response, output.write if output else collect, "a layer" if output else "a response"
+            )
+        return Response(response.status, response.headers, error_body or bytes(content), url)
 
     def download(
         self, url: str, headers: dict[str, str], write: Callable[[bytes], None], on_connect: OnConnect
@@ -255,30 +187,83 @@ class HttpClient:
         `on_connect` receives the socket, so that the caller can set a read timeout or abort from another thread.
         Exceptions from `write` reach the caller unchanged.
         """
+        with self._errors():
+            response = self._request("GET", url, headers, None, on_connect=on_connect)
+        return Response(response.status, response.headers, self._receive(response, write, "a file"), url)
+
+    def _request(
+        self,
+        method: str,
+        url: str,
+        headers: dict[str, str],
+        body: bytes | Iterable[bytes] | None,
+        *,
+        timeout: float | None = None,
+        on_connect: OnConnect | None = None,
+    ) -> BaseHTTPResponse:
+        """Return the response to a request with its body unread. It has a deadline unless `on_connect` is set."""
+        connection, target, proxy_headers = self._route(urlsplit(url))
+        connection.timeout = timeout or TIMEOUT_SECONDS
+        if on_connect is None:
+            connection.response_class = _DeadlineResponse
         try:
-            request = _DownloadRequest(url, _DEFAULT_HEADERS | headers, on_connect)
-            response = self._opener.open(request, timeout=TIMEOUT_SECONDS)
-        except HTTPError as error:
-            with error:
-                return Response(error.code, error.headers, _read_error_body(error), url)
-        except (OSError, HTTPException) as error:
-            raise self._translate_error(error) from None
-        with response:
-            while chunk := self._read_chunk(response):
+            connection.connect()
+            if on_connect is not None:
+                on_connect(connection.sock)
+                connection.timeout = connection.sock.gettimeout()
+            headers = _DEFAULT_HEADERS | headers | proxy_headers
+            # A server may respond and close the connection before it has received the whole request.
+            with suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
+                connection.request(method, target, body, headers, preload_content=False, decode_content=False)
+            return connection.getresponse()
+        finally:
+            if connection.sock is not None:
+                connection.sock.close()  # The response's file keeps the socket open until that is closed, too.
+
+    def _route(self, url: SplitResult) -> tuple[HTTPConnection, str, dict[str, str]]:
+        """Return an unopened connection for a URL, the target of the request, and the headers for a proxy."""
+        path = (url.path or "/") + (f"?{url.query}" if url.query else "")
+        if not path.isascii():
+            raise ValueError("the path is not percent-encoded")
+        setting = self._proxies.get(url.scheme)
+        if not setting or proxy_bypass(url.netloc):
+            return self._connection(url, has_tls=url.scheme == "https"), path, {}
+        proxy, login = _parse_proxy(setting)
+        if url.scheme == "http":
+            return self._connection(proxy, has_tls=proxy.scheme == "https"), f"http://{url.netloc}{path}", login
+        connection = self._connection(proxy, has_tls=True)
+        connection.set_tunnel(*_host_and_port(url), headers=login)
+        return connection, path, {}
+
+    def _connection(self, url: SplitResult, *, has_tls: bool) -> HTTPConnection:
+        host, port = _host_and_port(url)
+        return HTTPSConnection(host, port, ssl_context=self.context) if has_tls else HTTPConnection(host, port)
+
+    def _receive(self, response: BaseHTTPResponse, write: Callable[[bytes], object], subject: str) -> bytes:
+        """Pass the body of a successful response to `write`, or return the start of any other. Then close it."""
+        with closing(response):
+            if response.status not in _SUCCESS:
+                with suppress(*_CONNECTION_ERRORS):
+                    return response.read(_MAX_ERROR_BODY_BYTES)
+                return b""
+            while True:
+                with self._errors(subject):
+                    chunk = response.read1(_CHUNK_BYTES)
+                if not chunk:
+                    return b""
                 write(chunk)
-            if response.length:
-                raise HttpRequestError("ended the connection before the end of a file")
-        return Response(response.status, response.headers, b"", url)
 
-    def _read_chunk(self, response: HTTPResponse) -> bytes:
+    @contextmanager
+    def _errors(self, subject: str = "a response") -> Iterator[None]:
         try:
-            return response.read1(_CHUNK_BYTES)
-        except (OSError, HTTPException) as error:
-            raise self._translate_error(error) from None
+            yield
+        except (*_CONNECTION_ERRORS, ValueError) as error:
+            # urllib3 wraps the errors of sockets and of http.client.
+            reason = error.__cause__ if isinstance(error, HTTPError) and error.__cause__ else error
+            raise self._translate_error(reason, subject) from None
 
-    def _translate_error(self, error: Exception) -> HttpRequestError:
-        """Convert a connection error into one that a user can act on."""
-        reason = error.reason if isinstance(error, URLError) else error
+    def _translate_error(self, reason: BaseException, subject: str) -> HttpRequestError:
+        """Convert a connection error into one that a user can act on. `subject` names what was being received."""
         if isinstance(reason, ssl.SSLCertVerificationError):
             text = f"has a certificate that is not trusted: {reason.verify_message}"
             return HttpRequestError(text, f"add its CA to {self._setting}")
@@ -287,15 +272,26 @@ class HttpClient:
             return HttpRequestError("requires a client certificate that it trusts", advice)
         if isinstance(reason, socket.gaierror) and reason.errno == socket.EAI_NONAME:
             return HttpRequestError("has a host name that does not exist", "check the address")
+        if isinstance(reason, IncompleteRead):
+            return HttpRequestError(f"ended the connection before the end of {subject}")
+        if isinstance(reason, ValueError):  # For example, the host name has two consecutive dots.
+            return HttpRequestError("is not a valid address", "check it")
         text = reason.strerror if isinstance(reason, OSError) and reason.strerror else str(reason)
         return HttpRequestError(
             f"does not respond ({escape_controls(text[:MAX_VALUE_LENGTH]) or type(reason).__name__})"
         )
 
 
-def _read_error_body(error: HTTPError) -> bytes:
-    """Return the start of an error response, or b"" if it cannot be read."""
-    try:
-        return error.read(_MAX_ERROR_BODY_BYTES)
-    except (OSError, HTTPException):
-        return b""
+def _host_and_port(url: SplitResult) -> tuple[str, int]:
+    if url.scheme not in _PORTS or not url.hostname or url.username is not None:
+        raise ValueError("not an HTTP address")
+    return url.hostname, url.port or _PORTS[url.scheme]
+
+
+def _parse_proxy(setting: str) -> tuple[SplitResult, dict[str, str]]:
+    """Return the address of a proxy, and the header that logs in to it. A password may have unescaped characters."""
+    scheme, _, rest = (setting if "://" in setting else f"http://{setting}").partition("://")
+    login, _, address = rest.rpartition("@")
+    # make_headers encodes the login as Latin-1, so this sends its bytes unchanged.
+    headers = make_headers(proxy_basic_auth=unquote(login).encode().decode("latin-1"))
+    return urlsplit(f"{'https' if scheme == 'https' else 'http'}://{address}"), headers
