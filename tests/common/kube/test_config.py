@@ -83,6 +83,7 @@ def test_serviceaccount_may_have_an_ipv6_address(monkeypatch: pytest.MonkeyPatch
         ("10.96.0.1", "example.com,.svc,10.97.0.0/16, ,nonsense/", True),
         ("10.96.0.1", "example.com, 10.96.0.0/12", False),
         ("10.96.0.1", "10.96.0.1", False),
+        ("10.96.0.1", ".0.1", True),
         ("10.96.0.1", "*", False),
         ("10.96.0.1", "10.96.0.1:443", False),
         ("10.96.0.1", "10.96.0.1:6443", True),

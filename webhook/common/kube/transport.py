@@ -171,7 +171,7 @@ def _bypasses_proxy(host: str, port: int, no_proxy: str) -> bool:
         name = (with_port[1] if with_port else entry).strip("[]").removeprefix("*")
         if not entry or (with_port and int(with_port[2]) != port):
             continue
-        matches = host.endswith(name) if name.startswith(".") else f".{host}".endswith(f".{name}")
+        matches = address is None and (host.endswith(name) if name.startswith(".") else f".{host}".endswith(f".{name}"))
         with suppress(ValueError):  # The entry may not be a network.
             matches = matches or (address is not None and address in ip_network(name, strict=False))
         if entry == "*" or matches:
