@@ -11,6 +11,7 @@ import pytest
 
 from testbed.controlplane.client import wait_for
 from tests.common.kube.conftest import CapturedLog
+from tests.support.platforms import needs_linux
 from webhook.common.runtime.process import raise_file_limit
 from webhook.controller.manager import Manager
 from webhook.controller.settings import ControllerSettings
@@ -25,6 +26,7 @@ def hard_file_limit() -> Iterator[int]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
+@needs_linux("a finite hard limit on open files")
 def test_controller_may_open_as_many_files_as_the_hard_limit_allows(hard_file_limit: int) -> None:
     raise_file_limit()
     assert resource.getrlimit(resource.RLIMIT_NOFILE) == (hard_file_limit, hard_file_limit)

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from testbed.samples.pods import a_pod, patched, variable, with_redis
+from tests.support.platforms import needs_proc
 from webhook.inject import gateway_scripts, inject
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
 
@@ -95,6 +96,7 @@ def probe(request: pytest.FixtureRequest, tmp_path: Path) -> Probe:
 ONCE, WATCHED = (0, 1), (0, gateway_scripts.WATCH_SECONDS // 5)
 
 
+@needs_proc
 def test_script_watches_only_after_it_has_just_passed(probe: Probe) -> None:
     assert [probe.run(), probe.run(), probe.run()] == [ONCE, WATCHED, WATCHED]
     for seconds in (2000, 10):  # a kubelet that was down, and a node that has rebooted
@@ -102,10 +104,12 @@ def test_script_watches_only_after_it_has_just_passed(probe: Probe) -> None:
         assert [probe.run(), probe.run()] == [ONCE, WATCHED]
 
 
+@needs_proc
 def test_finished_request_does_not_shorten_the_pause(probe: Probe) -> None:
     assert [probe.run(builtin_sleep=True), probe.run(builtin_sleep=True)] == [ONCE, WATCHED]
 
 
+@needs_proc
 def test_first_failure_ends_a_run_and_the_next_one_answers_at_once(probe: Probe) -> None:
     assert [probe.run("false"), probe.run()] == [(1, 1), ONCE]
     assert probe.run("[ $now -lt 100500 ]") == (1, 2)
@@ -113,11 +117,13 @@ def test_first_failure_ends_a_run_and_the_next_one_answers_at_once(probe: Probe)
     assert probe.run() == ONCE
 
 
+@needs_proc
 def test_request_that_hangs_fails(probe: Probe) -> None:
     assert [probe.run("exec /bin/sleep 60", hangs=True), probe.run()] == [(1, 1), ONCE]
     assert probe.run("exec /bin/sleep 60", hangs=True) == (1, 1)
 
 
+@needs_proc
 def test_script_passes_without_its_file(probe: Probe) -> None:
     (probe.folder / "sup").rmdir()
     assert [probe.run(), probe.run()] == [ONCE, ONCE]

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from testbed.controlplane.client import wait_for
+from tests.support.platforms import needs_proc
 from webhook.inject import shutdown
 
 SHELLS = [shell for shell in (["sh"], ["busybox", "sh"]) if shutil.which(shell[0])]
@@ -86,6 +87,7 @@ def run_hook(shell: list[str], folder: Path, hab: str, grace: int = 60) -> None:
     [(SHELLS[0], UNLOADS), (SHELLS[0], "exit 0"), (SHELLS[-1], "exit 127")],
     ids=["unloads", "does nothing", "fails"],
 )
+@needs_proc
 def test_service_gets_its_signal_once_and_its_time(shell: list[str], hab: str, supervisor: int, tmp_path: Path) -> None:
     run_hook(shell, tmp_path, hab)
     assert (tmp_path / "journal").read_text().split() == ["USR1", "finished"]
@@ -96,12 +98,14 @@ def test_service_gets_its_signal_once_and_its_time(shell: list[str], hab: str, s
 
 @pytest.mark.parametrize("run_script", ["sh service; exit", "sh service | cat"], ids=["parent shell", "pipe"])
 @pytest.mark.usefixtures("supervisor")
+@needs_proc
 def test_service_that_outlives_its_run_hook_gets_its_time(tmp_path: Path) -> None:
     run_hook(SHELLS[-1], tmp_path, UNLOADS)
     assert (tmp_path / "journal").read_text().split() == ["USR1", "finished"]
 
 
 @pytest.mark.usefixtures("supervisor")
+@needs_proc
 def test_spec_of_another_service_is_kept_for_the_next_container(tmp_path: Path) -> None:
     specs = tmp_path / "sup/default/specs"
     write(specs / "agent.spec", "loaded by hand")

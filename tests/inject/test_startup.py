@@ -16,6 +16,7 @@ import pytest
 from testbed.controlplane.client import wait_for
 from testbed.samples.other_webhooks import add_proxy
 from testbed.samples.pods import a_pod, in_shop, injected, patched, problems, with_redis
+from tests.support.platforms import needs_proc
 from webhook.inject import startup
 
 HTTP = {"name": "http", "containerPort": 8080}
@@ -169,6 +170,7 @@ def service(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.
     running.stop()
 
 
+@needs_proc
 def test_script_fails_for_a_process_that_has_exited_or_never_started(service: Service) -> None:
     assert service.failure() == ""
     service.process.kill()
@@ -180,12 +182,14 @@ def test_script_fails_for_a_process_that_has_exited_or_never_started(service: Se
     assert service.failure() == "the service is not running"
 
 
+@needs_proc
 def test_script_waits_until_the_process_has_run_for_a_moment(service: Service, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(startup, "MIN_UPTIME_SECONDS", 1)
     assert service.failure() == ""
 
 
 @pytest.mark.parametrize("sleep", ["false", "pid=0"], ids=["no sleep", "exits meanwhile"])
+@needs_proc
 def test_script_fails_for_a_process_that_is_too_young(
     service: Service, monkeypatch: pytest.MonkeyPatch, sleep: str
 ) -> None:
@@ -195,6 +199,7 @@ def test_script_fails_for_a_process_that_is_too_young(
     assert service.failure() == "the service has not run for a second"
 
 
+@needs_proc
 def test_script_waits_for_all_ports_but_not_forever(service: Service, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(startup, "OPTIONAL_PORT_SECONDS", 3600)
     with socket.create_server(("127.0.0.1", 0)) as first, socket.socket() as second:
@@ -208,6 +213,7 @@ def test_script_waits_for_all_ports_but_not_forever(service: Service, monkeypatc
     assert service.failure(ports[0], required=True) == f"the service does not listen on port {ports[0]} yet"
 
 
+@needs_proc
 def test_script_passes_for_a_process_whose_main_thread_has_exited(service: Service) -> None:
     code = "import ctypes, threading; threading.Timer(60, int).start(); ctypes.CDLL(None).pthread_exit(None)"
     service.stop()

@@ -59,7 +59,8 @@ def yield_to_real_time_tests(nodeid: str) -> None:
     """Lower the priority of a worker, and of what it starts, at its first other test. It cannot be raised again."""
     if not nodeid.startswith(REAL_TIME):
         os.setpriority(os.PRIO_PROCESS, 0, _LOWER_PRIORITY)
-        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))  # Its wakeups then preempt nothing (sched(7)).
+        if hasattr(os, "SCHED_BATCH"):  # Its wakeups then preempt nothing (sched(7)).
+            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
 class SharedFixtureScheduling(LoadScopeScheduling):

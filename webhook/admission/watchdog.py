@@ -48,7 +48,8 @@ class CpuWatchdog:
 
     def start(self) -> None:
         """Start the watchdog thread. Call this in the process that runs the reviews."""
-        threading.Thread(target=self._watch, name="budget", daemon=True).start()
+        if hasattr(time, "pthread_getcpuclockid"):  # macOS has no CPU clock for other threads, so it gets no limit.
+            threading.Thread(target=self._watch, name="budget", daemon=True).start()
 
     def stop(self) -> None:
         self._stopped.set()

@@ -13,6 +13,7 @@ from testbed.processes.burst import send_burst
 from testbed.processes.role import TIMEOUT_SECONDS
 from testbed.processes.server import WebhookServer, client_hello, encode_request, exchange_review
 from testbed.samples.reviews import encode_json, review
+from tests.support.platforms import needs_linux, needs_loopback_addresses
 
 MAX_CONNECTIONS = 40
 POD_ADDRESS = "127.0.0.2"
@@ -26,6 +27,7 @@ def server(tmp_path: Path) -> Iterator[WebhookServer]:
 
 
 @pytest.mark.parametrize(("size", "max_connections"), [(1000, 1000), (300, 10)])
+@needs_linux("a listen queue of more than 128 connections")
 def test_burst_of_new_connections_from_one_address_is_served(tmp_path: Path, size: int, max_connections: int) -> None:
     requests = [encode_request(encode_json(review(uid=f"burst-{number}"))) for number in range(size)]
     with WebhookServer(tmp_path, f"--max-connections={max_connections}", "--client-timeout=300") as server:
@@ -43,6 +45,7 @@ def test_stalled_connections_give_way_to_a_caller_of_the_same_address(tmp_path: 
 
 
 @pytest.mark.parametrize("flooded", ["port", "metrics_port"])
+@needs_loopback_addresses
 def test_clients_that_never_finish_a_request_do_not_lock_out_others(server: WebhookServer, flooded: str) -> None:
     with contextlib.ExitStack() as flood, server.connect() as kept:
         exchange_review(kept)
@@ -60,6 +63,7 @@ def test_clients_that_never_finish_a_request_do_not_lock_out_others(server: Webh
 @pytest.mark.parametrize(
     "then", [b"", b"POST /mutate", encode_request(b"{", length=5000)], ids=["idle", "head", "body"]
 )
+@needs_loopback_addresses
 def test_established_connections_of_one_address_do_not_displace_others(server: WebhookServer, then: bytes) -> None:
     with contextlib.ExitStack() as flood, server.connect() as kept:
         exchange_review(kept)
@@ -75,6 +79,7 @@ def test_established_connections_of_one_address_do_not_displace_others(server: W
 
 
 @pytest.mark.parametrize("group", ["secp384r1", "secp521r1", "X448", "ffdhe2048", "ffdhe8192"])
+@needs_linux("the command openssl, which is LibreSSL on macOS")
 def test_client_cannot_choose_an_expensive_key_exchange(server: WebhookServer, group: str) -> None:
     # With Debian's Python 3.11.2, `set_ecdh_curve` accepts only the first two groups.
     command = ["openssl", "s_client", "-connect", f"127.0.0.1:{server.port}", "-groups", group]

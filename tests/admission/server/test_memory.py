@@ -12,6 +12,7 @@ import pytest
 from testbed.controlplane.client import wait_for
 from testbed.processes.server import WebhookServer, encode_request, expect_response, read_response
 from testbed.samples.reviews import encode_json, padded_pod, pod, pod_with_large_patch, review
+from tests.support.platforms import needs_loopback_addresses, needs_proc
 from webhook.common.runtime.http.buffers import MAX_RESERVED_BYTES, SMALL_BODY_BYTES
 from webhook.common.runtime.http.parser import MAX_PIPELINED
 
@@ -39,6 +40,7 @@ def anonymous_kib(server: WebhookServer) -> int:
 
 
 @pytest.mark.parametrize("what", SENT)
+@needs_proc
 def test_idle_connection_keeps_nothing_of_its_last_request(server: WebhookServer, what: str) -> None:
     before = anonymous_kib(server)
     with contextlib.ExitStack() as idle:
@@ -49,6 +51,7 @@ def test_idle_connection_keeps_nothing_of_its_last_request(server: WebhookServer
         assert anonymous_kib(server) - before < CONNECTIONS * MAX_KIB_PER_CONNECTION
 
 
+@needs_loopback_addresses
 def test_address_with_the_most_unread_responses_is_disconnected(server: WebhookServer) -> None:
     request = encode_request(encode_json(review(pod_with_large_patch(4_000_000), uid="large")))
     with contextlib.ExitStack() as unread, server.connect_with_small_buffer() as other:

@@ -12,10 +12,12 @@ import pytest
 from testbed.controlplane.client import wait_for
 from testbed.controlplane.suspension import suspended
 from testbed.processes.server import WebhookServer, exchange_review
+from tests.support.platforms import needs_proc
 from webhook.admission.server.settings import ServeSettings
 from webhook.common.runtime import process
 
 
+@needs_proc
 def test_metrics_sum_all_workers_and_survive_their_replacement(tmp_path: Path) -> None:
     with WebhookServer(tmp_path, "--workers=2") as server:
         first, second = server.worker, *wait_for("two workers", lambda: server.workers()[1:])

@@ -16,6 +16,7 @@ from testbed.controlplane.client import wait_for
 from testbed.processes.faulty_serve import SLOW_SECONDS
 from testbed.processes.server import WebhookServer, encode_request
 from testbed.samples.reviews import SERVICE, encode_json, padded_pod, pod, review
+from tests.support.platforms import needs_proc
 from webhook.admission.server.metrics import ServeMetrics
 from webhook.common.runtime.metrics import PREFIX
 
@@ -127,6 +128,7 @@ def resident_kib(pid: int) -> int:
     return int(status.partition("VmRSS:")[2].split()[0])
 
 
+@needs_proc
 def test_memory_stays_flat_over_many_reviews(tmp_path: Path) -> None:
     with WebhookServer(tmp_path) as server, contextlib.closing(server.client()) as client:
         bodies = [encode_json(review(padded_pod(size))) for size in (10, 5_000, 40_000)]

@@ -9,12 +9,14 @@ import pytest
 from testbed.controlplane.client import wait_for
 from testbed.processes.server import WebhookServer, encode_request, expect_response
 from testbed.samples.reviews import encode_json, padded_pod, pod, review
+from tests.support.platforms import needs_linux
 from webhook.admission.request import MAX_VALUES
 from webhook.admission.server.app import MAX_BODY_BYTES
 from webhook.admission.server.reviewer import MAX_INLINE_ITEMS
 
 
 @pytest.mark.parametrize("size", [10, 100_000], ids=["in the main loop", "in a thread"])
+@needs_linux("the CPU clock of another thread")
 def test_endless_review_is_interrupted_and_the_next_one_succeeds(faulty: WebhookServer, size: int) -> None:
     for uid in (f"loop-{size}-1", f"loop-{size}-2"):
         with faulty.expect_errors("internal"):

@@ -11,6 +11,7 @@ import pytest
 from testbed.controlplane.client import wait_for
 from testbed.processes.server import WebhookServer, encode_request, exchange_review, expect_response, patched_program
 from testbed.samples.reviews import encode_json, padded_pod, review
+from tests.support.platforms import needs_proc
 
 NO_TIMEOUTS = ("--client-timeout=300", "--drain-timeout=300")
 
@@ -94,6 +95,7 @@ def test_sigint_stops_the_server_at_once(tmp_path: Path) -> None:
         assert server.wait() == 0
 
 
+@needs_proc
 def test_worker_exits_when_its_arbiter_is_killed(tmp_path: Path) -> None:
     with WebhookServer(tmp_path) as server:
         server.process.kill()

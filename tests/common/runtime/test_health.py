@@ -6,9 +6,11 @@ import contextlib
 import socket
 import urllib.request
 
+from tests.support.platforms import needs_loopback_addresses
 from webhook.common.runtime.health import health_server
 
 
+@needs_loopback_addresses
 def test_probes_succeed_while_another_client_holds_connections() -> None:
     server = health_server("127.0.0.1:0", live=lambda: None, ready=lambda: "not yet", metrics=lambda: b"")
     server.start()

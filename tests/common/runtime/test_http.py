@@ -21,6 +21,7 @@ from testbed.controlplane.client import wait_for
 from testbed.installation.tls import CertificateFiles
 from testbed.processes.role import TIMEOUT_SECONDS
 from testbed.processes.server import client_hello, read_response
+from tests.support.platforms import needs_loopback_addresses
 from webhook.common.runtime.http import deferral, slots
 from webhook.common.runtime.http.background import BackgroundServer
 from webhook.common.runtime.http.buffers import MAX_RESERVED_BYTES, RequestBuffers
@@ -153,6 +154,7 @@ def test_request_that_has_arrived_keeps_its_reservation() -> None:
     buffers.reserve(second, MAX_RESERVED_BYTES)
 
 
+@needs_loopback_addresses
 def test_full_queue_closes_the_oldest_of_the_largest_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(slots, "MAX_QUEUED", 3)
     with serving() as address, contextlib.ExitStack() as stack:

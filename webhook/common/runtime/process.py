@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import resource
 import sys
@@ -35,7 +36,8 @@ def cpu_limit() -> int:
 def raise_file_limit() -> None:
     """Raise the soft limit on open files to the hard limit. The soft limit is 1,024 under containerd 2."""
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    with contextlib.suppress(ValueError):  # On macOS, the hard limit is "unlimited", which the soft one may not be.
+        resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
 def tune_for_serving() -> None:

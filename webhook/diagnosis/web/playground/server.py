@@ -139,10 +139,9 @@ def serve_webhook() -> Iterator[WebhookClient]:
 
 @contextmanager
 def cpu_watchdog() -> Iterator[CpuWatchdog]:
-    """Run a watchdog that limits CPU time. It stays off on macOS, which has no CPU clock for each thread."""
+    """Run a watchdog that limits CPU time."""
     budget = CpuWatchdog()
-    if hasattr(time, "pthread_getcpuclockid"):
-        budget.start()
+    budget.start()
     try:
         yield budget
     finally:
