@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 from unittest.mock import PropertyMock
 
 import pytest
 
 from testbed.rings.model.pods import RING, SHARED, numbered_pod
+from testbed.samples.ring_pods import injected_pod, stored
+from tests.controller.rings.harness import Api, Harness
 from webhook.common.names.rings import Ring
 from webhook.controller.rings.index import MAX_SEPARATE_PODS, PodIndex
 from webhook.rings.pods import Owner, RingPod
@@ -58,6 +61,20 @@ def test_lower_version_counts_after_a_cluster_was_restored_from_a_backup(index: 
     index.put(pod(900, address="10.0.0.1"))
     assert index.put(pod(20, address="10.0.0.2")) == {RING}
     assert [m.address for m in index.pods(RING)] == ["10.0.0.2"]
+
+
+def test_write_that_a_restore_has_undone_is_forgotten_after_the_next_list() -> None:
+    """The watch never reported the write, so the informer finds no difference."""
+    raw = stored(injected_pod("web-1"), "10.0.0.1")
+    controller = Harness(Api(lists=[[[raw]], [[raw]]])).controller
+    informer, index = controller._informers[0], controller._index
+    informer._list()
+    [listed] = index.pods(RING)
+    index.put_written(replace(listed, resource_version=900, peers=PEERS))
+    assert index.expire_writes(listed_at=0) == [], "a write after the start of a list may be newer than the list"
+    assert index.pods(RING) != [listed]
+    informer._list()
+    assert index.pods(RING) == [listed]
 
 
 def test_mounting_returns_the_rings_whose_pods_mount_the_object_now(index: PodIndex) -> None:

@@ -88,7 +88,7 @@ class RingController:
         self._in_progress = 0
 
         self._informers: list[Informer[Any]] = []
-        self._watch("pods", _project_pod, self._on_pod, labels=SELECTOR)
+        self._pods = self._watch("pods", _project_pod, self._on_pod, labels=SELECTOR, on_relist=self._on_pods_relisted)
         services = self._watch("services", service.projection, self._on_service, labels="=".join(service.MANAGED_BY))
         others = "!=".join(service.MANAGED_BY)
         bound = self._watch("services", bound_service, self._on_bound_service, name="bound services", labels=others)
@@ -229,6 +229,10 @@ class RingController:
         )
         if old is None or healing_fields(old) != healing_fields(new):
             self._enqueue_healing(*rings)
+
+    def _on_pods_relisted(self, listed_at: float) -> None:
+        for written in self._index.expire_writes(listed_at):
+            self._on_pod(written, self._pods.get(f"{written.namespace}/{written.name}"))
 
     def _on_service(self, old: dict[str, Any] | None, new: dict[str, Any] | None) -> None:
         current = new or old
