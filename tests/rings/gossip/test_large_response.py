@@ -10,7 +10,7 @@ import pytest
 
 from testbed.supervisor.age import former_members
 from testbed.supervisor.lab import A, B, C, D, Lab
-from webhook.rings.gossip.large_response import parse_large_census_leader, parse_large_identity, parse_large_state
+from webhook.rings.gossip.large_response import decode_census_identity, decode_census_leader, parse_large_state
 from webhook.rings.gossip.message import Health
 from webhook.rings.gossip.reported import Focus, parse_reported_state
 
@@ -37,8 +37,8 @@ def test_large_response_leaves_out_only_the_members_that_cannot_matter():
     assert large.services["former.default"].first == small.services["former.default"].first
 
     census = memoryview(orjson.dumps(reporter.census()))
-    assert parse_large_identity(census).member_id == reporter.identity
-    assert parse_large_census_leader(census, "other.default") == ""
+    assert decode_census_identity(census).member_id == reporter.identity
+    assert decode_census_leader(census, "other.default") == ""
 
 
 def test_large_response_keeps_the_departure_that_a_supervisor_has_saved_at_its_former_address():
@@ -55,7 +55,7 @@ def test_large_response_keeps_the_departure_that_a_supervisor_has_saved_at_its_f
 def test_leader_is_read_from_a_large_census():
     group = {"election_status": "ElectionFinished", "leader_id": "id1", "population": {"id1": {}}}
     census = {"census_groups": {"other.default": {"leader_id": None}, "web.default@acme": group}}
-    assert parse_large_census_leader(memoryview(orjson.dumps(census)), "web.default@acme") == "id1"
+    assert decode_census_leader(memoryview(orjson.dumps(census)), "web.default@acme") == "id1"
 
 
 def keys():

@@ -1,4 +1,4 @@
-"""Decode the responses of old rings, which are mostly about former members.
+"""Decode the responses of Supervisors in bounded memory. Those of old rings are mostly about former members.
 
 A Supervisor lists every member that its ring has ever had, and lists most things twice (testbed/supervisor.md#age).
 Decoded whole, a response takes ten times its size. msgspec skips the parts that no type here names, and leaves those of
@@ -7,11 +7,12 @@ the type Raw undecoded. Only the entries that can still matter go on to `reporte
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any
+from typing import Any, TypeVar
 
 import msgspec
+import orjson
 
 from webhook.rings.gossip.message import GOSSIP_PORT
 from webhook.rings.gossip.reported import (
@@ -25,6 +26,14 @@ from webhook.rings.gossip.reported import (
 )
 from webhook.rings.gossip.reported_age import count_age
 from webhook.rings.gossip.reported_services import MAX_EXPORTS_BYTES
+
+T = TypeVar("T")
+
+MAX_RESPONSE_VALUES = 500_000
+"""This limits a response that is decoded whole. Each JSON value then takes up to 80 bytes, however short it is."""
+
+_OLD_RING_BYTES = 256 * 1024
+"""Only the needed parts of a longer list of members are decoded."""
 
 _MAX_OBJECTS = 150_000
 """This limits the memory, because each decoded entry is a JSON object. A former member has up to four of them."""
@@ -83,6 +92,20 @@ class _CensusOwner(msgspec.Struct):
     local_member_id: str = ""
 
 
+def decode_whole(body: bytearray, parse: Callable[[Any], T]) -> T:
+    """Decode and parse all of a response. Raise TooLargeError, or ValueError if it is invalid."""
+    if sum(map(body.count, (b",", b":", b"[", b"{"))) > MAX_RESPONSE_VALUES:
+        raise TooLargeError
+    return parse(orjson.loads(body))
+
+
+def decode_state(body: bytearray, focus: Focus) -> ReportedState:
+    """Decode the response to GET /butterfly. A young ring's report keeps all members, also those outside the focus."""
+    if len(body) > _OLD_RING_BYTES:
+        return parse_large_state(memoryview(body), focus)
+    return parse_reported_state(orjson.loads(body), focus)
+
+
 def parse_large_state(body: memoryview, focus: Focus) -> ReportedState:
     """Parse the response to GET /butterfly. Raise TooLargeError, or ValueError if no Supervisor has sent it."""
     parts = msgspec.json.decode(body, type=_Parts)
@@ -109,15 +132,15 @@ def parse_large_state(body: memoryview, focus: Focus) -> ReportedState:
     return replace(state, age=count_age(len(listed), alive, all_services))
 
 
-def parse_large_census_leader(body: memoryview, group: str) -> str:
-    """Parse the response to GET /census, as `parse_census_leader` does."""
+def decode_census_leader(body: bytearray, group: str) -> str:
+    """Decode only a group's leader from the response to GET /census."""
     groups = msgspec.defstruct("Groups", [("group", _CensusGroup | None, None)], rename={"group": group})
     census: Any = msgspec.json.decode(body, type=msgspec.defstruct("Census", [("census_groups", groups)]))
     return parse_census_leader(msgspec.to_builtins(census), group)
 
 
-def parse_large_identity(body: memoryview) -> SupervisorIdentity | None:
-    """Parse the response to GET /census, as `parse_identity_from_census` does."""
+def decode_census_identity(body: bytearray) -> SupervisorIdentity | None:
+    """Decode only the Supervisor's own id from the response to GET /census."""
     return parse_identity_from_census(msgspec.to_builtins(msgspec.json.decode(body, type=_CensusOwner)))
 
 

@@ -23,6 +23,7 @@ from testbed.samples.ring_pods import with_fields
 from webhook.controller.rings.gossip import client
 from webhook.controller.rings.gossip.client import HttpGossipClient, push
 from webhook.rings.gossip import reported
+from webhook.rings.gossip.large_response import MAX_RESPONSE_VALUES
 from webhook.rings.gossip.message import Health, MemberRumor, frame
 from webhook.rings.gossip.reported import Focus, Position, ReportedState, SupervisorIdentity
 from webhook.rings.observation.client import ProbeError
@@ -97,7 +98,7 @@ INVALID = {
     "no HTTP": lambda connection: connection.sendall(connection.recv(4096)),
     "nothing": lambda connection: connection.recv(4096),
     # Without limits, these responses cost the controller up to 500 MB.
-    "too many values": ok({"member": [0] * client.MAX_RESPONSE_VALUES}),
+    "too many values": ok({"member": [0] * MAX_RESPONSE_VALUES}),
     "too many members": ok({"member": {"members": MANY}}),
     "too many elections": ok({"election": {"list": MANY}}),
 }
@@ -123,7 +124,7 @@ def test_client_refuses_a_response_beyond_its_limits_with_the_true_cause(name: s
 
 
 def test_client_limits_the_values_of_a_response_that_it_decodes_whole() -> None:
-    with serving(ok([0] * 2 * client.MAX_RESPONSE_VALUES, "/services")) as target:
+    with serving(ok([0] * 2 * MAX_RESPONSE_VALUES, "/services")) as target:
         assert CLIENT.identify(target) is ProbeError.TOO_LARGE
 
 
@@ -157,7 +158,7 @@ def test_slow_response_times_out(monkeypatch: pytest.MonkeyPatch, head: bytes) -
 
 
 def test_client_reports_deep_nesting_as_invalid_but_raises_its_own_bugs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(client, "parse_reported_state", Mock(side_effect=[RecursionError, TypeError]))
+    monkeypatch.setattr(client, "decode_state", Mock(side_effect=[RecursionError, TypeError]))
     with serving(ok({})) as target:
         assert CLIENT.fetch_state(target) is ProbeError.INVALID_RESPONSE
         with pytest.raises(TypeError):
@@ -233,7 +234,7 @@ def test_large_responses_in_memory_are_limited_until_they_are_decoded(monkeypatc
             probing.start()
             return ProbeError.INVALID_RESPONSE if received.wait(0.5) else ProbeError.TOKEN
 
-        monkeypatch.setattr(client, "parse_reported_state", decoded)
+        monkeypatch.setattr(client, "decode_state", decoded)
         assert gossip_client.fetch_state(first_pod) is ProbeError.TOKEN, (
             "the second response arrived before the first was decoded"
         )
@@ -274,7 +275,7 @@ def test_small_response_does_not_wait_until_a_large_one_is_decoded(monkeypatch: 
             probing.start()
             return results.get(timeout=5)
 
-        monkeypatch.setattr(client, "parse_reported_state", decoded)
+        monkeypatch.setattr(client, "decode_state", decoded)
         assert gossip_client.fetch_state(second_pod) == SupervisorIdentity("id1", "web-1", frozenset())  # type: ignore[comparison-overlap]
         probing.join()
 

@@ -15,6 +15,7 @@ import pytest
 
 from testbed.rings.model.client import pod
 from testbed.rings.model.pods import RING
+from tests.support.platforms import needs_linux
 from webhook.common.names.rings import Ring
 from webhook.controller.rings.gossip.connections import IdleConnections
 from webhook.rings.healing.observer import SILENCE_SECONDS
@@ -78,6 +79,7 @@ def test_connection_that_is_reset_was_not_closed_by_its_peer(server: LeaderServe
     assert [closed.by_peer for closed in server.connections.pop_closed(RING).values()] == [not is_reset]
 
 
+@needs_linux("TCP_KEEPIDLE")
 def test_kernel_closes_a_connection_whose_peer_is_silent(server: LeaderServer) -> None:
     server.update(server.leaders[0], accept=1)
     [connection] = server.connections._open[RING].values()

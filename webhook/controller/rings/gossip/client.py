@@ -15,18 +15,17 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Generic, TypeVar
+from typing import Generic, TypeVar
 from urllib.parse import quote
 from weakref import WeakValueDictionary
-
-import orjson
 
 from webhook.controller.rings.gossip.rejections import open_connection
 from webhook.rings.gossip.large_response import (
     TooLargeError,
-    parse_large_census_leader,
-    parse_large_identity,
-    parse_large_state,
+    decode_census_identity,
+    decode_census_leader,
+    decode_state,
+    decode_whole,
 )
 from webhook.rings.gossip.message import Rumor, endpoint, frame
 from webhook.rings.gossip.reported import (
@@ -35,11 +34,8 @@ from webhook.rings.gossip.reported import (
     Position,
     ReportedState,
     SupervisorIdentity,
-    parse_census_leader,
     parse_identity,
-    parse_identity_from_census,
     parse_position,
-    parse_reported_state,
 )
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.pods import RingPod
@@ -49,14 +45,8 @@ RESPONSE_SECONDS = 3.0
 MAX_RESPONSE_BYTES = 4 * 1024 * 1024
 """This limits a response that is decoded whole."""
 
-MAX_RESPONSE_VALUES = 500_000
-"""Each JSON value of such a response takes up to 80 bytes when it is decoded, however short it is."""
-
 MAX_OLD_RING_BYTES = 32 * 1024 * 1024
 """This limits the responses that list former members. Each takes up to 1.4 KB (testbed/supervisor.md#age)."""
-
-_OLD_RING_BYTES = 256 * 1024
-"""Only the needed parts of a longer list of members are decoded."""
 
 _MAX_HUGE_RESPONSES = 2
 """This many responses above MAX_RESPONSE_BYTES are in memory at a time, and only one for each namespace."""
@@ -86,11 +76,11 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class _Query(Generic[T]):
-    """A GET request, and how its response is parsed. Only one with `parse_large` may exceed MAX_RESPONSE_BYTES."""
+    """A GET request, and how its response is decoded."""
 
     path: str
-    parse: Callable[[Any], T]
-    parse_large: Callable[[memoryview], T] | None = None
+    decode: Callable[[bytearray], T]
+    max_bytes: int
     statuses: Collection[bytes] = (b"200",)
 
 
@@ -137,27 +127,26 @@ class HttpGossipClient:
         self._tls = ssl._create_unverified_context()  # noqa: S323, SLF001
 
     def identify(self, pod: RingPod) -> SupervisorIdentity | ProbeError:
-        response = self._query(pod, _Query("/services", parse_identity)) or self._query(
-            pod, _Query("/census", parse_identity_from_census, parse_large_identity)
-        )
+        services = _Query("/services", partial(decode_whole, parse=parse_identity), MAX_RESPONSE_BYTES)
+        census = _Query("/census", decode_census_identity, MAX_OLD_RING_BYTES)
+        response = self._query(pod, services) or self._query(pod, census)
         self._on_probe(response or ProbeError.INVALID_RESPONSE)
         return response or ProbeError.INVALID_RESPONSE
 
     def fetch_state(self, pod: RingPod, focus: Focus = NO_FOCUS) -> ReportedState | ProbeError:
-        parse, parse_large = partial(parse_reported_state, focus=focus), partial(parse_large_state, focus=focus)
-        response = self._query(pod, _Query("/butterfly", parse, parse_large))
+        response = self._query(pod, _Query("/butterfly", partial(decode_state, focus=focus), MAX_OLD_RING_BYTES))
         self._on_probe(response)
         return response
 
     def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
-        parse, parse_large = partial(parse_census_leader, group=group), partial(parse_large_census_leader, group=group)
-        response = self._query(pod, _Query("/census", parse, parse_large))
+        response = self._query(pod, _Query("/census", partial(decode_census_leader, group=group), MAX_OLD_RING_BYTES))
         self._on_probe(response)
         return response
 
     def fetch_position(self, pod: RingPod, group: str) -> Position | ProbeError | None:
         path = f"/services/{'/'.join(quote(part, safe='') for part in re.split('[.@]', group))}/health"
-        response = self._query(pod, _Query(path, parse_position, statuses=_HEALTH_STATUSES))
+        decode = partial(decode_whole, parse=parse_position)
+        response = self._query(pod, _Query(path, decode, MAX_RESPONSE_BYTES, _HEALTH_STATUSES))
         self._on_probe(response)
         return response
 
@@ -190,15 +179,14 @@ class HttpGossipClient:
     def _query_with(self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
         try:
             with contextlib.ExitStack() as held:
-                limit = MAX_OLD_RING_BYTES if query.parse_large else MAX_RESPONSE_BYTES
-                received = self._get(pod, query.path, token, limit, held)
+                received = self._get(pod, query.path, token, query.max_bytes, held)
                 head, separator, _ = bytes(received[:_MAX_HEAD_BYTES]).partition(b"\r\n\r\n")
                 status = head.split(b" ", 2)[1:2]
                 if status and status[0] in query.statuses:
                     del received[: len(head) + len(separator)]
                     if len(received) > _CHUNK_BYTES:
                         held.enter_context(self._decoding)
-                    return _decode(received, query)
+                    return query.decode(received)
         except TooLargeError:
             return ProbeError.TOO_LARGE
         except ConnectionRefusedError:
@@ -247,15 +235,6 @@ def _content_length(beginning: bytes) -> int:
     """Return the length that a response announces, or 0 if it announces none."""
     header = _CONTENT_LENGTH.search(beginning.partition(b"\r\n\r\n")[0] + b"\r\n")
     return int(header[1]) if header else 0
-
-
-def _decode(body: bytearray, query: _Query[T]) -> T:
-    """Parse the body of a response. Raise TooLargeError, or ValueError if it is invalid."""
-    if query.parse_large and len(body) > _OLD_RING_BYTES:
-        return query.parse_large(memoryview(body))
-    if sum(map(body.count, (b",", b":", b"[", b"{"))) > MAX_RESPONSE_VALUES:
-        raise TooLargeError
-    return query.parse(orjson.loads(body))
 
 
 def _refuses(host: str, port: int) -> bool:
