@@ -82,6 +82,7 @@ def control_without(injected: Manifest, name: str, *, volumes: Collection[str] =
     assert not missing, f"{injected['metadata']['name']} has no {missing}: the control would show nothing"
     spec["volumes"] = [v for v in spec["volumes"] if v["name"] not in volumes]
     container["volumeMounts"] = [m for m in container["volumeMounts"] if m["name"] not in volumes]
+    spec["initContainers"] = [c for c in spec.get("initContainers", ()) if c["name"] != "habitat-image-files"]
     if home:
         container["env"].remove({"name": "HOME", "value": "/tmp"})
     return control

@@ -12,13 +12,13 @@ from testbed import ROOT
 from testbed.controlplane.client import Cluster, existing_cluster
 from testbed.controlplane.programs import ensure_program
 from testbed.image import product
-from testbed.node import redis_image, requirements, standin
+from testbed.node import hook_image, redis_image, requirements, standin
 from testbed.node.cluster import NodeCluster, running_cluster
 from testbed.node.machine import NodeError
 from testbed.node.pods import temporary_namespace
 
 WORKERS = 3
-IMAGES = (standin, product)
+IMAGES = (standin, hook_image, product)
 """Each module has the functions `unmet_requirement`, `image_name`, and `write_archive`."""
 LOCAL_IMAGES = (*IMAGES, redis_image)
 """The tests that disturb nodes need one more image, and run only on our own cluster."""

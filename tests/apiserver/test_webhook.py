@@ -64,7 +64,7 @@ def test_restricted_namespace_admits_injected_pods(installed: Installed) -> None
     labels = {"habitat_sh__injection": "enabled", "pod-security_kubernetes_io__enforce": "restricted"}
     with installed.namespace(**labels) as namespace:
         after = dry_run(installed.cluster, namespace, pod)
-        assert [c["name"] for c in after["spec"]["initContainers"]] == ["habitat-files"]
+        assert [c["name"] for c in after["spec"]["initContainers"]] == ["habitat-files", "habitat-image-files"]
         unrestricted = annotated_pod()
         status, response = installed.cluster.request(
             "POST", f"/api/v1/namespaces/{namespace}/pods?dryRun=All", unrestricted

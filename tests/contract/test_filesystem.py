@@ -102,9 +102,10 @@ def test_service_that_cannot_write_its_data_is_warned_of(
     assert any(w.startswith("fsGroup 2000") for w in outcome.warnings) is warned
 
 
-def test_user_that_only_the_image_knows_gets_no_folders() -> None:
+def test_user_that_only_the_image_knows_counts_as_one_of_group_0() -> None:
     container, _ = injected(a_pod(securityContext={"runAsNonRoot": True}))
-    assert (list(mounts(container)), env(container).get("HOME")) == (["/habitat"], None)
+    known, _ = injected(a_pod(securityContext=run_as("1000:0")))
+    assert (mounts(container), env(container).get("HOME")) == (mounts(known), None)
 
 
 ELSEWHERE = "and the container's user cannot write there; set HOME to /tmp or to a folder on a writable volume"

@@ -49,13 +49,20 @@ def is_current(pod: Pod) -> bool:
 def test_reinjection_keeps_changes_of_other_webhooks() -> None:
     """A mesh rewrites probes, a mirror rewrites images, and the API server adds a token."""
     pod = injected_pod(EVERYTHING)
-    app, [init] = app_of(pod), pod["spec"]["initContainers"]
+    app = app_of(pod)
     app["readinessProbe"]["httpGet"] |= {"path": "/app-health/redis/readyz", "port": 15020}
-    init["volumeMounts"].append({"name": "kube-api-access-x", "mountPath": "/var/run/secrets/kubernetes.io"})
-    init |= {"image": "mirror.example.com/redis:7", "terminationMessagePath": "/dev/termination-log"}
+    for init in pod["spec"]["initContainers"]:
+        init["volumeMounts"].append({"name": "kube-api-access-x", "mountPath": "/var/run/secrets/kubernetes.io"})
+        init |= {"image": "mirror.example.com/redis:7", "terminationMessagePath": "/dev/termination-log"}
     assert is_current(pod)
-    app["image"] = init["image"]
+    app["image"] = "mirror.example.com/redis:7"
     assert is_current(pod)
+
+
+def test_reinjection_puts_new_init_containers_before_a_native_sidecar() -> None:
+    sidecar = {"name": "redis", "image": "i", "restartPolicy": "Always"}
+    pod = reinjected(injected_pod(with_redis(container="redis"), spec={"initContainers": [sidecar]}), files_secret="f")
+    assert [c["name"] for c in pod["spec"]["initContainers"]] == ["habitat-files", "habitat-image-files", "redis"]
 
 
 def test_injection_is_current_and_reversible_after_the_api_server_has_added_defaults() -> None:

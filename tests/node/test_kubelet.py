@@ -79,7 +79,8 @@ def test_probes_without_a_token_use_http_on_the_configured_port(plain: Pods) -> 
 def test_native_sidecar_gets_its_files_before_it_starts(plain: Pods) -> None:
     status = plain.ready("native-sidecar")
     states = [(c["name"], *c["state"]) for c in status["initContainerStatuses"]]
-    assert states == [("setup", "terminated"), ("habitat-files", "terminated"), ("web", "running")]
+    before = [(name, "terminated") for name in ("setup", "habitat-files", "habitat-image-files")]
+    assert states == [*before, ("web", "running")]
     assert plain.run("native-sidecar", "cat", f"{FILES}/a.pem") == "A"
 
 

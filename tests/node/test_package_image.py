@@ -30,8 +30,7 @@ def packages(tmp_path: Path) -> Path:
     shell = {f"bin/{name}": "-> busybox" for name in applets} | {"bin/busybox": busybox.BUSYBOX.read_bytes()}
     origins.package(BUSYBOX, shell)
     hab_bin = f"/hab/pkgs/{HAB}/bin"
-    folders = "mkdir -p /hab/sup /hab/svc /hab/launcher"  # as the real one makes them
-    files = {"bin/hab": f'#!/bin/sh\n{folders}\nshift\nexec {hab_bin}/init.sh "$@"\n'}
+    files = {"bin/hab": f'#!/bin/sh\nshift\nexec {hab_bin}/init.sh "$@"\n'}
     for script in standin.SCRIPTS:
         files[f"bin/{script.name}"] = script.read_text().replace("/gateway.sh", f"{hab_bin}/gateway.sh")
     origins.package(HAB, files)

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import pytest
 
 from testbed.controlplane.client import Cluster, KubectlError
-from testbed.node import matrix
+from testbed.node import hook_image, matrix
 from testbed.node.matrix import EXITING_CONTROLS, NOT_ROOT, ROOT, SECRETS, UNREADY_CONTROLS
 from testbed.node.pods import Manifest, Pods, inject, pod, temporary_namespace
 
@@ -56,6 +56,17 @@ def test_root_is_ready(plain: Table, row: str) -> None:
 def test_every_user_but_root_is_ready_in_a_restricted_namespace(restricted: Table, row: str) -> None:
     with restricted.running(row) as pods:
         pods.ready(row)
+
+
+@pytest.mark.parametrize(("row", "owners"), [("42-0", ["42", "42"]), ("root-read-only-mounts", ["0", "42"])])
+def test_image_with_an_install_hook_is_ready_with_its_files(plain: Table, row: str, owners: list[str]) -> None:
+    name, (user, annotations) = f"hook-{row}", matrix.ROWS[row]
+    manifest = pod(name, user, **annotations)
+    manifest["spec"]["containers"][0]["image"] = hook_image.image_name()
+    [plain.manifests[name]] = inject([manifest], plain.namespace)
+    with plain.running(name) as pods:
+        pods.ready(name)
+        assert pods.run(name, "stat", "-c", "%u", *hook_image.FILE_OWNERS).split() == owners
 
 
 def test_restricted_namespace_refuses_root(cluster: Cluster, restricted: Table) -> None:

@@ -6,6 +6,7 @@ violation unless it is known to be allowed.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -24,7 +25,10 @@ def violations(pod: Mapping[str, Any]) -> set[str]:
     result |= {key for key in pod["metadata"].get("annotations") or () if "apparmor" in key}
     result |= {f"volume {volume}" for volume in spec.get("volumes") or () if _VOLUMES.isdisjoint(volume)}
     for container in (*spec["containers"], *(spec.get("initContainers") or ())):
-        result |= {f"container {container['name']}: {text}" for text in _container(container, shared)}
+        name = container["name"]
+        if name == "habitat-image-files":  # It has to read what the Supervisor can, so it may have the same rights.
+            name = json.loads(pod["metadata"]["annotations"]["habitat.sh/injected"])["container"]
+        result |= {f"container {name}: {text}" for text in _container(container, shared)}
     return result
 
 

@@ -17,6 +17,8 @@ from webhook.inject import (
     files,
     filesystem,
     gateway,
+    image_files,
+    init_containers,
     launch_script,
     lifecycle,
     membership,
@@ -287,7 +289,9 @@ class _Injection:
             filesystem.check_home(target, self.spec, storage, home, collector)
         filesystem.check_mounts(target, self.spec, spec, identity, storage, collector)
         new_probes = probes.plan(target, spec, collector, pod=self.pod, env=own_settings.env, earlier=self.earlier)
-        actions = (probe.action for probe in new_probes.values())
+        actions = [probe.action for probe in new_probes.values()]
+        copier = files.build_copier(target, identity, spec.options, inherits=settings.inherits_security_context)
+        image_copier = image_files.prepare(spec.options, target, self.spec, actions, identity, storage, settings)
         script = launch_script.prepare(spec, target, self.spec, actions, storage, collector)
 
         # Configure the Supervisor through the container's args and environment.
@@ -322,9 +326,7 @@ class _Injection:
         volumes.write(patch, target, self.spec, storage, collector, size_limit=settings.empty_dir_size_limit)
         filesystem.write_fs_group(patch, identity, spec, self.spec)
         membership.write_labels(patch, self.metadata, membership.desired_labels(spec), collector)
-        files.write_copier(
-            patch, self.pod, target, identity, spec, collector, inherits=settings.inherits_security_context
-        )
+        init_containers.write(patch, self.spec, target, [*filter(None, (copier, image_copier))], collector)
         check_pod(self.spec, spec.options.discovery, collector)
         return eviction.desired_annotations(self.annotations, spec, storage, collector) | script
 

@@ -13,34 +13,20 @@ from typing import Any
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import list_names, quote_value
-from webhook.inject import copy_script
+from webhook.inject import copy_script, init_containers
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.filesystem import SERVICE_USER, Identity
-from webhook.inject.patch import Patch, covers
+from webhook.inject.init_containers import SECURITY_FIELDS, USER_FIELDS
 from webhook.inject.target import Target
 from webhook.inject.volumes import Storage
 
 COPIER = "habitat-files"
-INHERITED_FIELDS = ("imagePullPolicy", "resources")
-"""Fields that the init container copies from the target container."""
-_USER_FIELDS = ("runAsUser", "runAsGroup")
-SECURITY_FIELDS = (
-    "allowPrivilegeEscalation",
-    "capabilities",
-    "readOnlyRootFilesystem",
-    "runAsNonRoot",
-    "seccompProfile",
-    *_USER_FIELDS,
-)
-"""The fields of the init container's securityContext that the webhook decides."""
 CONFIG_VOLUME = "habitat-config"
 CONFIG_COPY_VOLUME = "habitat-config-copy"
 """Only pods with `config-update: rollout` have this volume."""
 FILES_VOLUME = "habitat-files-source"
-COPIER_PATHS = frozenset(f"/{name}" for name in (FILES_VOLUME, COPIER, CONFIG_VOLUME, CONFIG_COPY_VOLUME))
-"""All paths at which the init container can have an injected mount."""
 _USER_TOML = [{"key": "user.toml", "path": "user.toml"}]
 
 
@@ -83,36 +69,12 @@ def _copies_once(options: Options) -> bool:
     )
 
 
-def write_copier(
-    patch: Patch,
-    pod: Mapping[str, Any],
-    target: Target,
-    identity: Identity,
-    spec: SupervisorSpec,
-    collector: ProblemCollector,
-    *,
-    inherits: bool,
-) -> None:
-    """Add the init container that makes the copies. `inherits` is `EngineSettings.inherits_security_context`."""
-    if not (spec.options.files_secret or _copies_once(spec.options)):
-        return
-    pod_spec = mapping(pod, "spec")
-    desired = _build_copier(target, _security_context(target, identity, inherits=inherits), spec.options)
-    existing = next(
-        (container for container in sequence(pod_spec, "initContainers") if container.get("name") == COPIER), None
-    )
-    if existing is not None:
-        if not covers(existing, desired):
-            collector.add_problem(
-                "spec.initContainers", f"a container is already named {COPIER}", "rename it: the webhook needs the name"
-            )
-    elif target.native_sidecar:  # the files must exist before the sidecar starts
-        patch.insert(target.path, desired)
-    else:
-        patch.append(pod_spec, "/spec", "initContainers", [desired])
+def needs_copier(options: Options) -> bool:
+    """Return whether a pod gets the init container that copies its Secrets and ConfigMaps."""
+    return bool(options.files_secret) or _copies_once(options)
 
 
-def _security_context(target: Target, identity: Identity, *, inherits: bool) -> dict[str, Any]:
+def security_context(target: Target, identity: Identity, *, inherits: bool) -> dict[str, Any]:
     """Return a securityContext that meets the Pod Security Standard `restricted`, or that of the target container.
 
     A rule can also forbid what is stricter. OpenShift's `anyuid` allows no seccomp profile at all
@@ -129,15 +91,17 @@ def _security_context(target: Target, identity: Identity, *, inherits: bool) -> 
         "seccompProfile": {"type": "RuntimeDefault"},
     }
     if identity.root:  # every user can write to the emptyDir, and the Supervisor takes ownership as root
-        return restricted | dict.fromkeys(_USER_FIELDS, SERVICE_USER)
-    return restricted | {name: own[name] for name in _USER_FIELDS if own.get(name) is not None}
+        return restricted | dict.fromkeys(USER_FIELDS, SERVICE_USER)
+    return restricted | {name: own[name] for name in USER_FIELDS if own.get(name) is not None}
 
 
-def _build_copier(target: Target, security: dict[str, Any], options: Options) -> dict[str, Any]:
-    """Return the init container.
+def build_copier(target: Target, identity: Identity, options: Options, *, inherits: bool) -> dict[str, Any] | None:
+    """Return the init container that makes the copies, or None if there are none.
 
-    It uses the application's image, which has a shell and `cp`, and is on the node already.
+    `inherits` is `EngineSettings.inherits_security_context`.
     """
+    if not needs_copier(options):
+        return None
     steps, mounts = [copy_script.COPY], _copy_mounts(FILES_VOLUME, COPIER) if options.files_secret else []
     once_in = f"/{CONFIG_COPY_VOLUME}" if _copies_once(options) else ""
     if once_in and (options.config_secret or options.config_map):
@@ -146,15 +110,9 @@ def _build_copier(target: Target, security: dict[str, Any], options: Options) ->
     directories = [mount["mountPath"] for mount in mounts]
     if once_in and once_in not in directories:
         mounts.append({"name": CONFIG_COPY_VOLUME, "mountPath": once_in})
-    container: dict[str, Any] = {
-        "name": COPIER,
-        "image": target.container.get("image", ""),
-        "command": ["/bin/sh", "-c", copy_script.script(steps, once_in), "copy", *directories],
-        "securityContext": security,
-        "volumeMounts": mounts,
-    }
-    # Resources that differ from the target's could change the pod's QoS class or exceed a quota.
-    return container | {name: target.container[name] for name in INHERITED_FIELDS if target.container.get(name)}
+    command = ["/bin/sh", "-c", copy_script.script(steps, once_in), "copy", *directories]
+    security = security_context(target, identity, inherits=inherits)
+    return init_containers.build(COPIER, target.container, command, security, mounts)
 
 
 def _copy_mounts(source: str, destination: str) -> list[dict[str, Any]]:

@@ -4,7 +4,7 @@ These rules follow from observations (testbed/supervisor.md#users):
 
 | user | needs |
 |---|---|
-| root, or any user with group 0; writable root file system | nothing |
+| root, or any user with group 0; writable root file system | nothing in a plain export; see `image_files.py` |
 | any user; read-only root file system | an emptyDir on each of the five paths |
 | user and group both not 0, or the image's own user 42 | the same, and HOME in a writable folder |
 | not root, with a mount below /hab/svc/<service> | an emptyDir on that folder, which would belong to root otherwise |
@@ -138,7 +138,7 @@ def check_home(
     home = next((variable.get("value") for variable in env if variable.get("name") == "HOME"), None)
     if not home or "$(" in home or _MountTable(target.container, pod_spec, storage).is_writable(home):
         return
-    if _is_within(normalize_path(home), "/root"):
+    if is_within(normalize_path(home), "/root"):
         what = "HOME is in /root, and the container does not run as root"
         collector.add_problem(f"{target.field}.env", what, "set HOME to /tmp, or remove it")
     elif needed_home:
@@ -173,7 +173,7 @@ def writable_volume(
     path: str, container: Mapping[str, Any], pod_spec: Mapping[str, Any], storage: Storage
 ) -> Mapping[str, Any] | None:
     """Return the writable volume that contains a path, or None if there is none."""
-    if not any(_is_within(path, folder) for folder in (*storage.user_mounts, *storage.mounts)):
+    if not any(is_within(path, folder) for folder in (*storage.user_mounts, *storage.mounts)):
         return None  # This is the usual case, and the table costs more.
     table = _MountTable(container, pod_spec, storage)
     return table.volume_for(path) if table.is_writable(path) else None
@@ -194,7 +194,7 @@ class _MountTable:
         mounts = {
             folder: mount
             for mount in self._mounts
-            if _is_within(path, folder := normalize_path(str(mount.get("mountPath"))))
+            if is_within(path, folder := normalize_path(str(mount.get("mountPath"))))
         }
         return mounts[max(mounts, key=len)] if mounts else None
 
@@ -211,6 +211,6 @@ class _MountTable:
         return volume
 
 
-def _is_within(path: str, folder: str) -> bool:
+def is_within(path: str, folder: str) -> bool:
     """Return whether a path is a folder or is inside it. Both must be normalized."""
     return path == folder or path.startswith(folder + "/")

@@ -24,7 +24,7 @@ from typing import Any
 
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.files import COPIER_PATHS, INHERITED_FIELDS, SECURITY_FIELDS
+from webhook.inject.init_containers import INHERITED_FIELDS, SECURITY_FIELDS, is_injected_mount
 from webhook.inject.patch import Operation, Pod, covers
 from webhook.inject.record import Record
 from webhook.inject.uninject import (
@@ -115,6 +115,9 @@ class Merge:
             insert_at = len(merged)
         insert_at = len(merged) if insert_at is None else insert_at
         merged[insert_at:insert_at] = injected.values()
+        if name == "initContainers" and injected:  # A new one must run before a Supervisor in a native sidecar.
+            places = {item.get(key): place for place, item in enumerate(desired[name])}
+            merged.sort(key=lambda item: places[item.get(key)])
         if merged:
             desired[name] = merged
 
@@ -154,7 +157,7 @@ def _merge_init_container(current: Mapping[str, Any], desired: Mapping[str, Any]
     """Return the desired container with the fields and mounts that other webhooks and the API server have added."""
     kept_fields = {key: value for key, value in current.items() if key not in INHERITED_FIELDS}
     security = {key: value for key, value in mapping(current, "securityContext").items() if key not in SECURITY_FIELDS}
-    mounts = [mount for mount in sequence(current, "volumeMounts") if mount["mountPath"] not in COPIER_PATHS]
+    mounts = [mount for mount in sequence(current, "volumeMounts") if not is_injected_mount(mount)]
     return {
         **kept_fields,
         **desired,

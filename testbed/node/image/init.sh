@@ -11,7 +11,7 @@ writable() { ( : >"$1/.written" ) 2>/dev/null; }
 [ "$1" = run ] || fail 2 "no run"
 case "$HAB_LICENSE" in accept*) ;; *) fail 1 "no licence" ;; esac
 for folder in /hab/sup /hab/svc /hab/launcher /hab/cache /tmp; do
-  writable $folder || fail 1 "cannot write $folder"
+  mkdir -p $folder 2>/dev/null && writable $folder || fail 1 "cannot write $folder"
 done
 # Unless it runs as root, the Supervisor keeps keys below HOME. It opens that folder even without a key.
 keys=$HOME/.hab/cache/keys

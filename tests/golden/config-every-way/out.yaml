@@ -25,7 +25,7 @@ spec:
         habitat.sh/config-secret: web-config
         habitat.sh/files-secret: web-files
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"4493d58d80ffcb1b","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_WEB","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1542439489,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3367162734,1606525041,1453853257,3846790771],"volumeMounts":[2032500873,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[206006997],"annotations":[3797606639]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"4493d58d80ffcb1b","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_WEB","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1542439489,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3367162734,1606525041,1453853257,3846790771],"volumeMounts":[2032500873,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[206006997,394889237],"annotations":[3797606639]}}'
     spec:
       containers:
         - name: web
@@ -165,5 +165,65 @@ spec:
             - name: habitat-files-source
               mountPath: /habitat-files-source
               readOnly: true
+            - name: habitat-files
+              mountPath: /habitat-files
+        - name: habitat-image-files
+          image: registry.example.com/acme/web:1.0
+          command:
+            - /bin/sh
+            - "-c"
+            - |
+              room=$1 skipped=$2 missing=
+              shift 2
+              for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+              fits() {
+                [ "$room" ] || return 0
+                size=$(du -sk "$1"); size=${size%%[!0-9]*}
+                [ "$size" -le "$room" ] && room=$((room - size))
+              }
+              copy() {
+                [ -r "$1" ] || [ -L "$1" ] || return
+                if [ "${skipped#*":$1/"}" = "$skipped" ] && fits "$1" || [ -L "$1" ]; then
+                  cp -a "$1" "$2"
+                elif [ -d "$1" ] && mkdir "$2"; then
+                  fill "$1" "$2"
+                  chmod "$(stat -c %a "$1")" "$2"
+                  chown "$(stat -c %u:%g "$1")" "$2" 2>/dev/null || true
+                else
+                  false
+                fi
+              }
+              add() {
+                case $skipped in *":$1:"*) return ;; esac
+                [ -e "$2/${1##*/}" ] || [ -L "$2/${1##*/}" ] && return
+                rm -rf "$2/.partial"
+                copy "$1" "$2/.partial" || missing="$missing $1"
+                mv "$2/.partial" "$2/${1##*/}" 2>/dev/null
+              }
+              fill() {
+                for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+                  if [ -e "$path" ] || [ -L "$path" ]; then add "$path" "$2"; fi
+                done
+              }
+              while [ $# -gt 0 ]; do fill "$1" "$2"; shift 2; done
+              [ -z "$missing" ] || printf '%.1000s' "not copied:$missing" >/dev/termination-log
+              exit 0
+            - copy
+            - ""
+            - ":/hab/cache/artifacts:/hab/svc/web/files:"
+            - /hab/svc/web/files
+            - /habitat-files
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+                - ALL
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            seccompProfile:
+              type: RuntimeDefault
+            runAsUser: 42
+            runAsGroup: 42
+          volumeMounts:
             - name: habitat-files
               mountPath: /habitat-files

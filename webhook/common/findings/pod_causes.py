@@ -78,7 +78,7 @@ class Cause(FindingKind, Enum):
         "FolderNotWritable",
         Severity.ERROR,
         "The Supervisor cannot write to a directory that it needs.",
-        f"Run it as group 0, or mount emptyDir volumes where it writes. See {DOCS_URL}/what-is-injected.md#volumes",
+        f"Check the pod's user and its volumes. See {DOCS_URL}/what-is-injected.md#users-and-security-contexts",
     )
     SERVICE_USER = (
         "ServiceUserMissing",
@@ -91,6 +91,24 @@ class Cause(FindingKind, Enum):
         Severity.ERROR,
         "The Supervisor runs without its service, because it cannot read the service's settings.",
         "Correct the configuration, then delete the pod: the Supervisor does not try again.",
+    )
+    INSTALL_HOOK = (
+        "InstallHookFails",
+        Severity.ERROR,
+        "An install hook that has not run in the image's build fails in the container, so the service does not start.",
+        (
+            "Read the lines with hook[install] in kubectl logs POD. If the hook needs root or a writable root file "
+            "system, build the image with `hab pkg export container`, which runs it beforehand."
+        ),
+    )
+    OTHER_GROUP = (
+        "ServiceGroupDiffers",
+        Severity.ERROR,
+        "The image's sup.toml or entrypoint sets a service group that the probes and the controller do not know.",
+        (
+            "The image's sup.toml or entrypoint sets that group. Move all its service settings to annotations: with "
+            "habitat.sh/group, Supervisor 2 ignores those in sup.toml."
+        ),
     )
     CONFIG_VARIABLE = (
         "ConfigVariableUnusable",

@@ -310,6 +310,12 @@ class RingCode(FindingKind, Enum):
             f"{_IF_STATELESS} See {_KEEP_DATA}"
         ),
     )
+    IMAGE_FILES_HIDDEN = (
+        "ImageFilesHidden",
+        Severity.NOTE,
+        "Injected emptyDirs may hide files of the image, because the pod has no complete copy of them.",
+        "Act only if the service needs such files, for example a sup.toml, or what an install hook has written.",
+    )
     LEADER_MAY_RESUME = (
         "LeaderMayResume",
         Severity.NOTE,

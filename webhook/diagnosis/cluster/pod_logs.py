@@ -14,6 +14,7 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError
 from webhook.controller.detection.missing_shell import pods_without_shell
 from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.image import explain_image
 from webhook.diagnosis.status.log_patterns import reason_from_log
 from webhook.diagnosis.status.reported import FlaggedPods
 from webhook.diagnosis.status.safeguards import Safeguards
@@ -217,4 +218,6 @@ def _unready_reason(pod: ObservedPod, log: Log, now: float) -> UnreadyReason | N
     if pod.container is None or pod.safeguards is None:
         return None
     reason = explain_unready(pod.container, pod.container.stage(now), log)
+    if reason and isinstance(log, ServiceLog):
+        reason = explain_image(reason, pod.safeguards.image, pod.member.service_group, log.service_groups)
     return reason and explain_startup_probe(reason, pod.container, pod.safeguards, log, now)

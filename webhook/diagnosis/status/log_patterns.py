@@ -36,7 +36,7 @@ class LogPattern:
     """Whether a reason from an earlier line is more specific, and should be kept."""
 
     is_final: bool
-    """Whether the rest of the log is only the shutdown, and should be ignored."""
+    """Whether the rest of the log is only the shutdown, or repeats a lasting failure, and should be ignored."""
 
 
 def _pattern(
@@ -112,6 +112,18 @@ LOG_PATTERNS: tuple[LogPattern, ...] = (
         "runAsGroup names a group that the image does not have: remove it, or set runAsUser: 42",
     ),
     _pattern(rf"Can't create directory .*Can't create \"PATH\", {_DENIED}", Cause.NOT_WRITABLE, "{0} is not writable"),
+    _pattern(
+        rf"Failed to compile run hook: {_DENIED}",
+        Cause.NOT_WRITABLE,
+        "the service's folder below /hab/svc is not writable",
+        is_final=True,
+    ),
+    _pattern(
+        r"Failed to run install hook for .*, PATH install hook failed: exited with status (\d{1,3})",
+        Cause.INSTALL_HOOK,
+        "the install hook of {0} exits with {1}",
+    ),
+    _pattern(r"Failed to run install hook for PATH", Cause.INSTALL_HOOK, "an install hook that {0} needs cannot run"),
     _pattern(
         r"Unable to start .*TOML parse error at line (\d{1,6}), column (\d{1,6})",
         Cause.NOT_LOADED,

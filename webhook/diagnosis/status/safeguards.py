@@ -11,6 +11,7 @@ from typing import Any
 from webhook.admission.protection import Protection, asks_supervisor, read_protection
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
+from webhook.diagnosis.status.image import ImageAdvice, read_image_advice
 from webhook.diagnosis.variables import ConfigVariables
 from webhook.inject import config_script, launch_script, record, saved_state, shutdown
 from webhook.inject.annotations.config_from_env import template_variables
@@ -31,6 +32,7 @@ class Safeguards:
     """The name of the Supervisor's container."""
 
     protection: Protection
+    image: ImageAdvice = field(default_factory=ImageAdvice, kw_only=True)
     has_own_probe: bool = False
     """Whether a readiness or startup probe of the user's checks the service itself, instead of its Supervisor."""
 
@@ -99,6 +101,7 @@ def read_safeguards(pod: Mapping[str, Any], ring_pod: RingPod) -> Safeguards | N
     return Safeguards(
         container=injection.container,
         protection=read_protection(pod, injection),
+        image=read_image_advice(pod, container, injection),
         has_own_probe=any(not asks_supervisor(mapping(container, name), service) for name in own_probes),
         optional_ports=None if ports is None or required else tuple(ports),
         required_port=required,

@@ -28,6 +28,8 @@ _ERROR = re.compile(r"(?:error|exception)\b|\b(?:failed|cannot|could not|denied|
 _DETAIL = re.compile(r"\b(?:DETAIL|HINT):")
 _NUMBER = re.compile(r"\d+")
 _SERVICE_STARTED = "Starting service as user="
+_START_FAILED = "Service start failed: "
+_SERVICE_GROUP = re.compile(r"([\w-]{1,64}\.[\w-]{1,64})(?:@[\w-]+)?(?:\([A-Z]+\): | hook\[)", re.ASCII)
 _STOPPED = re.compile(r"Service [a-z ]{1,40} \(PID: (\d+)\)")
 _EXITED = re.compile(
     r"Child for service '[^']*' with PID (?P<pid>\d+) exited with code "
@@ -72,6 +74,9 @@ class ServiceLog:
     """Whether the service has started, and has not exited since."""
 
     started_at: float | None = None
+    service_groups: frozenset[str] = frozenset()
+    """The groups of the services that have lines in the log, without their organization."""
+
     lacks_supervisor: bool = False
     """Whether this is the whole log, and no line of it comes from Habitat."""
 
@@ -105,6 +110,8 @@ def parse_log(lines: Iterable[str], *, complete: bool) -> ServiceLog:
             health.append(text[prefix.end() :])
         elif text.startswith(_SERVICE_STARTED):
             running, started_at = True, time
+        elif text.startswith(_START_FAILED):
+            running = False
         elif crash := _parse_crash(text, time):
             crashes.append(crash)
             crashed_run, current_run, running = current_run, [], False
@@ -116,6 +123,7 @@ def parse_log(lines: Iterable[str], *, complete: bool) -> ServiceLog:
         health_output=printable(_last_check(health)),
         running=running,
         started_at=started_at,
+        service_groups=frozenset(match[1] for _, line in entries if (match := _SERVICE_GROUP.match(plain_text(line)))),
         lacks_supervisor=complete and not any(_FROM_HABITAT.search(plain_text(line)) for _, line in entries),
     )
 

@@ -149,6 +149,7 @@ class ServiceExaminer:
         for group, pods in sorted(self._groups.items()):
             yield from self._check_warnings(group, pods)
             yield from self._check_health_checks(group, pods)
+            yield from self._check_image_files(pods)
             stateful = [pod for pod in pods if self._evidence.may_keep_data(pod)]
             yield from self._check_replication(group, stateful)
             yield from self._check_saved_state(group, stateful)
@@ -281,6 +282,13 @@ class ServiceExaminer:
         message = f"if the container of its leader restarts, {group} can lose the data that the leader had not saved"
         for advice, affected in pods_by_advice.items():
             yield replace(self._finding(RingCode.LEADER_MAY_RESUME, affected, message), advice=advice)
+
+    def _check_image_files(self, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        pods_by_message: dict[str, list[RingPod]] = defaultdict(list)
+        for pod in self._with_safeguards(pods, lambda guards: bool(guards.image.hidden_files)):
+            pods_by_message[self._evidence.safeguards[pod.uid].image.hidden_files].append(pod)
+        for message, affected in pods_by_message.items():
+            yield self._finding(RingCode.IMAGE_FILES_HIDDEN, affected, message)
 
     def _check_claims(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         with_claim = [pod for pod in pods if pod.data_volume and pod.data_volume.claim]
