@@ -230,7 +230,7 @@ def _undo_in_outage(run: Run, name: str, release: str) -> None:
     def has_started() -> bool:
         pod = web.pods()[-1]
         return pod.uid not in progress.old and (
-            pod.ready or (release == "hangs" and bool(pod.container.get("started")))
+            pod.ready or (release == "hangs" and pod.raw["status"]["phase"] == "Running")
         )
 
     _release(web, image)
@@ -252,7 +252,7 @@ def _undo_in_outage(run: Run, name: str, release: str) -> None:
     result = Result(name, seconds)
     progress.judge(result, deleted=1)
     result.note += f"; time: until the new pod exists; the broken one was deleted after {until_deletion:.1f} s"
-    result.require(seconds <= UNDO_SECONDS, f"the broken pod was not replaced within {UNDO_SECONDS} s")
+    result.require(seconds <= UNDO_SECONDS, f"the replacement took over {UNDO_SECONDS} s ({result.note})")
     run.record(result)
 
 

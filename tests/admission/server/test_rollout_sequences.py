@@ -72,6 +72,8 @@ class Story:
     def pods(self) -> dict[int, Pod]:
         pods = {}
         for raw in self.cluster.administer("GET", self.group.pods)["items"]:
+            if "deletionTimestamp" in raw["metadata"]:  # The API server asks the guard again before it removes the pod.
+                continue
             metadata, (ready,) = raw["metadata"], raw["status"].get("conditions", [{}])
             release, since = metadata.get("annotations", {}).get("release", ""), ready.get("lastTransitionTime", "")
             pods[_ordinal(metadata["name"])] = Pod(metadata["uid"], release, ready.get("status") == "True", since)
@@ -202,8 +204,7 @@ class JudgedGuard(rollout_guard.RolloutGuard):
             encoded = super().review(body, environ)
             request, response = json.loads(body)["request"], json.loads(encoded)["response"]
             self.is_registered = True
-            # The API server asks once more when it removes a pod that it has marked as deleted.
-            if not request["dryRun"] and "deletionTimestamp" not in request["oldObject"]["metadata"]:
+            if not request["dryRun"]:
                 fault = self.story.fault(_ordinal(request["name"]), allowed=response["allowed"])
                 decision = response.get("status", {}).get("message", "deleted")
                 self.story.history.append(f"  {request['name']}: {decision} {fault.upper()}")
