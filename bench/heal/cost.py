@@ -49,7 +49,7 @@ _COLUMNS = ("pods", "--gossip", "CPU %", "Pss MiB", "RSS", "peak RSS", "probes/s
 _NOTES = (
     f"CPU % is the share of one core over {STEADY_SECONDS:.0f} s in which nothing changes. RSS is in MiB.",
     "One listener responds to the probes of all Supervisors, with responses of realistic size (1.4 KB per member).",
-    "API requests are the controller's entries in the audit log for that period, without those for its Lease.",
+    "API requests are the controller's entries in the audit log for that period, without its watches and its Lease.",
     "start is the CPU time that a new controller needs to list all pods and identify every Supervisor.",
 )
 
@@ -70,7 +70,7 @@ class Cost:
     questions: float
     """The number of probes per second."""
     requests: int
-    """The number of API requests, without those for the Lease."""
+    """The number of API requests, without watches and those for the Lease."""
     start_seconds: float
     """The CPU time that the controller used before the measured period."""
     late: int
@@ -232,8 +232,9 @@ def _measure_controller(gossip: str, environment: _Environment, name: str = "") 
 
 
 def _count_requests(environment: _Environment, *, excluding: Collection[str] = ("leases",)) -> int:
-    """Return the number of API requests that controllers have made so far, without those for some resources."""
-    return sum(call.resource not in excluding for call in audit.calls(environment.directory, USER))
+    """Return the number of API requests that controllers have made, without watches and some resources."""
+    calls = audit.calls(environment.directory, USER)
+    return sum(call.verb != "watch" and call.resource not in excluding for call in calls)
 
 
 def _wait(description: str, done: Callable[[], bool], progress: Progress) -> None:

@@ -11,6 +11,7 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Any, Self
 
 from bench.errors import BenchError
@@ -24,6 +25,9 @@ from webhook.rings.peers import PEERS_PER_POD
 from webhook.rings.service import RING_LABEL
 
 Peers = tuple[str, ...]
+
+_MIN_WATCH_SECONDS = 30.0
+"""An informer renews its watch regularly, but never this soon."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +61,7 @@ class Observer:
     """Watches pods. It needs a client of its own, because it counts that client's watches."""
 
     def __init__(self, client: Client) -> None:
-        self.watches = 0
+        self._watch_starts: list[float] = []
         client.on_call = self._count_watch
         self._lock = threading.Lock()
         self._timelines: dict[str, PodTimeline] = {}
@@ -79,14 +83,15 @@ class Observer:
 
     @property
     def cuts(self) -> int:
-        """How often the watch was restarted, which delays events. This raises BenchError if events were lost."""
+        """How often the watch ended early, which delays events. This raises BenchError if events were lost."""
         if self._informer.relists:
             raise BenchError("the watch on pods lost events, so the times are unknown; run the benchmark again")
-        return self.watches - 1
+        return sum(end - start < _MIN_WATCH_SECONDS for start, end in pairwise(self._watch_starts))
 
     def _count_watch(self, verb: str, resource: str, status: int) -> None:
         del resource, status
-        self.watches += verb == "watch"
+        if verb == "watch":
+            self._watch_starts.append(time.monotonic())
 
     # -- events -------------------------------------------------------------------------------------------------------
     def on_pod(self, old: ObservedPod | None, new: ObservedPod | None) -> None:

@@ -92,7 +92,7 @@ class Result:
     proportional: float
     """Its Pss in MiB once all pods existed."""
     cuts: int
-    """How often a watch of the observer was restarted."""
+    """How often a watch of the observer ended early."""
 
     def wait_percentile(self, percent: int) -> float:
         """Return a percentile of the seconds from a pod's address to its peers."""
