@@ -158,7 +158,9 @@ class Deliverer:
         @cache
         def bound_group(name: str) -> BoundGroup:
             members = [pod for pod in pods if pod.gossips and pod.service_group == name.partition("@")[0]]
-            return BoundGroup(members, providers.get(name, ()), self._silent_pods(members, now), now)
+            return BoundGroup(
+                members, providers.get(name, ()), self._silent_pods(members, now), now, self._find_service
+            )
 
         for consumer in supervisors:
             if (view := self.views.of(consumer)) is None or consumer.service is None:

@@ -7,10 +7,22 @@ from dataclasses import replace
 import pytest
 
 from testbed.rings.model.pods import NOW
-from tests.rings.delivery.conditions.members import WEB, entry, group_consumer, member, rumor, view_of, views_of
+from tests.rings.delivery.conditions.members import (
+    WEB,
+    entry,
+    group_consumer,
+    labels,
+    member,
+    rumor,
+    service,
+    view_of,
+    views_of,
+)
+from webhook.common.objects.owners import ARGO_HASH
 from webhook.rings.delivery.first import GRACE_SECONDS, BoundGroup, FirstPlan
 from webhook.rings.delivery.providers import providers_by_group
 from webhook.rings.gossip.message import STAND_IN, Health, SysInfo
+from webhook.rings.pods import Owner
 
 UNREADY = {"ready": False, "unready_since": NOW - GRACE_SECONDS}
 
@@ -19,11 +31,12 @@ def stand_in(number, **fields):
     return rumor(number, member=STAND_IN, **fields)
 
 
-def plan(first, *answering, others=(), silent=(), **consumer_options):
+def plan(first, *answering, others=(), silent=(), services=None, **consumer_options):
     """Decide for a consumer that has reported this `first`. The pods in `others` have not announced their service."""
     consumer = group_consumer(knows=[first] if first else [], **consumer_options)
     providers = providers_by_group(answering, views_of(*answering)).get(WEB, ())
-    group = BoundGroup([s.pod for s in (*answering, *others)], providers, [s.pod.uid for s in silent], NOW)
+    pods, found = [s.pod for s in (*answering, *others)], services or {}
+    group = BoundGroup(pods, providers, [s.pod.uid for s in silent], NOW, lambda _, name: found.get(name))
     return group.plan(consumer, view_of(consumer), WEB)
 
 
@@ -134,3 +147,87 @@ def test_member_that_has_announced_a_new_address_needs_no_stand_in():
 )
 def test_first_that_is_not_known_to_be_outdated_restarts_no_consumer(first):
     assert outcome(plan(first, member(1))) == ("web-1", False)
+
+
+def deployed(number, color, template="5d8", **fields):
+    """Return a member of the Deployment shop-COLOR."""
+    owner = Owner("apps/v1", "ReplicaSet", f"shop-{color}-{template}", "u")
+    return member(number, owner=owner, template_hash=template, selectable=labels(color=color), **fields)
+
+
+def rolled(number, color, **fields):
+    """Return a member of the Argo Rollout shop. The color is the hash of its template."""
+    fields |= {"owner": Owner("apps/v1", "ReplicaSet", f"shop-{color}", "u"), "template_label": ARGO_HASH}
+    return member(number, template_hash=color, selectable=labels(color=color), **fields)
+
+
+ENDING = {"terminating_or_finished": True}
+BLUE, GREEN = (service(selector={"color": color}) for color in ("blue", "green"))
+
+
+@pytest.mark.parametrize("make", [deployed, rolled])
+@pytest.mark.parametrize("services", [{}, {"shop": BLUE, "shop-preview": GREEN}], ids=["no Service", "Services"])
+def test_first_moves_to_a_preview_only_if_no_pod_of_its_version_is_ready(make, services):
+    old, blue, preview = make(1, "blue", **ENDING), make(2, "blue"), make(3, "green")
+
+    def moves_to(*answering, others=(), silent=()):
+        return outcome(plan(stand_in(1), *answering, others=[old, *others], silent=silent, services=services))[0]
+
+    assert moves_to(blue, preview) == "web-2"
+    assert moves_to(preview, others=[blue]) is None
+    assert moves_to(preview, others=[blue], silent=[blue]) == "web-3"
+    assert moves_to(preview, make(2, "blue", ready=False, running_since=NOW)) == "web-3"
+
+
+@pytest.mark.parametrize(("make", "name"), [(deployed, "shop-blue-5d8-x2x7k"), (rolled, "shop-blue-x2x7k")])
+def test_version_of_a_deleted_first_is_known_from_its_name(make, name):
+    first = stand_in(1, sys=SysInfo("10.0.0.1", name))
+    assert outcome(plan(first, make(2, "blue"), make(3, "green"))) == ("web-2", True)
+
+
+@pytest.mark.parametrize("make", [deployed, rolled])
+@pytest.mark.parametrize(
+    ("services", "expected"),
+    [
+        ({"shop": GREEN, "shop-blue": BLUE, "web": BLUE}, "web-2"),
+        ({"web": GREEN, "shop": service(selector={"app": "other"})}, "web-2"),
+        ({"shop-active": GREEN}, "web-2"),
+        ({"shop-stable": GREEN, "shop": service()}, "web-2"),
+        ({"shop": service()}, "web-1"),
+        ({"shop-preview": GREEN, "shop-green": GREEN}, "web-1"),
+    ],
+)
+def test_first_follows_the_service_of_its_group(make, services, expected):
+    assert outcome(plan(stand_in(1), make(1, "blue"), make(2, "green"), services=services))[0] == expected
+
+
+def test_first_keeps_its_grace_period_beside_a_preview():
+    pods = deployed(1, "blue", ready=False, unready_since=NOW - 1), deployed(2, "blue"), deployed(3, "green")
+    assert outcome(plan(stand_in(1), *pods, services={"shop": BLUE})) == ("web-1", False)
+
+
+@pytest.mark.parametrize(
+    "pods",
+    [
+        [deployed(1, "blue", **ENDING), deployed(2, "blue"), deployed(3, "blue", "77f"), deployed(4, "canary")],
+        [rolled(1, "blue", **ENDING), rolled(2, "blue"), rolled(3, "green")],
+    ],
+    ids=["Deployment beside a canary", "Rollout"],
+)
+def test_rolling_update_moves_first_straight_to_the_new_template(pods):
+    assert outcome(plan(stand_in(1), *pods[1:], others=pods[:1], services={"shop": service()})) == ("web-3", True)
+
+
+@pytest.mark.parametrize(
+    ("other", "is_pinned"),
+    [
+        (deployed(2, "green", address="", ready=False), True),
+        (deployed(2, "green", **ENDING), False),
+        (deployed(2, "blue", "77f"), False),
+        (member(2, owner=Owner("v1", "Pod", "web-2", "u")), False),
+    ],
+    ids=["preview", "former version", "rolling update", "no owner"],
+)
+def test_first_is_pinned_before_a_preview_can_announce_a_lower_id(other, is_pinned):
+    assert outcome(plan(rumor(1), deployed(1, "blue"), others=[other])) == ("web-1", is_pinned)
+    assert outcome(plan(stand_in(1), deployed(1, "blue"), others=[other])) == ("web-1", False)
