@@ -888,6 +888,12 @@ webhooks:
         operations: [CREATE, UPDATE]
         resources: [jobs, cronjobs]
         scope: Namespaced
+      # This rule has no effect unless Argo Rollouts is installed.
+      - apiGroups: [argoproj.io]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [rollouts]
+        scope: Namespaced
     namespaceSelector:
       matchExpressions:
         # Includes namespaces without the label, to warn if it was forgotten.
@@ -900,13 +906,17 @@ webhooks:
             - kube-node-lease
             - habitat-webhook
     matchConditions:
-      # Skips ReplicaSets of Deployments and Jobs of CronJobs, because their owners were checked. Other owners were not.
+      # Skips ReplicaSets and Jobs whose owners were checked.
       - &applied
         name: applied-by-somebody
         expression: >-
           !has(object.metadata.ownerReferences) ||
           !object.metadata.ownerReferences.exists(o, has(o.controller) && o.controller &&
-          [o.apiVersion, o.kind] in [['apps/v1', 'Deployment'], ['batch/v1', 'CronJob']])
+          [o.apiVersion, o.kind] in [['apps/v1', 'Deployment'], ['batch/v1', 'CronJob'], ['argoproj.io/v1alpha1', 'Rollout']])
+      # The pod template of a Rollout with workloadRef is checked in the workload that has it.
+      - &template
+        name: own-template
+        expression: '!has(object.spec.workloadRef)'
       # Our annotations on the pod template, or in places where they have no effect: on the workload, or on a CronJob's Jobs.
       - name: annotated
         expression: >-

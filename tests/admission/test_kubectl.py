@@ -18,7 +18,17 @@ import pytest
 from testbed.controlplane.client import Cluster
 from testbed.installation.webhook_config import VALIDATING, registration
 from testbed.processes.server import WebhookServer
-from tests.admission.workloads import CASES, EDITS, INVALID, LEADER, ORIGINALS, SERVICE, stateful_set, workload
+from tests.admission.workloads import (
+    CASES,
+    EDITS,
+    INVALID,
+    LEADER,
+    ORIGINALS,
+    SERVICE,
+    as_rollout,
+    stateful_set,
+    workload,
+)
 from webhook.admission.workloads import ALL_CHECKS
 from webhook.common.findings.links import DOCS_URL
 from webhook.inject.annotations.problems import MAX_WARNING_LENGTH
@@ -166,6 +176,30 @@ def test_job_is_reviewed_unless_its_owner_was(env: Environment, api_version: str
     owner = {"apiVersion": api_version, "kind": kind, "name": "importer", "uid": str(uuid.uuid4()), "controller": True}
     owned["metadata"]["ownerReferences"] = [owner]
     assert calls_webhook(env, owned, "apply", "--dry-run=server", "-f", "-") is checked
+
+
+def test_argo_rollout_is_reviewed_instead_of_its_replica_sets(env: Environment) -> None:
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    definition = {
+        "apiVersion": "apiextensions.k8s.io/v1",
+        "kind": "CustomResourceDefinition",
+        "metadata": {"name": "rollouts.argoproj.io"},
+        "spec": {
+            "group": "argoproj.io",
+            "scope": "Namespaced",
+            "names": {"kind": "Rollout", "plural": "rollouts"},
+            "versions": [{"name": "v1alpha1", "served": True, "storage": True, "schema": schema}],
+        },
+    }
+    rollout, child = as_rollout(workload(own=SERVICE, annotations=INVALID)), workload("ReplicaSet", INVALID)
+    with env.cluster.temporary(definition):
+        env.cluster.wait("the refusal", lambda: "habitat.sh/topology" in env.dry_run(rollout)[1])
+        assert env.dry_run(rollout)[0] == 1
+        rollout["spec"]["workloadRef"] = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
+        assert env.dry_run(rollout)[0] == 0
+    owner = {"apiVersion": rollout["apiVersion"], "kind": "Rollout", "name": "web", "uid": "1", "controller": True}
+    child["metadata"]["ownerReferences"] = [owner]
+    assert env.dry_run(child)[0] == 0
 
 
 def test_scaling_status_labels_and_the_children_of_a_workload_cost_no_call(env: Environment) -> None:

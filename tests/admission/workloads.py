@@ -45,6 +45,13 @@ def workload(
     return manifest
 
 
+def as_rollout(deployment: dict[str, Any], **strategy: Any) -> dict[str, Any]:
+    """Return a Deployment as an Argo Rollout. By default, it is a canary with the same rolling update."""
+    canary = {"canary": deployment["spec"].get("strategy", {}).get("rollingUpdate", {})}
+    spec = deployment["spec"] | {"strategy": strategy or canary}
+    return deployment | {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "spec": spec}
+
+
 def with_fields(pod: dict[str, Any] | None = None, **container: Any) -> dict[str, Any]:
     """Return a Deployment with these fields in its pod's spec, and in its container."""
     return workload(pod={"containers": [{"name": "web", "image": "i", **container}], **(pod or {})})

@@ -14,6 +14,7 @@ from testbed.samples.ring_pods import injected_pod, stored
 from testbed.servers.apiserver import FakeApiServer
 from webhook.cli.commands import switchover as command
 from webhook.common.names.keys import CHECKS_REPLICATION, SWITCHOVER, SWITCHOVER_REFUSED
+from webhook.common.objects.owners import ARGO_HASH
 from webhook.diagnosis.switchover import GapTimer, SwitchoverError, successor
 from webhook.rings.leadership.record import Copy, Record, to_text
 from webhook.rings.leadership.switchover import Refusal
@@ -184,3 +185,10 @@ def test_gap_timer_adds_up_the_time_without_a_ready_leader() -> None:
     for now, pods in steps.items():
         gap.observe([ring_pod(raw) for raw in pods], now)
     assert gap.seconds == 3
+
+
+@pytest.mark.parametrize(("owner", "workload"), [("ReplicaSet", "rollout/web"), ("CloneSet", "cloneset/web-77f")])
+def test_switchover_finds_the_pods_of_custom_kinds(owner: str, workload: str, api: FakeApiServer) -> None:
+    api["pods"] = [leader := pod(1, LEADS | {ARGO_HASH: "77f"})]
+    leader["metadata"]["ownerReferences"][0] |= {"kind": owner, "name": "web-77f"}
+    assert api.run("switchover", workload).exit_code == 1, "the group was found, and has no follower"

@@ -21,6 +21,7 @@ from webhook.admission.storage import (
 from webhook.admission.warnings import Detector, ReviewedWorkload
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import INJECTED, PREFIX
+from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import annotations_of, mapping, sequence
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.spec import SupervisorSpec
@@ -73,7 +74,8 @@ def _is_rolling_out(reviewed: ReviewedWorkload) -> bool:
     status = mapping(reviewed.workload.value, "status")
     if reviewed.workload.kind == "StatefulSet":
         return status.get("currentRevision") != status.get("updateRevision")
-    return reviewed.workload.kind == "Deployment" and status.get("updatedReplicas", 0) != status.get("replicas", 0)
+    has_old_pods = status.get("updatedReplicas", 0) != status.get("replicas", 0)
+    return reviewed.workload.kind in KINDS_WITH_REPLICA_SETS and has_old_pods
 
 
 def _changed_membership(edit: _Edit) -> Iterator[str]:

@@ -9,6 +9,7 @@ from typing import Any
 
 from webhook.admission.warnings import Detector, ReviewedWorkload, max_unavailable
 from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import mapping, sequence, string
 from webhook.common.objects.volumes import mount_containing
 
@@ -71,7 +72,7 @@ def _check_shared_claim(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     `maxSurge: 0` does not prevent that, because a Deployment does not wait for terminating pods (kubernetes.io,
     "Deployments", the note on availableReplicas in "Rollover").
     """
-    overlaps = reviewed.workload.kind == "Deployment" and not recreates_pods(reviewed)
+    overlaps = reviewed.workload.kind in KINDS_WITH_REPLICA_SETS and not recreates_pods(reviewed)
     protection = reviewed.protection if overlaps or (reviewed.replicas or 0) > 1 else None
     if protection is None or not protection.keeps_data:
         return

@@ -18,6 +18,7 @@ from webhook.admission.protection import Protection, ReplicationCheck, read_prot
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.names.keys import PREFIX, WRITTEN
 from webhook.common.objects.image_reference import ImageReference, release_number
+from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.common.plans.catalog import RUN_HOOKS_WITHOUT_EXEC
 from webhook.common.text import closest_match, escape_controls
@@ -75,7 +76,7 @@ class ReviewedWorkload:
     @property
     def replicas(self) -> int | None:
         """The number of replicas, or None for kinds that have no such field."""
-        if self.workload.kind not in ("Deployment", "StatefulSet", "ReplicaSet"):
+        if self.workload.kind not in (*KINDS_WITH_REPLICA_SETS, "StatefulSet", "ReplicaSet"):
             return None
         value = self.spec.get("replicas", 1)
         return value if isinstance(value, int) else 1
@@ -164,6 +165,11 @@ def max_unavailable(reviewed: ReviewedWorkload, count: int) -> int:
         if strategy.get("type") == "Recreate":
             return 0  # All members restart and elect a new leader (testbed/supervisor.md#elections)
         return _resolve_int_or_percent(mapping(strategy, "rollingUpdate").get("maxUnavailable", "25%"), count)
+    if reviewed.workload.kind == "Rollout":
+        # Blue/green, and a canary with a traffic router, stop old pods only when their replacements are available.
+        canary = mapping(reviewed.spec, "strategy").get("canary")
+        if isinstance(canary, dict) and not canary.get("trafficRouting"):
+            return _resolve_int_or_percent(canary.get("maxUnavailable", "25%"), count)
     if reviewed.workload.kind == "StatefulSet":
         strategy = mapping(reviewed.spec, "updateStrategy")
         if strategy.get("type") == "OnDelete":

@@ -34,6 +34,12 @@ webhooks:
         operations: [CREATE, UPDATE]
         resources: [jobs, cronjobs]
         scope: Namespaced
+      # This rule has no effect unless Argo Rollouts is installed.
+      - apiGroups: [argoproj.io]
+        apiVersions: [v1alpha1]
+        operations: [CREATE, UPDATE]
+        resources: [rollouts]
+        scope: Namespaced
     namespaceSelector:
       matchExpressions:
         # Includes namespaces without the label, to warn if it was forgotten.
@@ -44,13 +50,17 @@ webhooks:
           values:
             {{- include "habitat-webhook.excluded" . | nindent 12 }}
     matchConditions:
-      # Skips ReplicaSets of Deployments and Jobs of CronJobs, because their owners were checked. Other owners were not.
+      # Skips ReplicaSets and Jobs whose owners were checked.
       - &applied
         name: applied-by-somebody
         expression: >-
           !has(object.metadata.ownerReferences) ||
           !object.metadata.ownerReferences.exists(o, has(o.controller) && o.controller &&
-          [o.apiVersion, o.kind] in [['apps/v1', 'Deployment'], ['batch/v1', 'CronJob']])
+          [o.apiVersion, o.kind] in [['apps/v1', 'Deployment'], ['batch/v1', 'CronJob'], ['argoproj.io/v1alpha1', 'Rollout']])
+      # The pod template of a Rollout with workloadRef is checked in the workload that has it.
+      - &template
+        name: own-template
+        expression: '!has(object.spec.workloadRef)'
       # Our annotations on the pod template, or in places where they have no effect: on the workload, or on a CronJob's Jobs.
       - name: annotated
         expression: >-
@@ -84,6 +94,7 @@ webhooks:
         - *never
     matchConditions:
       - *applied
+      - *template
       - name: unannotated
         expression: >-
           ![object, has(object.spec.template) ? object.spec.template : object,

@@ -89,6 +89,24 @@ def stateful(name: str, pod_template: Pod | None = None, **spec: Any) -> dict[st
     return {"metadata": {"name": name, "namespace": "shop"}, "spec": {"template": pod_template or template(), **spec}}
 
 
+@pytest.mark.parametrize("is_referenced", [False, True], ids=["template", "workloadRef"])
+def test_doctor_and_explain_read_an_argo_rollout(api: FakeApiServer, is_referenced: bool) -> None:
+    rollout, child, api["deployments/source"] = (stateful(n, template(topology="leeder")) for n in ("web", "a", "b"))
+    child["metadata"]["ownerReferences"] = [
+        {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "controller": True}
+    ]
+    if is_referenced:
+        rollout["spec"] = {"workloadRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "source"}}
+    api.update({"replicasets": [child], "rollouts": [rollout], "rollouts/web": rollout})
+    assert findings_of(api) == ["Refused Rollout/web: the webhook refuses its new pods"]
+    assert "leeder" in api.run("explain", "rollout/web").stdout
+
+
+def test_doctor_needs_no_permission_for_rollouts_without_argo(api: FakeApiServer) -> None:
+    api["rollouts"] = 403
+    assert "rollouts" not in api.run("doctor").output
+
+
 def test_doctor_fix_names_what_it_cannot_restart_and_goes_on(api: FakeApiServer) -> None:
     api["v1/pods"] = [pod("bare"), *(pod(name, "StatefulSet") for name in ("paused", "manual", "theirs", "web"))]
     manual = stateful("manual", updateStrategy={"type": "OnDelete"})

@@ -28,6 +28,7 @@ from webhook.common.runtime.errors import CommandError
 from webhook.common.text import PROGRAM, closest_match
 from webhook.diagnosis.cluster.connection import api_errors, connect
 from webhook.diagnosis.cluster.installation import Installation, read_installation
+from webhook.diagnosis.cluster.workload_ref import resolve_template
 from webhook.diagnosis.explain.entries import CONFIGURATION, KINDS, WebhookEntry, webhook_entries
 from webhook.diagnosis.explain.explanation import Subject
 from webhook.diagnosis.explain.explanation import explain as explain_subject
@@ -286,7 +287,8 @@ def _fetch_subject(resource: Resource, name: str, client: Client, namespace: str
         raw = none_on_status(lambda: client.get(resource.path(namespace, name)), 404)
     if raw is None:
         raise CommandError(f'{resource.kind} "{name}" not found in namespace {namespace}; -n selects another namespace')
-    workload = KubeObject(raw, (), resource.api_version, resource.kind)
+    with api_errors(client, f"get the workloadRef of {resource.kind}/{name}"):
+        workload = resolve_template(client, resource, raw)
     if not isinstance(workload.template, dict):
         raise CommandError(f"{workload.label} has no pod template")
     return Subject.from_object(workload, resource, namespace, stored=resource is POD)

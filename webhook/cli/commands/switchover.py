@@ -22,7 +22,14 @@ from webhook.common.runtime.terminal import echo
 from webhook.common.text import PROGRAM, escape_controls, quote_value
 from webhook.diagnosis.cluster.connection import api_errors, connect, describe_connection_error
 from webhook.diagnosis.cluster.pod_watch import PodWatch, watch_pods
-from webhook.diagnosis.explain.resources import BY_KUBECTL_NAME, DAEMON_SET, DEPLOYMENT, REPLICA_SET, STATEFUL_SET
+from webhook.diagnosis.explain.resources import (
+    ARGO_ROLLOUT,
+    BY_KUBECTL_NAME,
+    DAEMON_SET,
+    DEPLOYMENT,
+    REPLICA_SET,
+    STATEFUL_SET,
+)
 from webhook.diagnosis.status.replication import replication_risk
 from webhook.diagnosis.switchover import (
     GapTimer,
@@ -55,7 +62,7 @@ Exit status:
   130  interrupted by Ctrl-C
 """
 
-_SUPPORTED_KINDS = (DEPLOYMENT, STATEFUL_SET, DAEMON_SET, REPLICA_SET)
+_SUPPORTED_KINDS = (DEPLOYMENT, STATEFUL_SET, DAEMON_SET, REPLICA_SET, ARGO_ROLLOUT)
 _PERMISSION_ADVICE = " get, list, watch and patch pods"
 _FIELD_MANAGER = "habitat-webhook-switchover"
 
@@ -135,12 +142,13 @@ def _parse_workload(words: tuple[str, ...]) -> tuple[str, str]:
     """Return the kind and the name of a workload. Like kubectl, accept "deployment/redis" and "deployment redis"."""
     word, _, name = "/".join(words).partition("/")
     resource = BY_KUBECTL_NAME.get(word.lower())
-    if resource is None or resource not in _SUPPORTED_KINDS or not name or "/" in name:
+    is_supported = resource in _SUPPORTED_KINDS if resource else word.isalnum()  # A custom kind can own pods, too.
+    if not is_supported or not name or "/" in name:
         kinds = ", ".join(resource.kind.lower() for resource in _SUPPORTED_KINDS)
         raise click.UsageError(
             f"{quote_value(' '.join(words))} is not a workload. Write KIND/NAME, with a KIND of {kinds}."
         )
-    return resource.kind, name
+    return resource.kind if resource else word, name
 
 
 def _warn_about_replication(client: Client, pod: RingPod, *, confirm: bool) -> bool:

@@ -12,15 +12,17 @@ from webhook.common.findings.model import Finding
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
+from webhook.common.objects.raw import controller_of
 from webhook.common.runtime.errors import CommandError
 from webhook.common.text import PROGRAM, pluralize
 from webhook.diagnosis.cluster.connection import api_errors
 from webhook.diagnosis.cluster.installation import Installation, read_installation
 from webhook.diagnosis.cluster.ring_reader import RingOptions, RingReader
+from webhook.diagnosis.cluster.workload_ref import resolve_template
 from webhook.diagnosis.doctor.examine import Examiner, has_ready_endpoint, is_top_level
 from webhook.diagnosis.doctor.report import DoctorReport
 from webhook.diagnosis.explain.entries import WebhookEntry
-from webhook.diagnosis.explain.resources import POD, RESOURCES, Resource
+from webhook.diagnosis.explain.resources import ARGO_ROLLOUT, POD, RESOURCES, Resource
 from webhook.diagnosis.queries import list_objects, read_namespace
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import KubeObject
@@ -48,11 +50,9 @@ def examine_cluster(client: Client, namespace: str, candidate: Policy | None = N
     for pod in _list(client, POD, namespace, report):
         examiner.examine_pod(pod)
         report.pods += 1
-    for resource in RESOURCES:
-        if resource is not POD:
-            for workload in filter(is_top_level, _list(client, resource, namespace, report)):
-                examiner.examine_workload(resource, KubeObject(workload, (), resource.api_version, resource.kind))
-                report.workloads += 1
+    for resource, workload in _list_workloads(client, namespace, report):
+        examiner.examine_workload(resource, workload)
+        report.workloads += 1
     for entry in installation.entries:
         _check_endpoints(client, entry, examiner, report)
     if examiner.uncompared_pods:
@@ -77,6 +77,21 @@ def _read_namespaces(client: Client, namespace: str, report: DoctorReport) -> di
         else:
             raise CommandError(f"there is no namespace {namespace}")
     return namespaces
+
+
+def _list_workloads(client: Client, namespace: str, report: DoctorReport) -> Iterator[tuple[Resource, KubeObject]]:
+    """Yield the top-level workloads. Argo is optional, so Rollouts are listed only if one of them has a ReplicaSet."""
+    owners = set()
+    for resource in (resource for resource in RESOURCES if resource not in (POD, ARGO_ROLLOUT)):
+        for raw in _list(client, resource, namespace, report):
+            owner = controller_of(raw)
+            owners.add((owner.get("apiVersion"), owner.get("kind")))
+            if is_top_level(raw):
+                yield resource, KubeObject(raw, (), resource.api_version, resource.kind)
+    if (ARGO_ROLLOUT.api_version, ARGO_ROLLOUT.kind) in owners:
+        with api_errors(client, "list rollouts"), _skip_if_forbidden(ARGO_ROLLOUT.plural, report):
+            rollouts = none_on_status(lambda: list(list_objects(client, ARGO_ROLLOUT.collection(namespace))), 404)
+            yield from ((ARGO_ROLLOUT, resolve_template(client, ARGO_ROLLOUT, raw)) for raw in rollouts or ())
 
 
 def _list(client: Client, resource: Resource, namespace: str, report: DoctorReport) -> Iterator[dict[str, Any]]:

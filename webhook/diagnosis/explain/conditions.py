@@ -100,7 +100,18 @@ _ANNOTATED = (
     "o.metadata.annotations.exists(name, name.startsWith('habitat.sh/')))"
 )
 
-_VALIDATED_OWNERS = frozenset({("apps/v1", "Deployment"), ("batch/v1", "CronJob")})
+_BUILT_IN_OWNERS = (("apps/v1", "Deployment"), ("batch/v1", "CronJob"))
+
+
+def _not_owned_by(*owners: tuple[str, str]) -> dict[str, Callable[[Variables], bool]]:
+    """Return the condition that skips the children of workloads with these API versions and kinds."""
+    expression = (
+        "!has(object.metadata.ownerReferences) || "
+        "!object.metadata.ownerReferences.exists(o, has(o.controller) && o.controller && "
+        f"[o.apiVersion, o.kind] in {[list(owner) for owner in owners]})"
+    )
+    return {expression: lambda variables: set(owners).isdisjoint(_controllers(variables))}
+
 
 CHART_CONDITIONS: Mapping[str, Callable[[Variables], bool]] = {
     "has(object.metadata.annotations) && ('habitat.sh/service' in object.metadata.annotations || "
@@ -112,12 +123,10 @@ CHART_CONDITIONS: Mapping[str, Callable[[Variables], bool]] = {
     ),
     "has(object.metadata.annotations) && 'habitat.sh/inject' in object.metadata.annotations && "
     "object.metadata.annotations['habitat.sh/inject'] == 'true'": lambda variables: _inject_value(variables) == "true",
+    "!has(object.spec.workloadRef)": lambda variables: "workloadRef" not in variables["object"]["spec"],
+    **_not_owned_by(*_BUILT_IN_OWNERS, ("argoproj.io/v1alpha1", "Rollout")),
+    **_not_owned_by(*_BUILT_IN_OWNERS),  # This and the next are from older charts, which may still be installed.
     "!has(object.metadata.ownerReferences) || "
-    "!object.metadata.ownerReferences.exists(o, has(o.controller) && o.controller && "
-    "[o.apiVersion, o.kind] in [['apps/v1', 'Deployment'], ['batch/v1', 'CronJob']])": lambda variables: (
-        _VALIDATED_OWNERS.isdisjoint(_controllers(variables))
-    ),
-    "!has(object.metadata.ownerReferences) || "  # from an older chart, which may still be installed
     "!object.metadata.ownerReferences.exists(o, has(o.controller) && o.controller)": lambda variables: (
         not _controllers(variables)
     ),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from webhook.common.kube.paths import path_to
+from webhook.common.objects.owners import ARGO_GROUP
 from webhook.diagnosis.queries import collection_path
 
 
@@ -37,6 +38,7 @@ DEPLOYMENT = Resource("apps", "v1", "Deployment", "deployments", "deploy")
 STATEFUL_SET = Resource("apps", "v1", "StatefulSet", "statefulsets", "sts")
 DAEMON_SET = Resource("apps", "v1", "DaemonSet", "daemonsets", "ds")
 REPLICA_SET = Resource("apps", "v1", "ReplicaSet", "replicasets", "rs")
+ARGO_ROLLOUT = Resource(ARGO_GROUP, "v1alpha1", "Rollout", "rollouts", "ro")
 
 RESOURCES = (
     POD,
@@ -48,6 +50,7 @@ RESOURCES = (
     Resource("batch", "v1", "CronJob", "cronjobs", "cj"),
     Resource("", "v1", "ReplicationController", "replicationcontrollers", "rc"),
     Resource("", "v1", "PodTemplate", "podtemplates", ""),
+    ARGO_ROLLOUT,
 )
 BY_KIND = {(resource.group, resource.kind): resource for resource in RESOURCES}
 
