@@ -121,3 +121,15 @@ def test_bind_to_a_group_that_gets_long_to_stop_is_a_note(bind, provider, is_not
     api.update(pods=[pods(2, bind=bind)[0], pods(2, group="web", **provider)[1]])
     notes = [(note["severity"], note["message"]) for note in all_findings(api, "BoundGroupDrains")]
     assert notes == [("note", "redis-0: a stopping pod of redis.web stays in members for up to 20 s")] * is_noted
+
+
+@pytest.mark.parametrize(
+    ("bind", "second", "is_noted"),
+    [("backend:redis.web", "green", True), ("backend:redis.web", "redis", False), ("a:service/web", "green", False)],
+)
+def test_bind_to_a_group_with_a_preview_is_a_note(bind, second, is_noted, api):
+    _, *providers = pods(3, group="web")
+    providers[1]["metadata"]["ownerReferences"][0]["name"] = f"{second}-5d8"
+    api.update(pods=[pods(3, bind=bind)[0], *providers])
+    expected = "redis-0: the members of redis.web are the pods of Deployment/green and Deployment/redis"
+    assert [note["message"] for note in all_findings(api, "BoundGroupHasVersions")] == [expected] * is_noted

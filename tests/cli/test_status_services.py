@@ -316,6 +316,17 @@ def test_workloads_that_share_a_leader_are_named(api: FakeApiServer) -> None:
     assert api.run("status").exit_code == 0
 
 
+@pytest.mark.parametrize(
+    ("label", "codes"), [("rollouts-pod-template-hash", []), ("example.com/hash", ["SharedGroup", "UnknownOwner"])]
+)
+def test_replica_sets_are_one_workload_only_for_a_known_owner(api: FakeApiServer, label: str, codes: list[str]) -> None:
+    group = pods(3, topology="leader", container=OWN_COMMAND)
+    for pod, template_hash in zip(group, "aab", strict=True):
+        pod["metadata"]["labels"][label] = template_hash
+        pod["metadata"]["ownerReferences"][0]["name"] = f"redis-{template_hash}"
+    assert list(findings(api, GroupSummary(), pods=group, poddisruptionbudgets=[BUDGET])) == codes
+
+
 def test_deleted_pod_is_not_named_as_a_leader(api: FakeApiServer) -> None:
     health = RingHealth(2, leaders={"redis.default": "deleted", "web.default": "web-0", "db.default": ""})
     ring = report(api, None, health, pods=pods(2, topology="leader", stateless="true"))

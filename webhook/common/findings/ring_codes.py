@@ -250,6 +250,13 @@ class RingCode(FindingKind, Enum):
         ),
         Trait.STATUS_ONLY,
     )
+    BOUND_GROUP_HAS_VERSIONS = (
+        "BoundGroupHasVersions",
+        Severity.NOTE,
+        "A bind names a service group that runs several versions, so a preview is in members before its promotion.",
+        "If the consumer's templates read members, bind to the Service, as in habitat.sh/bind: NAME:service/SERVICE.",
+        Trait.STATUS_ONLY,
+    )
     EXPORT_MISSING = (
         "BindExportMissing",
         Severity.ERROR,
@@ -336,6 +343,16 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "The pods of a service with data have a claim, but it is not mounted at or above the service's data folder.",
         "Name the volume in habitat.sh/data-volume. That does no harm if the service uses another folder.",
+    )
+    UNKNOWN_OWNER = (
+        "UnknownOwner",
+        Severity.NOTE,
+        "A leader group has an owner whose releases the controller may not recognize, so an edit can lose its data.",
+        (
+            "Back up the data before you change the ring, the service, or the group. Or use a Deployment, a "
+            "StatefulSet, or an Argo Rollout."
+        ),
+        Trait.STATUS_ONLY,
     )
     SHARED_GROUP = (
         "SharedGroup",

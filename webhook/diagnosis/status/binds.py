@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
+from webhook.common.text import join_names
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.diagnosis.status.report import RingStatus
 from webhook.diagnosis.status.reported import read_service_state
@@ -19,6 +20,7 @@ from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.lifecycle import STOP_SECONDS
 from webhook.rings.bound_services import BoundService
 from webhook.rings.delivery.offers import find_fault
+from webhook.rings.delivery.serving import versions
 from webhook.rings.pods import RingPod, full_name
 from webhook.rings.reporting.health import pod_names
 from webhook.rings.reporting.health_findings import bind_findings, describe_bind_problem
@@ -43,23 +45,26 @@ def check_binds(facts: RingFacts) -> Iterator[Finding]:
             yield Finding(RingCode.BOUND_SERVICE_EMPTY, message, tuple(map(full_name, pods)))
 
 
-def check_draining_providers(facts: RingFacts) -> Iterator[Finding]:
-    """Note the binds to a group whose pods get a long time to stop. They stay in `members` for that time.
+def check_bound_groups(facts: RingFacts) -> Iterator[Finding]:
+    """Note the binds whose `members` has pods that a Service would omit: a preview, or pods that take long to stop.
 
     Leader groups are left out: they have a long timeout for their restarts, and their consumers read `leader`.
     """
     safeguards = facts.cluster.evidence.safeguards
     pods = [pod for pod in facts.surviving_pods if pod.uid in safeguards and pod.gossips]
-    seconds: dict[str, int] = defaultdict(int)
-    consumers = defaultdict(list)
+    providers, consumers = defaultdict(list), defaultdict(list)
     for pod in pods:
         if not pod.has_leader_topology:
-            seconds[pod.service_group] = max(seconds[pod.service_group], safeguards[pod.uid].stop_seconds)
+            providers[pod.service_group].append(pod)
         for group in safeguards[pod.uid].bound_groups:
             consumers[group].append(pod)
     for group, bound in sorted(consumers.items()):
-        if seconds[group] > STOP_SECONDS:
-            message = f"{facts.names(bound)}: a stopping pod of {group} stays in members for up to {seconds[group]} s"
+        if len(names := sorted({str(version) for version in versions(providers[group])})) > 1:
+            message = f"{facts.names(bound)}: the members of {group} are the pods of {join_names(names)}"
+            yield Finding(RingCode.BOUND_GROUP_HAS_VERSIONS, message, tuple(map(full_name, bound)))
+        seconds = max((safeguards[pod.uid].stop_seconds for pod in providers[group]), default=0)
+        if seconds > STOP_SECONDS:
+            message = f"{facts.names(bound)}: a stopping pod of {group} stays in members for up to {seconds} s"
             yield Finding(RingCode.BOUND_GROUP_DRAINS, message, tuple(map(full_name, bound)))
 
 

@@ -20,7 +20,7 @@ from webhook.common.findings.model import Finding
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import BY_CONTROLLER, RingCode
 from webhook.common.text import join_clauses, join_names
-from webhook.diagnosis.status.binds import check_binds, check_draining_providers
+from webhook.diagnosis.status.binds import check_binds, check_bound_groups
 from webhook.diagnosis.status.configuration import configuration_findings, waves_in_progress
 from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
 from webhook.diagnosis.status.gateways import exposed_secrets
@@ -299,7 +299,7 @@ _RULES: tuple[Callable[[RingFacts], Iterator[Finding]], ...] = (
     _check_islands,
     _check_gossip,
     check_placement,
-    check_draining_providers,
+    check_bound_groups,
     _check_gateways,
     _check_configuration,
     _check_coverage,

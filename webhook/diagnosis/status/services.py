@@ -155,6 +155,7 @@ class ServiceExaminer:
             yield from self._check_saved_state(group, stateful)
             yield from self._check_claims(group, pods)
             yield from self._check_workloads(group, stateful)
+            yield from self._check_owners(group, stateful)
             yield from self._check_budgets(group, stateful)
 
     def _crashing_pods(self, pods: Sequence[RingPod], reported: CrashingPods | None) -> list[RingPod]:
@@ -303,6 +304,13 @@ class ServiceExaminer:
         if len(names := workload_names(members)) > 1:
             message = f"{join_names(names)} form one group, {group}, so they have one leader and the same data"
             yield Finding(RingCode.SHARED_GROUP, message, tuple(map(full_name, members)))
+
+    def _check_owners(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
+        """Yield a note if the pods of the next release may have another owner. Only those of the same one wait."""
+        unknown = [pod for pod in pods if pod.keeps_data and not pod.workload.has_rollouts]
+        if names := workload_names(unknown):
+            message = f"the data of {group} is not protected from an edit that replaces {join_names(names)}"
+            yield self._finding(RingCode.UNKNOWN_OWNER, unknown, message)
 
     def _check_budgets(self, group: str, pods: Sequence[RingPod]) -> Iterator[Finding]:
         """Yield a note unless the group has one pod, which no budget can protect without blocking every drain."""
