@@ -50,6 +50,7 @@ from testbed.services import (
     peerless,
     postgresql_lifecycle,
     probes,
+    releases,
     restarts,
     restores,
     rollouts,
@@ -91,7 +92,7 @@ MODULES += (fields, own_builder, rollouts)
 MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env)
 MODULES += (bind_restarts, bind_edits, saved_state, restores)
-MODULES += (peerless,)
+MODULES += (peerless, releases)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
