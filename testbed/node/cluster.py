@@ -10,8 +10,10 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import os
 import shlex
 import shutil
+import signal
 import sys
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -40,6 +42,7 @@ class NodeCluster(Cluster):
         super().__init__(access)
         self.name = state.folder.name
         self.folder = state.folder
+        self._control_plane = Node(self, state, 0)
         self.workers = [Worker(self, state, number) for number in range(1, state.workers + 1)]
 
     def worker(self, node_name: str) -> Worker:
@@ -56,6 +59,19 @@ class NodeCluster(Cluster):
         folder.mkdir(parents=True)
         for log in self.folder.glob("*/*.log"):
             shutil.copyfile(log, folder / f"{log.parent.name}-{log.name}")
+
+    @contextlib.contextmanager
+    def without_apiserver(self) -> Iterator[None]:
+        """Kill the API server, and start it again with the same flags after the block."""
+        machine = self._control_plane.machine
+        pid = machine.pid_of("kube-apiserver")
+        command = Path(f"/proc/{pid}/cmdline").read_text().split("\0")[:-1]
+        os.kill(pid, signal.SIGKILL)
+        try:
+            yield
+        finally:
+            machine.start(*command)
+            _wait_for_path(self._control_plane, "/readyz", "kube-apiserver")
 
     def restore(self) -> None:
         """Undo every failure and every cordon, and wait until all workers are Ready."""

@@ -26,6 +26,7 @@ from testbed.node.machine import NodeError
 from testbed.servers.builder import fake_builder
 from testbed.services import (
     age,
+    apiserver_outage,
     availability,
     bind_edits,
     bind_restarts,
@@ -50,6 +51,7 @@ from testbed.services import (
     peerless,
     postgresql_lifecycle,
     probes,
+    rejections,
     releases,
     restarts,
     restores,
@@ -93,6 +95,7 @@ MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env)
 MODULES += (bind_restarts, bind_edits, saved_state, restores)
 MODULES += (peerless, releases)
+MODULES += (rejections, apiserver_outage)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -243,6 +246,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
+    areas += ("rejected/", "apiserver-down/")
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

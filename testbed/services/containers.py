@@ -57,14 +57,19 @@ def inside(pod: Pod) -> Iterator[None]:
             enter(original.fileno())
 
 
-@contextlib.contextmanager
-def cut_off(pod: Pod, others: Sequence[Pod], port: int = 0) -> Iterator[None]:
-    """Drop the packets between a pod and other pods, or one port of theirs. The rules exist only in the pod."""
+def cut_off(pod: Pod, others: Sequence[Pod], port: int = 0) -> contextlib.AbstractContextManager[None]:
+    """Drop the packets between a pod and other pods, or one port of theirs."""
     source, target = (f"tcp sport {port}", f"tcp dport {port}") if port else ("", "")
     addresses = ", ".join(other.address for other in others)
+    return firewall(pod, f"ip saddr {{ {addresses} }} {source} drop", f"ip daddr {{ {addresses} }} {target} drop")
+
+
+@contextlib.contextmanager
+def firewall(pod: Pod, incoming: str, outgoing: str = "accept") -> Iterator[None]:
+    """Apply rules of nftables during the block. They exist only in the pod."""
     rules = f"""table {_TABLE} {{
-        chain input {{ type filter hook input priority 0; ip saddr {{ {addresses} }} {source} drop; }}
-        chain output {{ type filter hook output priority 0; ip daddr {{ {addresses} }} {target} drop; }}
+        chain input {{ type filter hook input priority 0; {incoming}; }}
+        chain output {{ type filter hook output priority 0; {outgoing}; }}
     }}"""
     # The open file keeps the namespace reachable if the container restarts.
     with _network(pod).open() as handle:

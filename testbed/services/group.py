@@ -47,6 +47,8 @@ class Setup:
     """The number of web servers that share the ring."""
     read_only: bool = False
     """Whether the root file system is read-only, which makes /hab/sup a volume."""
+    requests_cpu: bool = False
+    """Pods without a CPU request starve for seconds while a controller starts on the same cores."""
 
 
 @dataclass
@@ -74,6 +76,8 @@ class Group:
             workload.spec["template"]["spec"]["schedulerName"] = SCHEDULER
         if setup.read_only:
             workload.container.setdefault("securityContext", {})["readOnlyRootFilesystem"] = True
+        if setup.requests_cpu:
+            workload.container["resources"] = {"requests": {"cpu": "500m"}}
         if setup.volumes:
             run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
         database.prepare(workload)

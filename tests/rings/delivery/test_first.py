@@ -7,6 +7,7 @@ import pytest
 from tests.rings.delivery.application import Application
 from webhook.rings.delivery.problems import BindCause, BindProblem
 from webhook.rings.gossip.message import STAND_IN
+from webhook.rings.observation.client import Disconnect
 from webhook.rings.repairs import RepairKind
 
 LOWEST, LOW, HIGH = "1" * 32, "2" * 32, "e" * 32
@@ -97,7 +98,7 @@ def test_first_leaves_a_pod_on_a_dead_node_before_kubernetes_notices():
 def test_first_stays_if_the_controller_misses_its_pod_for_a_moment():
     application, first, _ = started()
     application.network.silent.add(first)
-    application._round({application.pods[first].uid: 0.0})
+    application._round({application.pods[first].uid: Disconnect(0, by_peer=False)})
     application.run(2)
     application.network.silent.clear()
     application.run(30)

@@ -74,8 +74,11 @@ class RingCode(FindingKind, Enum):
     NO_ANSWER = (
         "NoAnswer",
         Severity.ERROR,
-        "Supervisors have just stopped answering the controller. Their node may have failed.",
-        "Check their nodes: kubectl get pods -o wide. Within about a minute, another finding names the cause.",
+        "Supervisors have just stopped answering the controller. Their node may have failed, or a firewall blocks it.",
+        (
+            "Check their nodes (kubectl get pods -o wide), and any new NetworkPolicy. Within about a minute, another "
+            "finding names the cause."
+        ),
     )
     NO_PEER = (
         "NoPeer",
