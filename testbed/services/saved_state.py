@@ -1,9 +1,8 @@
-"""Test that a leader whose container restarts does not erase newer data, although /hab/sup is a volume."""
+"""Test that a member whose container restarts does not erase newer data, with and without controllers."""
 
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import functools
 import signal
 import time
@@ -21,12 +20,15 @@ from testbed.services.workload import Pod, until
 
 FROZEN_SECONDS = 18
 """The liveness probe would end a container that is frozen for much longer."""
-NO_CONTROLLER_SECONDS = 40
+NO_CONTROLLER_SECONDS = 60
+"""The members need most of this time for an election if their ring has 30 former members."""
 
 
 def _wait_until_saved(pod: Pod) -> None:
     """Wait until a Supervisor has saved the rumors that it has now."""
     folder, now = containers.path(pod, "/hab/sup/default/data"), time.time()
+    if folder.is_symlink():
+        folder = containers.path(pod, str(folder.readlink()))
     until("saved rumors", lambda: any(file.stat().st_mtime > now for file in folder.glob("*.rst")), 90, POLL_SECONDS)
 
 
@@ -59,26 +61,27 @@ def _without_controllers(run: Run) -> Iterator[None]:
         run.member.together(lambda: _scale_controllers(run.product, 2))
 
 
-def _kill_leader(run: Run, group: Group, result: Result, *, frozen: bool, controllers: bool) -> None:
-    """Kill a leader that has saved its election, and whose snapshot lacks half of the entries."""
+def _kill(run: Run, group: Group, result: Result, *, case: str, controllers: bool) -> None:
+    """Kill a member that has saved its election, and whose snapshot lacks half of the entries."""
     leader = group.workload.leader()
-    if group.database is replication:
-        redis(leader.address, "SAVE")
-    group.fill()
-    _wait_until_saved(leader)
     follower = next(pod for pod in group.pods() if pod.uid != leader.uid)
+    killed = follower if case == "follower" else leader
+    if group.database is replication:
+        redis(killed.address, "SAVE")
+    group.fill()
+    _wait_until_saved(killed)
 
     def has_restarted() -> bool:
-        return any(pod.uid == leader.uid and pod.restarts > leader.restarts for pod in group.pods())
+        return any(pod.uid == killed.uid and pod.restarts > killed.restarts for pod in group.pods())
 
     with group.writes(1, group.workload.address("-leader")) as result.traffic:
         with (
             contextlib.nullcontext() if controllers else _without_controllers(run),
-            _frozen(follower) if frozen else contextlib.nullcontext(),
+            _frozen(follower) if case == "frozen-follower" else contextlib.nullcontext(),
         ):
-            containers.kill(leader)
+            containers.kill(killed)
         until("the next container", has_restarted, START_SECONDS, POLL_SECONDS)
-        group.judge_recovery(result, may_lose_entries=not controllers and not group.database.SYNCHRONOUS)
+        group.judge_recovery(result)
     is_reported = "DataLost" in group.workload.kubectl("get", "events")
     if result.lost and any(result.lost):
         result.require(is_reported, "no Event reports the loss")
@@ -92,12 +95,15 @@ def _kill_leader(run: Run, group: Group, result: Result, *, frozen: bool, contro
 
 def _scenarios(kind: str, setup: Setup) -> Iterator[Scenario]:
     for prefix, controllers in (("", True), ("no-controller/", False)):
-        for suffix, frozen in (("followers-up", False), ("frozen-follower", True)):
-            name = f"data/restart/{prefix}{kind}/{suffix}"
-            attempt = functools.partial(_kill_leader, frozen=frozen, controllers=controllers)
-            hardened = dataclasses.replace(setup, read_only=True)
-            run = functools.partial(repeat, name=name, setup=hardened, attempt=attempt, in_step=not controllers)
+        for case in ("followers-up", "frozen-follower", "follower"):
+            name = f"data/restart/{prefix}{kind}/{case}"
+            attempt = functools.partial(_kill, case=case, controllers=controllers)
+            run = functools.partial(repeat, name=name, setup=setup, attempt=attempt, in_step=not controllers)
             yield Scenario(name, [name], run, batch=Batch(f"{prefix}restarts of leaders"), grouped=True)
 
 
-SCENARIOS = [*_scenarios("redis", Setup(REDIS)), *_scenarios("postgresql", Setup(POSTGRESQL, volumes=True))]
+SCENARIOS = [
+    *_scenarios("redis", Setup(REDIS, read_only=True)),
+    *_scenarios("writable-redis", Setup(REDIS)),
+    *_scenarios("postgresql", Setup(POSTGRESQL, volumes=True, read_only=True)),
+]

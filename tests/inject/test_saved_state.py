@@ -1,4 +1,4 @@
-"""A restarted container starts as a new member, also if /hab/sup is a volume."""
+"""A restarted container starts as a new member, which in a leader group can inherit the rumors of the last one."""
 
 from __future__ import annotations
 
@@ -12,12 +12,19 @@ import pytest
 from testbed.samples.pods import a_pod, patched, with_redis
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.inject import inject, saved_state
-from webhook.rings.gossip.message import STAND_IN
+from webhook.rings.gossip.message import STAND_IN, ElectionRumor, frame
 
 READ_ONLY = {"securityContext": {"readOnlyRootFilesystem": True}}
 OWN_PROBE = {"readinessProbe": {"tcpSocket": {"port": 6379}}}
 OWN_HOOK = {"lifecycle": {"preStop": {"sleep": {"seconds": 4}}}}
+LEADER = with_redis(topology="leader")
 OLD_ID = "9f" * 16
+
+
+def rumors(member_id: str) -> bytes:
+    """Return an entry of the member list, and an election that the old id has won, between bytes that are no text."""
+    member = b"\n\x34\n\x20%s\x10\0\x1a\x0810.0.0.1" % member_id.encode()
+    return b"\2\0\xff" + member + b"\0\0" + frame(ElectionRumor(OLD_ID, "redis.default", 0), None)
 
 
 def script_of(pod):
@@ -39,25 +46,35 @@ class Container:
 
     def __init__(self, root: Path, shell: str) -> None:
         self.root, self.bin, self.state = root, root / "bin", root / "hab/sup/default"
-        for folder in (self.bin, self.state / "data", self.state / "specs"):
-            folder.mkdir(parents=True)
-        for name in ("sh", "rm", "date"):
+        self.labels, self.memory = root / "labels", root / "shm"
+        for folder in (self.bin, self.memory):
+            folder.mkdir()
+        for name in ("sh", "rm", "date", "mkdir", "ln", "grep", "sed", "wc", "basename"):
             program = shutil.which(shell if name == "sh" or shell == "busybox" else name)
             (self.bin / name).symlink_to(program)
         (self.bin / "hab").write_text('#!/bin/sh\necho "$@" "$random$now$HAB_LAUNCH_BINARY" "$PWD"\n')
         (self.bin / "hab").chmod(0o755)
 
     def save_state(self) -> None:
-        for name in ("MEMBER_ID", f"data/{OLD_ID}.rst", "data/INCARNATION", "specs/other.spec"):
+        for name in ("MEMBER_ID", "data/INCARNATION", "specs/other.spec"):
+            (self.state / name).parent.mkdir(parents=True, exist_ok=True)
             (self.state / name).write_text(OLD_ID)
+        (self.state / f"data/{OLD_ID}.rst").write_bytes(rumors(OLD_ID))
 
-    def start(self, **options: str) -> set[str]:
-        """Run the script, and return the files that the Supervisor finds."""
-        script = script_of(a_pod(with_redis(**options), **READ_ONLY)).replace(" /hab/", f" {self.root}/hab/")
-        command = [self.bin / "sh", "-c", script, "launch", "run", "core/redis"]
+    def run_member(self, role: str = "leader", fields=READ_ONLY) -> None:
+        """Run the first container of a member of a leader group."""
+        self.start(fields, topology="leader")
+        self.save_state()
+        self.labels.write_text(f'app="redis"\nhabitat.sh/{role}="true"')
+
+    def start(self, fields=READ_ONLY, functions: str = "", **options: str) -> set[str]:
+        """Run the script, and return the files that the Supervisor finds. Shell `functions` replace programs."""
+        script = script_of(a_pod(with_redis(**options), **fields)).replace("/dev/shm", str(self.memory))
+        script = script.replace(" /hab/", f" {self.root}/hab/").replace("/habitat-launch-script", str(self.root))
+        command = [self.bin / "sh", "-c", f"sleep() {{ :; }}; {functions}\n{script}", "launch", "run", "core/redis"]
         variables = {"PATH": str(self.bin), "HAB_LAUNCH_BINARY": "launch", "random": "own"}
         result = subprocess.run(command, env=variables, cwd="/", capture_output=True, text=True, check=False)
-        assert (result.returncode, result.stdout, result.stderr) == (0, "sup run core/redis own /\n", "")
+        assert (result.returncode, result.stdout.splitlines()[-1], result.stderr) == (0, "sup run core/redis own /", "")
         return {str(path.relative_to(self.state)) for path in self.state.rglob("*") if path.is_file()}
 
     @property
@@ -90,15 +107,51 @@ def test_restarted_member_of_a_leader_group_loses_elections(container):
     assert re.fullmatch(r"0{12}[0-9a-f]{20}", first)
     assert first > STAND_IN
 
+    container.save_state()
     container.start(topology="leader")
     assert container.member_id != first
     assert container.member_id[:20] <= first[:20]
 
 
+@pytest.mark.parametrize(("role", "fields"), [("leader", READ_ONLY), ("follower", {})])
+def test_member_that_keeps_its_label_inherits_the_rumors_but_not_the_leadership(container, role, fields):
+    container.run_member(role, fields)
+    if not fields:
+        shutil.rmtree(container.root / "hab")
+    container.start(fields, topology="leader")
+    found = {file.name: file.read_bytes() for file in (container.state / "data").iterdir()}
+    assert found == {f"{container.member_id}.rst": rumors(container.member_id), "INCARNATION": OLD_ID.encode()}
+
+
+def test_rumors_are_discarded_if_a_controller_removes_the_label_during_the_wait(container):
+    container.run_member()
+    controller = f"sleep() {{ : >'{container.labels}'; }}"
+    assert container.start(functions=controller, topology="leader") == {"MEMBER_ID", "specs/other.spec"}
+
+
+def test_rumors_are_discarded_after_a_reboot(container):
+    container.run_member()
+    (container.memory / "habitat-sup").rmdir()
+    assert container.start(topology="leader") == {"MEMBER_ID", "specs/other.spec"}
+
+
+def test_rumors_are_discarded_if_sed_damages_them(container):
+    container.run_member()
+    container.start(functions="sed() { echo; }", topology="leader")
+    assert not list(container.state.glob("data/*.rst"))
+
+
+def test_supervisor_keeps_its_own_folder_without_shared_memory(container):
+    container.memory.rmdir()
+    container.start({}, topology="leader")
+    assert not (container.state / "data").is_symlink()
+
+
 def test_leader_gets_a_new_id_in_an_image_with_only_a_shell(container):
     container.save_state()
-    (container.bin / "rm").unlink()
-    (container.bin / "date").unlink()
+    for program in container.bin.iterdir():
+        if program.name not in ("sh", "hab"):
+            program.unlink()
     package = container.root / "hab/pkgs/chef/hab/2.1.78/20260101000000/bin"
     package.mkdir(parents=True)
     (container.bin / "hab").rename(package / "hab")
@@ -128,6 +181,21 @@ def test_script_has_nothing_that_flux_or_the_kubelet_would_replace():
 )
 def test_state_is_discarded_where_a_volume_would_keep_it(pod, discards):
     assert saved_state.is_in(script_of(pod)) is discards
+
+
+@pytest.mark.parametrize(
+    ("pod", "spec", "inherits"),
+    [
+        (a_pod(LEADER), {}, True),
+        (a_pod(LEADER), {"hostIPC": True}, False),
+        (a_pod(with_redis(topology="leader", stateless="true")), {}, False),
+        (a_pod(with_redis(topology="leader", ready_port="6379", shutdown_timeout="60")), {}, False),
+        (with_volume(LEADER, "/dev/shm", {"emptyDir": {"medium": "Memory"}}), {}, True),
+        (with_volume(LEADER, "/dev/shm", {"hostPath": {"path": "/dev/shm"}}), {}, False),
+    ],
+)
+def test_writable_pod_gets_a_script_only_with_data_a_certain_shell_and_its_own_shared_memory(pod, spec, inherits):
+    assert bool(script_of(pod | {"spec": pod["spec"] | spec})) is inherits
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 
 | step | a pod gets it |
 |---|---|
-| `saved_state.py` | if /hab/sup is a volume, and the pod needs a shell to become Ready, or to stop a leader |
+| `saved_state.py` | in a leader group with data, or if /hab/sup is a volume; but only if it needs a shell anyway |
 | `config_script.py` | with `habitat.sh/config-from-env` |
 """
 
@@ -53,20 +53,28 @@ def prepare(
     if options.config_from_env:
         _check_container(spec, container, collector)
         steps, shell = [config_script.step(spec.service)], _DEFAULT_SHELL
-    if saved_state.must_discard(options, container, pod_spec, storage):
+    files: list[Fields] = [
+        {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
+    ]
+    keeps_data = options.topology == "leader" and not options.stateless
+    rejoins = keeps_data and saved_state.can_rejoin(container, pod_spec)
+    on_volume = saved_state.must_discard(options, container, pod_spec, storage)
+    if on_volume or rejoins:
         shell = shell or needed_shell(container, injected_probes)
-        keeps_data = options.topology == "leader" and not options.stateless
-        if keeps_data and lifecycle.gets_script(target, pod_spec, options):  # That script needs the same shell.
+        would_resume = keeps_data and on_volume
+        if would_resume and lifecycle.gets_script(target, pod_spec, options):  # That script needs the same shell.
             shell = shell or startup.expected_shell(container)
         if obstacle := _obstacle(container, shell):
-            if keeps_data:
+            if would_resume:
                 collector.advise(f"a leader that restarts can erase newer data: {obstacle}")
+        elif rejoins:
+            steps.insert(0, saved_state.rejoin(f"/{SCRIPT_VOLUME}/labels", on_volume=on_volume))
+            files.append({"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}})
         else:
-            steps.insert(0, saved_state.step(options))
+            steps.insert(0, saved_state.NEW_MEMBER)
     if not steps:
         return {}
-    item = {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
-    storage.add_volume(SCRIPT_VOLUME, {"downwardAPI": {"items": [item]}})
+    storage.add_volume(SCRIPT_VOLUME, {"downwardAPI": {"items": files}})
     storage.add_mount(SCRIPT_VOLUME, f"/{SCRIPT_VOLUME}", read_only=True)
     return {LAUNCH_SCRIPT: f"#!{shell}\n" + _SCRIPT.render(steps="".join(steps).rstrip())}
 

@@ -1,9 +1,6 @@
 """Write the step of the launch script that makes a restarted container a new member of its ring.
 
-If /hab/sup is a volume, the next Supervisor of a pod loads the member id and the elections of the last one
-(testbed/supervisor.md#saved-state). A former leader then resumes its role before any controller can intervene, with
-whatever data its service had saved, and its followers copy that. Without such a volume it is a new member, which has
-to wait for an election. The step removes that difference. It keeps the specs of the services.
+The step has two forms, `scripts/launch-new-member.sh` and `scripts/launch-rejoin.sh`, whose comments have the reasons.
 """
 
 from __future__ import annotations
@@ -11,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.common.objects.raw import mapping, sequence
+from webhook.common.objects.volumes import mount_containing
 from webhook.inject import filesystem
 from webhook.inject.annotations.options import Options
 from webhook.inject.scripts import Script
@@ -19,16 +18,32 @@ from webhook.inject.volumes import Storage, mounts_by_path
 _FOLDER = "/hab/sup/default"
 _MEMBER_ID = f"{_FOLDER}/MEMBER_ID"
 
-_STEP = Script("launch-new-member.sh")
-_LOW_ID = Script("launch-low-id.sh").render()
+WAIT_SECONDS, POLL_SECONDS = 5, 0.25
+"""A restarted member waits this long for a controller, which usually reacts before the container has started."""
+SAVE_SECONDS = 5
+
+NEW_MEMBER = Script("launch-new-member.sh").render()
+_REJOIN = Script("launch-rejoin.sh")
+_LINK = Script("launch-rejoin-link.sh").render().rstrip()
 
 
-def step(options: Options) -> str:
-    """Return the lines that discard the saved state.
+def rejoin(labels_path: str, *, on_volume: bool) -> str:
+    """Return the step for a leader group with data. In other groups, its low id would become `first` in all binds."""
+    return _REJOIN.render(
+        labels=labels_path,
+        link="" if on_volume else _LINK,
+        tries=round(WAIT_SECONDS / POLL_SECONDS),
+        poll_seconds=POLL_SECONDS,
+        save_seconds=SAVE_SECONDS,
+    )
 
-    Only the members of a leader group get a low id. In other groups, it would make them `first` in all binds.
-    """
-    return _STEP.render(low_id=_LOW_ID if options.topology == "leader" else "")
+
+def can_rejoin(container: Mapping[str, Any], pod_spec: Mapping[str, Any]) -> bool:
+    """Return whether /dev/shm belongs to this pod alone, and is empty after a reboot."""
+    if not (mount := mount_containing(container, "/dev/shm")):  # noqa: S108 - a path in the container
+        return not pod_spec.get("hostIPC")
+    volumes = (volume for volume in sequence(pod_spec, "volumes") if volume.get("name") == mount.get("name"))
+    return any(mapping(volume, "emptyDir").get("medium") == "Memory" for volume in volumes)
 
 
 def is_in(script: str) -> bool:
@@ -37,7 +52,7 @@ def is_in(script: str) -> bool:
 
 
 def must_discard(options: Options, container: Mapping[str, Any], pod_spec: Mapping[str, Any], storage: Storage) -> bool:
-    """Return whether a container needs the step.
+    """Return whether a volume would give the next Supervisor a state that it must not load.
 
     A volume that outlives the pod was mounted to keep the state, such as the result of `hab config apply`. That choice
     is respected unless it endangers the data of a leader group.

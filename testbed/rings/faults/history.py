@@ -28,7 +28,7 @@ _PACKAGES = {
 }
 """The kinds of packages, and how often each is drawn."""
 
-_OWN_STATES = {OwnState.NONE: 2, OwnState.DISCARDED: 2, OwnState.KEPT: 1}
+_OWN_STATES = {OwnState.NONE: 1, OwnState.INHERITED: 2, OwnState.DISCARDED: 1, OwnState.KEPT: 1}
 _FORMER_MEMBERS = (0, 0, 0, 30)
 
 _REJECTED_SHARE = 0.25

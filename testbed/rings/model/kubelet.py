@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cache
@@ -16,9 +16,12 @@ from testbed.rings.model.apiserver import MASTER_KEY, PORT, ApiServer, StoredPod
 from testbed.samples.pods import a_pod, injected, with_redis
 from testbed.supervisor.running.clock import Clock
 from testbed.supervisor.running.network import Network
+from testbed.supervisor.running.saved import SavedState
 from testbed.supervisor.running.service import HEALTHY, Package, Storage
-from testbed.supervisor.running.supervisor import Supervisor
+from testbed.supervisor.running.supervisor import PERSIST_SECONDS, Supervisor
 from webhook.common.names.rings import Ring
+from webhook.inject import saved_state
+from webhook.inject.membership import FOLLOWER_LABEL
 
 GRACE_PERIOD_SECONDS = 30.0
 """The default of terminationGracePeriodSeconds, which the API server adds to the time of a deletion."""
@@ -29,7 +32,9 @@ class OwnState(StrEnum):
 
     NONE = "none"
     DISCARDED = "discarded"
-    """It is a volume, and the launch script gives a restarted member a low id."""
+    """It is a volume, and the launch script gives a restarted member a low id, as in version 0.4.0."""
+    INHERITED = "inherited"
+    """The member also inherits the saved rumors, unless a controller removes the label of its role in time."""
     KEPT = "kept"
     """It is a volume, and the pod has no launch script, as one of version 0.3.0."""
 
@@ -219,14 +224,18 @@ class Nodes(Kubelets[Pod], Network):
     def _launch(self, pod: Pod) -> None:
         # The random prefix keeps member ids from sorting in the order in which they were created.
         prefix = f"{self.random.getrandbits(16):04x}"
-        if pod.template.own_state is OwnState.DISCARDED and pod.starts > 1:
+        own_state = pod.template.own_state
+        inherits, saved = own_state is OwnState.INHERITED, pod.saved if own_state is OwnState.KEPT else SavedState()
+        if (inherits or own_state is OwnState.DISCARDED) and pod.starts > 1:
             prefix = f"0000{0xFFFF - int(self.clock.now):04x}"
         process = Supervisor(
             self.clock,
             self,
             self.random,
             identity=f"{prefix}-{pod.stored.uid}/{pod.starts}",
-            saved=pod.saved if pod.template.own_state is OwnState.KEPT else None,
+            saved=saved,
+            persist_seconds=saved_state.SAVE_SECONDS if inherits else PERSIST_SECONDS,
+            launch_script=self._rejoin(pod, saved) if inherits else (),
             address=pod.address,
             hostname=pod.stored.name,
             group=f"web.{pod.template.group}",
@@ -239,6 +248,19 @@ class Nodes(Kubelets[Pod], Network):
         )
         self.processes.append((pod.ring, process))
         self._on_running(pod, process)
+
+    def _rejoin(self, pod: Pod, saved: SavedState) -> Iterator[float]:
+        """Take the steps of launch-rejoin.sh. A kubelet that does not sync is assumed to have the old label."""
+        last = pod.saved.members.get(pod.saved.identity)
+        for _ in range(round(saved_state.WAIT_SECONDS / saved_state.POLL_SECONDS)):
+            has_role = pod.stored.is_labeled or FOLLOWER_LABEL in pod.stored.labels
+            has_rebooted = last is None or last.address != pod.address
+            if has_rebooted or (not has_role and self.kubelet_syncs(pod.node)):
+                break
+            yield saved_state.POLL_SECONDS
+        else:
+            saved.inherit(pod.saved)
+        pod.saved = saved
 
     def _on_crashed(self, pod: Pod, code: int) -> None:
         self.exits.append((pod.stored.uid, code))

@@ -21,3 +21,9 @@ class SavedState:
     elections: Mapping[str, Election] = field(default_factory=dict)
     departures: frozenset[str] = frozenset()
     """The ids about which it has received a Departure message."""
+
+    def inherit(self, last: SavedState) -> None:
+        """Take the rumors of the last container, and its entry in the member list, as launch-rejoin.sh does."""
+        self.members = {self.identity if i == last.identity else i: known for i, known in last.members.items()}
+        self.incarnation, self.departures = last.incarnation, last.departures
+        self.rumors, self.elections = last.rumors, last.elections

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import contextlib
 import tomllib
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
@@ -84,6 +84,8 @@ class Supervisor(Gossip):
         identity: str,
         address: str,
         saved: SavedState | None = None,
+        persist_seconds: float = PERSIST_SECONDS,
+        launch_script: Iterable[float] = (),
         sys_ip: str = "",
         file: Callable[[], str | None] | None = None,
         peers: list[str] | None = None,
@@ -104,7 +106,7 @@ class Supervisor(Gossip):
         self.saved = saved or SavedState()
         self.saved.identity = identity = self.saved.identity or identity
         super().__init__(clock, network, random, identity=identity, address=address, key=key)
-        self.incarnation, self._sys_ip = self.saved.incarnation, sys_ip or address.partition(":")[0]
+        self._persist_seconds, self._sys_ip = persist_seconds, sys_ip or address.partition(":")[0]
         self.file, self.initial = file, list(peers or ())
         self.group, self.leads, self.hostname = group, leads, hostname
         self.binds, self._waits_for_binds = binds or {}, waits_for_binds
@@ -151,7 +153,15 @@ class Supervisor(Gossip):
         self._shown_version = 0
         self._peers_text: str | None = None
         self._peers_changed = True
-        clock.after(START_SECONDS, self._start)
+        self._launch(iter(launch_script))
+
+    def _launch(self, script: Iterator[float]) -> None:
+        """Start after a script, which yields the seconds of each of its sleeps, and may change the saved state."""
+        if (seconds := next(script, None)) is None:
+            self.incarnation = self.saved.incarnation
+            self.clock.after(START_SECONDS, self._start)
+        elif self.running:
+            self.clock.after(seconds, self._launch, script)
 
     def _start(self) -> None:
         if not self.running:
@@ -289,7 +299,7 @@ class Supervisor(Gossip):
         self._shown_status, self.health = self.service.status, self.service.health_output()
         if not self.running:
             return
-        if self.clock.now - self._saved_at >= PERSIST_SECONDS:
+        if self.clock.now - self._saved_at >= self._persist_seconds:
             self._save_state()
         self._load_config()
         if self._service_must_wait():

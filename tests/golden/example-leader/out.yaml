@@ -44,7 +44,40 @@ spec:
         habitat.sh/ring: redis
         # Accepts Chef's license for these pods.
         habitat.sh/license: accept-no-persist
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ac30c6c0e36a3883","added":{"args":["--group=production","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_REDIS","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,699249083,4273501543,2225209023,4282999021,327342513],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"lifecycle":[2348407332],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[4031141910,4031141910,1138987844,1547530184]}}'
+        habitat.sh/launch-script: |
+          #!/bin/sh
+          unset HAB_LAUNCH_BINARY
+          [ "$HAB_PERSIST_LOOP_PERIOD_SECS" ] || export HAB_PERSIST_LOOP_PERIOD_SECS=5
+          trap exit TERM
+          (
+            memory=/dev/shm/habitat-sup rebooted=
+            mkdir -m 700 $memory && rebooted=yes
+            mkdir -p /hab/sup/default
+            cd /hab/sup/default || exit
+            [ ! -e data ] && [ -O "$memory" ] && printf %65536s '' >"$memory/room" && ln -s "$memory" data
+            rm -f "$memory/room"
+            set -- data/*.rst
+            [ -e "$1" ] || exit
+            old=$(basename "$1" .rst)
+            IFS=- read -r _ _ _ _ random </proc/sys/kernel/random/uuid && now=$(date +%s)
+            new=$(printf %020x%s $((0xffffffff - now)) "$random")
+            unnoticed() { [ ! "$rebooted" ] && grep -qE '^habitat.sh/(leader|follower)="true"' /habitat-launch-script/labels; }
+            tries=20
+            while unnoticed && [ $((tries -= 1)) -ge 0 ] && sleep 0.25; do :; done
+            if unnoticed; then
+              echo "habitat.sh: no controller has noticed this restart, so the Supervisor starts with its saved rumors"
+              after=$(printf '\020')
+              LC_ALL=C sed "s/^ $old$after/ $new$after/" "$1" >"data/$new.rst"
+              [ "$(wc -c <"$1")" -eq "$(wc -c <"data/$new.rst")" ] || rm "data/$new.rst"
+            else
+              rm -f data/INCARNATION
+            fi
+            rm -f MEMBER_ID "$@"
+            [ "$random" ] && printf %s "$new" >MEMBER_ID
+          ) 2>/dev/null
+          command -v hab >/dev/null && exec hab sup "$@"
+          for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ac30c6c0e36a3883","added":{"args":["--group=production","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_REDIS","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,699249083,4273501543,2225209023,953502341,4282999021,327342513],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"lifecycle":[2348407332],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[4031141910,4031141910,1138987844,1547530184],"annotations":[2603790267]}}'
     spec:
       containers:
         - name: redis
@@ -106,6 +139,8 @@ spec:
               value: habitat-ring-redis.default.svc.cluster.local
             - name: HAB_LICENSE
               value: accept-no-persist
+            - name: HAB_LAUNCH_BINARY
+              value: /habitat-launch-script/launch
             - name: HAB_REDIS
               value: |
                 protected-mode = "no"
@@ -180,6 +215,9 @@ spec:
             - name: habitat-peers
               mountPath: /habitat
               readOnly: true
+            - name: habitat-launch-script
+              mountPath: /habitat-launch-script
+              readOnly: true
       # Spreads the members over nodes, so that a failed node affects only one.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -204,6 +242,16 @@ spec:
               - path: peers
                 fieldRef:
                   fieldPath: metadata.annotations['habitat.sh/peers']
+        - name: habitat-launch-script
+          downwardAPI:
+            items:
+              - path: launch
+                fieldRef:
+                  fieldPath: metadata.annotations['habitat.sh/launch-script']
+                mode: 365
+              - path: labels
+                fieldRef:
+                  fieldPath: metadata.labels
 ---
 # A drain evicts one member at a time.
 apiVersion: policy/v1

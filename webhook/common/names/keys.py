@@ -32,7 +32,7 @@ EVICTABLE_VOLUMES = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volume
 
 WRITTEN: Mapping[str, str] = {
     INJECTED: "A record of what was injected.",
-    LAUNCH_SCRIPT: "The script that runs before each Supervisor, for `config-from-env` or a volume at `/hab/sup`.",
+    LAUNCH_SCRIPT: "The script that runs before each Supervisor, for `config-from-env` or to handle restarts.",
     PEERS: "The addresses of the pod's peers, written by the controller.",
     CONFIG_GENERATION: "A hash of the mounted configuration. The controller updates it to speed up changes.",
     SWITCHOVER: "A request on the leader's pod to hand over, to the named pod or to `any`. The controller removes it.",

@@ -101,6 +101,12 @@ _WRITABLE = InjectionCause(
     "The Supervisor writes to a few folders, and this user could not write there otherwise.",
     "what-is-injected.md#users-and-security-contexts",
 )
+_RESTARTS = InjectionCause(
+    "Restarts of the container",
+    "Needed in a leader group, or with a volume at /hab/sup.",
+    "A script lets a restarted container join its ring as a new member, so that it does not lead without the data.",
+    "what-is-injected.md#restarts-of-the-container",
+)
 _EVICTABLE = InjectionCause(
     "Scratch volumes",
     "Needed by the injected emptyDir volumes.",
@@ -125,7 +131,12 @@ _PRE_STOP = InjectionCause(
     "The service keeps running for a moment after the pod is deleted, until no new request reaches it.",
     "what-is-injected.md#stopping",
 )
-_DEFAULTS = {"startupProbe": _STARTUP, "lifecycle": _PRE_STOP, "preStop": _PRE_STOP}
+_DEFAULTS = {
+    "startupProbe": _STARTUP,
+    "lifecycle": _PRE_STOP,
+    "preStop": _PRE_STOP,
+    **dict.fromkeys((LAUNCHER_VARIABLE, LAUNCH_SCRIPT, SCRIPT_VOLUME), _RESTARTS),
+}
 """The causes of values whose option is not set."""
 
 _OTHERS = {
