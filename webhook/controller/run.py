@@ -13,7 +13,7 @@ from webhook.common.runtime.build import commit
 from webhook.common.runtime.health import health_server
 from webhook.common.runtime.log import Log
 from webhook.common.runtime.process import raise_file_limit
-from webhook.common.runtime.signals import handle_signals
+from webhook.common.runtime.signals import delay_stop, handle_signals
 from webhook.controller.certificates.controller import CertificateController
 from webhook.controller.manager import ControllerContext, Manager, Runnable
 from webhook.controller.rings.controller import RingController
@@ -21,6 +21,10 @@ from webhook.controller.rings.metrics import ControllerMetrics
 from webhook.controller.rings.reconcile.writes import WORKERS
 from webhook.controller.settings import ControllerSettings
 from webhook.controller.uninjected import UninjectedPodChecker
+
+_HANDOVER_SECONDS = 10.0
+"""After SIGTERM, the controller keeps its Lease for up to this long while a leader changes. A drain can evict both. The
+next controller would begin the handover again, and the leader's pod would end in the middle of it."""
 
 
 def run(settings: ControllerSettings) -> None:
@@ -76,7 +80,7 @@ def run(settings: ControllerSettings) -> None:
         commit=commit(),
     )
     try:
-        manager.run(runnables, stop)
+        manager.run(runnables, delay_stop(stop, rings.is_changing_a_leader, _HANDOVER_SECONDS))
     finally:
         health.stop()
         client.close()

@@ -5,8 +5,12 @@ from __future__ import annotations
 import os
 import signal
 import threading
+import time
+from collections.abc import Callable
 
 from webhook.common.runtime.log import Log
+
+_POLL_SECONDS = 0.1
 
 
 def handle_signals(log: Log, announce: Log) -> threading.Event:
@@ -31,3 +35,20 @@ def handle_signals(log: Log, announce: Log) -> threading.Event:
         signal.signal(number, request_stop)
     signal.signal(signal.SIGHUP, on_hangup)
     return stop
+
+
+def delay_stop(stop: threading.Event, is_busy: Callable[[], bool], max_seconds: float) -> threading.Event:
+    """Return an event that is set after `stop`, as soon as the process is no longer busy or the time is over."""
+    delayed = threading.Event()
+
+    def wait() -> None:
+        stop.wait()
+        deadline = time.monotonic() + max_seconds
+        try:
+            while is_busy() and time.monotonic() < deadline:
+                time.sleep(_POLL_SECONDS)
+        finally:
+            delayed.set()
+
+    threading.Thread(target=wait, name="delayed stop", daemon=True).start()
+    return delayed

@@ -42,10 +42,12 @@ from webhook.rings.bound_services import BoundService, bound_service
 from webhook.rings.config_sources import Source
 from webhook.rings.healing.healer import HealResult
 from webhook.rings.keys import runs_without_key
+from webhook.rings.leadership.evidence.status import can_lead
+from webhook.rings.leadership.record import Phase, from_text
 from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.peers import has_live_peer
 from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import SELECTOR, RingPod
+from webhook.rings.pods import SELECTOR, RingPod, leader_groups
 
 _DEBOUNCE_PODS = 20_000
 _MAX_DEBOUNCE = 0.25
@@ -143,6 +145,16 @@ class RingController:
     def not_listening(self) -> list[RingPod]:
         """Return the Ready pods whose service has stopped listening. Call it from any thread."""
         return self._reconciler.states.not_listening()
+
+    def is_changing_a_leader(self) -> bool:
+        """Return whether the clients of a group wait for this process to label a leader. Call it from any thread."""
+        for ring in self._index.rings() if self._allowed() else ():
+            groups = leader_groups(filter(can_lead, self._index.pods(ring)))
+            unlabeled = {name for name, pods in groups.items() if not any(pod.leader_label for pod in pods)}
+            records = from_text(self._reconciler.records.stored(ring)) if unlabeled else {}
+            if any(records[name].phase not in (Phase.STARTING, Phase.WAITING) for name in unlabeled & records.keys()):
+                return True
+        return False
 
     def start(self) -> None:
         for informer in self._informers:

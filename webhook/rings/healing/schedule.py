@@ -55,6 +55,9 @@ class ProbeSchedule:
         """Whether something was wrong, and not all members have been found right since."""
         return self._members_to_verify > 0
 
+    def request_thorough_round(self) -> None:
+        self._members_to_verify = max(1, self._members_to_verify)
+
     def select_targets(
         self, supervisors: Sequence[LiveSupervisor], disconnected: Collection[str], now: float, *, thorough: bool
     ) -> list[RingPod]:
