@@ -360,7 +360,8 @@ def test_leader_group_that_keeps_its_saved_state_gets_the_cure(
 ) -> None:
     group = hardened_leader_group(container, is_from_0_3_0=is_from_0_3_0)
     found = findings(api, GroupSummary(frozenset({"health-check"})), pods=group, poddisruptionbudgets=[BUDGET])
-    assert list(found) == (["LeaderMayResume"] if advice else [])
+    without_shell = ["ImageFilesHidden"] if container is OWN_PROBE else []
+    assert list(found) == without_shell + (["LeaderMayResume"] if advice else [])
     assert advice is None or advice in found["LeaderMayResume"]["advice"]
 
 

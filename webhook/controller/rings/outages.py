@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 
 from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import Workload
 from webhook.controller.rings.reconcile.reconciler import Reconciler
 from webhook.rings import service
 from webhook.rings.leadership.record import from_text
@@ -21,7 +22,7 @@ class OutageReporter:
 
     def __init__(self, reconciler: Reconciler) -> None:
         self._index, self._records, self._services = reconciler.context.index, reconciler.records, reconciler.services
-        self._reported_at: dict[tuple[Ring, str, tuple[str, str, str]], float] = {}
+        self._reported_at: dict[tuple[Ring, str, Workload], float] = {}
 
     def current(self) -> list[Outage]:
         """Return the outages of this moment. Call this from any thread."""

@@ -129,7 +129,9 @@ class HttpGossipClient:
     def identify(self, pod: RingPod) -> SupervisorIdentity | ProbeError:
         services = _Query("/services", partial(decode_whole, parse=parse_identity), MAX_RESPONSE_BYTES)
         census = _Query("/census", decode_census_identity, MAX_OLD_RING_BYTES)
-        response = self._query(pod, services) or self._query(pod, census)
+        response = self._query(pod, services)
+        if response is None:
+            response = self._query(pod, census)
         self._on_probe(response or ProbeError.INVALID_RESPONSE)
         return response or ProbeError.INVALID_RESPONSE
 
