@@ -107,6 +107,12 @@ def test_script_after_a_reboot_keeps_changes_and_repeats_an_interrupted_copy(cop
     assert copy(pod, later) == ({PAGE: "new", SUP_TOML: "x"}, "")
 
 
+def test_script_after_a_reboot_keeps_within_the_limit(copy):
+    pod = patched(a_pod(securityContext=READ_ONLY, resources=LIMITED))
+    files = dict.fromkeys(("tmp/a", "tmp/b"), "x" * 300_000)
+    assert [copy(pod, files)[1] for _ in range(2)] == ["not copied: tmp/b"] * 2
+
+
 def test_quantity_is_read_as_by_the_kubernetes_package():
     from kubernetes.utils import parse_quantity as reference
 

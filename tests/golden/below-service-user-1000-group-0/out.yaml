@@ -32,7 +32,7 @@ spec:
           ) 2>/dev/null
           command -v hab >/dev/null && exec hab sup "$@"
           for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"bdd837fc632a04d6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-files-source","habitat-files","habitat-data","habitat-peers","habitat-service","habitat-sup","habitat-svc","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/hab/svc/web/data","/habitat","/hab/svc/web","/hab/sup","/hab/svc","/habitat-launch-script"],"securityContext":["fsGroup"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1606525041,1453853257,4131719453,3846790771,287823296,1432293148,1502264795,4261358659],"volumeMounts":[1019425243,2230766853,550353942,714032987,981794752,617164097,4259250637],"securityContext":[841265288],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3711909149,704616377],"annotations":[698869796,1615093450]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"bdd837fc632a04d6","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-files-source","habitat-files","habitat-data","habitat-peers","habitat-service","habitat-sup","habitat-svc","habitat-launch-script"],"volumeMounts":["/hab/svc/web/files","/hab/svc/web/data","/habitat","/hab/svc/web","/hab/sup","/hab/svc","/habitat-launch-script"],"securityContext":["fsGroup"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1606525041,1453853257,4131719453,3846790771,287823296,1432293148,1502264795,4261358659],"volumeMounts":[1019425243,2230766853,550353942,714032987,981794752,617164097,4259250637],"securityContext":[841265288],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3711909149,2302114732],"annotations":[698869796,1615093450]}}'
     spec:
       containers:
         - name: web
@@ -211,18 +211,20 @@ spec:
               copy() {
                 [ -r "$1" ] || [ -L "$1" ] || return
                 if [ "${skipped#*":$1/"}" = "$skipped" ] && fits "$1" || [ -L "$1" ]; then
-                  cp -a "$1" "$2"
-                elif [ -d "$1" ] && mkdir "$2"; then
-                  fill "$1" "$2"
-                  chmod "$(stat -c %a "$1")" "$2"
-                  chown "$(stat -c %u:%g "$1")" "$2" 2>/dev/null || true
-                else
-                  false
+                  cp -a "$1" "$2" && return
+                  rm -rf "$2"
                 fi
+                [ -d "$1" ] && [ ! -L "$1" ] && mkdir "$2" || return
+                fill "$1" "$2"
+                chmod "$(stat -c %a "$1")" "$2"
+                chown "$(stat -c %u:%g "$1")" "$2" 2>/dev/null || true
               }
               add() {
                 case $skipped in *":$1:"*) return ;; esac
-                [ -e "$2/${1##*/}" ] || [ -L "$2/${1##*/}" ] && return
+                if [ -e "$2/${1##*/}" ] || [ -L "$2/${1##*/}" ]; then
+                  fits "$2/${1##*/}" || room=0
+                  return
+                fi
                 rm -rf "$2/.partial"
                 copy "$1" "$2/.partial" || missing="$missing $1"
                 mv "$2/.partial" "$2/${1##*/}" 2>/dev/null

@@ -10,7 +10,7 @@ _PLACEHOLDER = re.compile(r"__([A-Z][A-Z_]*?)__")
 
 
 class Script:
-    """A file of this folder without its comments and empty lines. Create it at import, so that no review reads it."""
+    """A file of this folder without its comments and empty lines. It is read once, at import."""
 
     def __init__(self, name: str) -> None:
         source = files(__name__).joinpath(name).read_text(encoding="utf-8")

@@ -3,7 +3,7 @@
 # - with habitat.sh/files-secret, because the Supervisor changes the owner of its files, which a mounted Secret forbids;
 # - with `habitat.sh/config-update: rollout`, so that it keeps the configuration with which it has started.
 #
-# The pod has this script on one line. The steps are in the other init-copy-* files.
+# ../copy_script.py joins the lines into one. The steps are in the other init-copy-* files.
 
 set -e
 

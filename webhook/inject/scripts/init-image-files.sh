@@ -20,26 +20,28 @@ fits() {
   [ "$size" -le "$room" ] && room=$((room - size))
 }
 
-# copy FROM TO: Copy a file or a folder. Of a folder that is too large, or contains a path to skip, copy the rest.
+# copy FROM TO: Copy a file or a folder. Of a folder that cannot be copied whole, or has a path to skip, copy the rest.
 copy() {
   [ -r "$1" ] || [ -L "$1" ] || return
   if [ "${skipped#*":$1/"}" = "$skipped" ] && fits "$1" || [ -L "$1" ]; then
-    cp -a "$1" "$2"
-  elif [ -d "$1" ] && mkdir "$2"; then
-    fill "$1" "$2"
-    chmod "$(stat -c %a "$1")" "$2"
-    # Only root can keep the owner.
-    chown "$(stat -c %u:%g "$1")" "$2" 2>/dev/null || true
-  else
-    false
+    cp -a "$1" "$2" && return
+    rm -rf "$2"
   fi
+  [ -d "$1" ] && [ ! -L "$1" ] && mkdir "$2" || return
+  fill "$1" "$2"
+  chmod "$(stat -c %a "$1")" "$2"
+  # Only root can keep the owner.
+  chown "$(stat -c %u:%g "$1")" "$2" 2>/dev/null || true
 }
 
 # The kubelet runs init containers again after a reboot. By then, the service may have changed the copies, so an entry
-# that exists is left alone. It gets its name only when its copy has ended.
+# that exists is only counted. A new one gets its name only when its copy has ended.
 add() {
   case $skipped in *":$1:"*) return ;; esac
-  [ -e "$2/${1##*/}" ] || [ -L "$2/${1##*/}" ] && return
+  if [ -e "$2/${1##*/}" ] || [ -L "$2/${1##*/}" ]; then
+    fits "$2/${1##*/}" || room=0
+    return
+  fi
   rm -rf "$2/.partial"
   copy "$1" "$2/.partial" || missing="$missing $1"
   mv "$2/.partial" "$2/${1##*/}" 2>/dev/null

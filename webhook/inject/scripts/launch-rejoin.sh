@@ -2,7 +2,7 @@
 # that data, from being elected. testbed/supervisor.md#saved-state has the facts behind each line.
 #
 # The container always gets a new member id, or a former leader would resume its role. But a new member that knows
-# nothing can win with its own vote, unless a controller holds its election. So if no controller reacts, the new member
+# nothing can win with its own vote, unless a controller delays the election. So if no controller reacts, the new member
 # inherits what the last one knew: the other voters, and the current term. That is only a fallback, because it also
 # spreads outdated rumors, and the Supervisor then ignores its peers file.
 
@@ -26,7 +26,7 @@ __LINK__
   old=$(basename "$1" .rst)
 
   # Among equals, the highest id wins (components/butterfly/src/rumor/election.rs, `merge`). So the later the restart,
-  # the lower the id. It is still above that of a stand-in.
+  # the lower the id. It is still above the id that the controller uses for `first` in binds.
   IFS=- read -r _ _ _ _ random </proc/sys/kernel/random/uuid && now=$(date +%s)
   new=$(printf %020x%s $((0xffffffff - now)) "$random")
 
