@@ -120,6 +120,7 @@ INVALID = SERVICE | {"habitat.sh/topology": "cluster", "habitat.sh/group": "a b"
 
 CASES: dict[str, dict[str, Any]] = {
     "a valid workload": workload(),
+    "a mesh": workload(annotations=SERVICE | {"linkerd.io/inject": "enabled", "habitat.sh/ready-port": "8080"}),
     "invalid annotations": workload(annotations=INVALID),
     "invalid annotations in a cron job": workload("CronJob", INVALID),
     "an invalid Secret name": workload(annotations=SERVICE | {"habitat.sh/config-secret": "Web_Config"}),

@@ -30,7 +30,7 @@ from webhook.inject.workloads import iter_objects
 NEED_EARLIER_VERSION = {*EDIT_CHECKS, ApplyWarning.NOT_INJECTABLE}
 """These warnings compare a workload with the one in the cluster, so a file cannot cause them."""
 
-ENABLED, UNLABELED = "habitat.sh/injection=enabled", "team=a"
+ENABLED, UNLABELED, MESHED = "habitat.sh/injection=enabled", "team=a", "istio-injection=enabled"
 WARNING = "  warning: "
 
 
@@ -81,6 +81,7 @@ def test_commands_print_the_warnings_of_validate(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setattr("webhook.admission.response.MAX_WARNINGS", 100)  # Only a response has to be short.
     monkeypatch.setattr("webhook.cli.commands.explain.shipped_entries", list)  # Their conditions are slow to evaluate.
     inputs = {ENABLED: [*file_workloads(), *CASES.values()], UNLABELED: [workload()]}
+    inputs[MESHED] = [workload(annotations=SERVICE | {"habitat.sh/inject": "true", "habitat.sh/ready-port": "8080"})]
     servers = {label: Server(label) for label in inputs}
     for label, manifests in inputs.items():
         text = json.dumps({"apiVersion": "v1", "kind": "List", "items": manifests})

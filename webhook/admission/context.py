@@ -85,4 +85,5 @@ class ContextBuilder:
             rules=rules_for(request.pod),
             rules_before=rules_for(before) if isinstance(before, dict) else None,
             keyless_rings=self.keyless.current if self.keyless else frozenset(),
+            mesh_settings=namespace.mesh_settings if namespace else {},
         )

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
-from webhook.common.objects.raw import containers_of, mapping
+from webhook.common.objects.raw import annotations_of, containers_of, mapping
+from webhook.inject.annotations.context import InjectionContext
 
 _PROXIES = frozenset({"consul-dataplane", "envoy", "envoy-sidecar", "istio-proxy", "kuma-sidecar", "linkerd-proxy"})
 _REQUESTS = (
@@ -16,11 +18,55 @@ _REQUESTS = (
 )
 """The labels and annotations that request a proxy. A pod template has only these, because the proxy is added later."""
 
+_PORT_RANGE = re.compile(r"([0-9]{1,5})(?:-([0-9]{1,5}))?")
+_MAX_VALUE_LENGTH = 1024
+"""The rest of a setting is ignored, because the webhook keeps those of all namespaces in memory."""
+
+
+class _Mesh(NamedTuple):
+    request: str
+    """The label or annotation that requests a proxy."""
+    bypass: str
+    """The annotation that lists the inbound ports which bypass the proxy."""
+
+
+_LINKERD = _Mesh("linkerd.io/inject", "config.linkerd.io/skip-inbound-ports")
+_ISTIO = _Mesh("sidecar.istio.io/inject", "traffic.sidecar.istio.io/excludeInboundPorts")
+_ENABLED = ("true", "enabled")
+
+
+class Bypass(NamedTuple):
+    """The annotation with which inbound ports bypass a pod's proxy, and its value."""
+
+    annotation: str
+    value: str
+
+    def includes(self, port: int) -> bool:
+        ranges = (_PORT_RANGE.fullmatch(part.strip()) for part in self.value.split(","))
+        return any(int(match[1]) <= port <= int(match[2] or match[1]) for match in ranges if match)
+
 
 def has_proxy(pod: Mapping[str, Any]) -> bool:
     """Return whether the pod has a proxy, or requests one."""
     metadata = mapping(pod, "metadata")
     values = (mapping(metadata, kind).get(key) for kind in ("labels", "annotations") for key in _REQUESTS)
-    return any(value in ("true", "enabled") for value in values) or any(
+    return any(value in _ENABLED for value in values) or any(
         container.get("name") in _PROXIES for container in containers_of(pod)
     )
+
+
+def inherited_settings(namespace: Mapping[str, Any]) -> dict[str, str]:
+    """Return the annotations that Linkerd copies from a Namespace to pods that lack them (pkg/inject/inject.go)."""
+    annotations = annotations_of(namespace)
+    return {key: str(annotations[key])[:_MAX_VALUE_LENGTH] for key in _LINKERD if key in annotations}
+
+
+def find_bypass(template: Mapping[str, Any], context: InjectionContext) -> Bypass | None:
+    """Return which ports bypass the proxy of Linkerd or Istio, or None if the pods of a template get neither."""
+    metadata = mapping(template, "metadata")
+    inherited = {_ISTIO.request: (context.namespace_labels or {}).get("istio-injection"), **context.mesh_settings}
+    settings = {**inherited, **mapping(metadata, "annotations"), **mapping(metadata, "labels")}
+    for mesh in (_LINKERD, _ISTIO):
+        if settings.get(mesh.request) in _ENABLED and not mapping(template, "spec").get("hostNetwork"):
+            return Bypass(mesh.bypass, str(settings.get(mesh.bypass, ""))[:_MAX_VALUE_LENGTH])
+    return None

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Self
 
 from webhook.common.names.keys import DEFAULT_PREFIX, PREFIX
 from webhook.common.objects.raw import mapping
 from webhook.inject.annotations.context import Layer
 from webhook.inject.annotations.options import BY_NAME
+from webhook.inject.mesh import inherited_settings
 
 MAX_CHARACTERS = 16 * 1024
 """The maximum total size of a namespace's defaults, because each review reads all of them."""
@@ -30,6 +31,9 @@ class Namespace:
     excess: tuple[str, ...] = ()
     """The options that are ignored because the defaults exceed MAX_CHARACTERS."""
 
+    mesh_settings: Mapping[str, str] = field(default_factory=dict)
+    """The settings of a service mesh that its pods inherit."""
+
     @classmethod
     def from_object(cls, raw: Mapping[str, Any]) -> Self:
         """Read a Namespace from the API. Only its metadata is needed."""
@@ -47,7 +51,8 @@ class Namespace:
                 if characters_left >= 0:
                     defaults[name] = value
         excess = tuple(name for name in texts if name not in misplaced and name not in defaults)
-        return cls(metadata["name"], dict(mapping(metadata, "labels")), defaults, misplaced, excess)
+        labels = dict(mapping(metadata, "labels"))
+        return cls(metadata["name"], labels, defaults, misplaced, excess, inherited_settings(raw))
 
     @property
     def layers(self) -> tuple[Layer, ...]:

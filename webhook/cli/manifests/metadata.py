@@ -7,6 +7,7 @@ check it themselves.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 
 from webhook.common.manifests.documents import Document
 from webhook.common.runtime.errors import CommandError
@@ -33,7 +34,7 @@ def namespace_lookup(
     }
     if labels is None:
         return namespaces.get
-    return lambda name: Namespace(name, labels, namespaces[name].defaults if name in namespaces else {})
+    return lambda name: replace(namespaces[name], labels=labels) if name in namespaces else Namespace(name, labels, {})
 
 
 def validate_namespace(namespace: KubeObject) -> KubeObject:

@@ -280,6 +280,24 @@ class ApplyWarning(FindingKind, Enum):
         "{field} does not apply to the service: {advice}",
         "The field [applies to the Supervisor](what-is-injected.md#fields-that-behave-differently). Remove it.",
     )
+    SUPERVISOR_BEHIND_PROXY = (
+        "SupervisorBehindProxy",
+        Severity.NOTE,
+        "the mesh's proxy can block binds and failovers: add {ports} to {annotation}",
+        (
+            "The controller is outside the mesh, so a proxy that requires mutual TLS refuses it. Ignore this warning "
+            "if the mesh's own configuration exempts these ports. See [Service meshes](integrations.md#service-meshes)."
+        ),
+    )
+    READY_PORT_BEHIND_PROXY = (
+        "ReadyPortBehindProxy",
+        Severity.NOTE,
+        "habitat.sh/ready-port may only check a mesh's proxy: in an exported image, set command: [/init.sh]",
+        (
+            "A proxy accepts every connection, so a release that never listens becomes Ready, and replaces all pods. "
+            "The command shows that the image has a shell, so the injected probe can check the port from inside."
+        ),
+    )
     CONFIG_NEEDS_SUPERVISOR_2 = (
         "ConfigNeedsSupervisor2",
         Severity.NOTE,

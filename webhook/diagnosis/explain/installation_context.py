@@ -34,6 +34,7 @@ class InstallationContext:
             namespace_labels=namespace.labels if namespace else None,
             settings=self.settings,
             keyless_rings=self.keyless_rings,
+            mesh_settings=namespace.mesh_settings if namespace else {},
         )
         if self.policy is not None:
             context = self.policy.apply_to(context, pod)

@@ -126,3 +126,6 @@ class InjectionContext:
 
     pod_exists: bool = False
     """Whether the pod was created earlier. What Kubernetes lets others change in it since then is left alone."""
+
+    mesh_settings: Mapping[str, str] = field(default_factory=dict)
+    """The settings of a service mesh that the pod inherits from its namespace. They only cause warnings."""
