@@ -9,6 +9,7 @@ import pytest
 
 from testbed.samples import other_webhooks
 from testbed.samples.pods import a_pod, in_shop, injected, patched, variable, with_redis
+from tests.support.platforms import needs_proc
 from tests.support.pods import fill_in_defaults
 from webhook.diagnosis.explain.parts import injected_parts
 from webhook.inject import EngineSettings, InjectionContext, Reason, inject, uninject
@@ -109,6 +110,7 @@ def test_startup_probe_is_current_after_defaults_and_a_mesh(liveness) -> None:
     ],
     ids=["managed token", "token in a Secret", "own token", "loopback"],
 )
+@needs_proc
 def test_no_probe_uses_a_proxy(tmp_path, annotations, variables) -> None:
     (tmp_path / "wget").write_text('#!/bin/sh\necho "proxy=$http_proxy$https_proxy"\n')
     (tmp_path / "wget").chmod(0o755)

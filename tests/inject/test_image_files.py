@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 from testbed.samples.pods import a_pod, mounts, patched, variable, with_redis
+from tests.support.platforms import needs_linux
 from webhook.common.objects.quantity import parse_quantity
 from webhook.inject import EngineSettings, InjectionContext, image_files
 
@@ -83,6 +84,7 @@ def copy(request, tmp_path):
 
 
 @pytest.mark.parametrize("security", [GROUP_0, READ_ONLY, {"runAsUser": 7, "runAsGroup": 7}])
+@needs_linux("stat -c")
 def test_script_copies_all_files_but_those_below_a_data_volume(copy, tmp_path, security):
     files = dict.fromkeys((SUP_TOML, PAGE, "hab/svc/redis/files/.a", "hab/svc/..b", "hab/svc/library/var/*"), "x")
     (tmp_path / "hab/svc/library").mkdir(parents=True, mode=0o750)
@@ -93,12 +95,14 @@ def test_script_copies_all_files_but_those_below_a_data_volume(copy, tmp_path, s
     assert (tmp_path / "habitat-svc/library").stat().st_mode == (tmp_path / "hab/svc/library").stat().st_mode
 
 
+@needs_linux("stat -c")
 def test_script_leaves_out_and_names_what_exceeds_the_limit(copy):
     small = {SUP_TOML: "x", PAGE: "x", "hab/cache/ssl/ca.pem": "x", "tmp/a": "x"}
     pod = patched(a_pod(securityContext=READ_ONLY, resources=LIMITED))
     assert copy(pod, small | {DATA: "x" * 2**20}) == (small, f"not copied: {DATA}")
 
 
+@needs_linux("stat -c")
 def test_script_after_a_reboot_keeps_changes_and_repeats_an_interrupted_copy(copy, tmp_path):
     pod = patched(a_pod(securityContext=GROUP_0))
     copy(pod, {PAGE: "old", DATA: "old"})
@@ -107,6 +111,7 @@ def test_script_after_a_reboot_keeps_changes_and_repeats_an_interrupted_copy(cop
     assert copy(pod, later) == ({PAGE: "new", SUP_TOML: "x"}, "")
 
 
+@needs_linux("stat -c")
 def test_script_after_a_reboot_keeps_within_the_limit(copy):
     pod = patched(a_pod(securityContext=READ_ONLY, resources=LIMITED))
     files = dict.fromkeys(("tmp/a", "tmp/b"), "x" * 300_000)

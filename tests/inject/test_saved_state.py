@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis
+from tests.support.platforms import needs_proc
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.inject import inject, saved_state
 from webhook.rings.gossip.message import STAND_IN, ElectionRumor, frame
@@ -100,6 +101,7 @@ def test_restart_keeps_only_the_specs(container):
     assert container.start() == {"specs/other.spec"}
 
 
+@needs_proc
 def test_restarted_member_of_a_leader_group_loses_elections(container):
     container.save_state()
     assert container.start(topology="leader") == {"MEMBER_ID", "specs/other.spec"}
@@ -114,6 +116,7 @@ def test_restarted_member_of_a_leader_group_loses_elections(container):
 
 
 @pytest.mark.parametrize(("role", "fields"), [("leader", READ_ONLY), ("follower", {})])
+@needs_proc
 def test_member_that_keeps_its_label_inherits_the_rumors_but_not_the_leadership(container, role, fields):
     container.run_member(role, fields)
     if not fields:
@@ -147,6 +150,7 @@ def test_supervisor_keeps_its_own_folder_without_shared_memory(container):
     assert not (container.state / "data").is_symlink()
 
 
+@needs_proc
 def test_leader_gets_a_new_id_in_an_image_with_only_a_shell(container):
     container.save_state()
     for program in container.bin.iterdir():

@@ -18,10 +18,10 @@ def run_on_macos(module: str, *arguments: str) -> str:
 
 
 def test_suite_skips_only_what_needs_linux_and_says_why() -> None:
-    """The sample starts the webhook, and connects with client certificates, in a worker of pytest-xdist."""
-    sample = ("tests/admission/server/test_review_limits.py", "tests/common/kube/test_tls.py")
+    """The sample runs in a worker of pytest-xdist, as in `make test`."""
+    sample = ("tests/common/runtime/test_health.py", "tests/common/kube/test_tls.py")
     output = run_on_macos("pytest", "-q", "-n1", "-pno:cacheprovider", *sample)
-    assert "needs Linux for the CPU clock of another thread" in output
+    assert "needs Linux for a second loopback address" in output
     assert output.count("SKIPPED") == 1
 
 
