@@ -35,7 +35,7 @@ from webhook.common.runtime.log import Log
 
 WEIGHTS = {"release": 3, "undo": 3, "pause": 1, "on_delete": 1, "resume": 3, "scale_up": 1, "scale_down": 1}
 WEIGHTS |= {"evict": 2, "start": 1, "become_ready": 4, "become_available": 2, "hand_over": 1, "fail": 2}
-REPEATED_DELETION = "release become_ready evict age_last become_ready"
+REPEATED_DELETION = "release become_ready evict hand_over become_ready age_last"
 """These steps make each release of the controller repeat its request for db-1, because db-0 has just become Ready."""
 
 SEQUENCES = {
