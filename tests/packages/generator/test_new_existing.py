@@ -331,9 +331,15 @@ def test_manifest_names_the_namespace_only_if_it_depends_on_it(line, new, api):
 def test_flag_that_is_added_or_removed_takes_effect(flag, name, new, api):
     line = (*WEB, "--namespace=shop")
     plain, flagged = new(*line), new(*line, flag)
+    if flag == "--restricted":  # It closes only the gateway of a new workload, which has no clients yet.
+        [closed] = (text for text in flagged.text.splitlines(keepends=True) if "gateway-auth: managed" in text)
+        expected = flagged.text.replace(closed, "")
+    else:
+        expected = flagged.text
     plain.apply(api)
-    assert new(*line, flag).text == flagged.text
-    flagged.apply(api)
+    added = new(*line, flag)
+    assert added.text == expected
+    added.apply(api)
     again = new(*line)
     assert again.text == plain.text
     assert name in again.notes

@@ -130,7 +130,7 @@ def test_injected_manifest_stays_current(builder: FakeBuilder, tmp_path: Path) -
     pod = "habitat.sh/service: web, habitat.sh/license: accept-no-persist, habitat.sh/files-secret: files"
     file = tmp_path / "web.yaml"
     after, _ = write_and_read(builder, file, inject(manifest(pod=pod)).stdout)
-    assert after.count(f"image: acme/web:{NEW}") == 2  # the second one copies the files
+    assert after.count(f"image: acme/web:{NEW}") == 3  # Two init containers copy files.
     assert "Deployment/web: skipped: AlreadyCurrent" in run("inject", file, "-o", "report").stdout
 
 
