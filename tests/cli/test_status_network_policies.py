@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -48,3 +49,10 @@ def test_status_does_not_advise_giving_up_the_data_of_a_blocked_pod(code: str, a
     stored = service.with_annotation(ring_service(None, HEALTH[code]), service.LEADER_RECORDS, text)
     advice = findings(api, None, pods=group, services=[stored])["WaitingForData"]["advice"]
     assert ("NetworkPolicy" in advice, "--force" in advice) == (True, False)
+
+
+@pytest.mark.parametrize("leader", [0, 1], ids=["blocked", "reached"])
+def test_status_reports_no_open_election_for_a_blocked_leader(leader: int, api: FakeApiServer) -> None:
+    group, health = pods(3, topology="leader"), replace(HEALTH["ControllerBlocked"], leaders={"redis.default": ""})
+    group[leader]["metadata"]["labels"]["habitat.sh/leader"] = "true"
+    assert ("ElectionOpen" in findings(api, None, health=health, pods=group)) is bool(leader)

@@ -128,6 +128,11 @@ class _Group:
         health = self.facts.health
         return not (health is None or self.facts.partial or health.external or ProbeError.TOKEN in health.unreachable)
 
+    @property
+    def has_unreached_leader(self) -> bool:
+        """Whether its leader is Ready, but the controller cannot query it, and so cannot name it in its report."""
+        return self.leader is not None and self.leader.ready and self.leader not in self._reachable()
+
     def _has_blocked_pod(self) -> bool:
         """Return whether the controller cannot connect to a pod on a working node, whose data may be intact."""
         errors = (self.facts.health or RingHealth()).unreachable
@@ -186,7 +191,11 @@ def open_elections(facts: RingFacts) -> dict[str, str]:
     explained = {
         group.name
         for group in _groups(facts)
-        if group.problem() or group.changes_leader or group.has_failed_node or facts.is_changing(group.pods)
+        if group.problem()
+        or group.changes_leader
+        or group.has_failed_node
+        or group.has_unreached_leader
+        or facts.is_changing(group.pods)
     }
     return {name: leader for name, leader in (facts.health or RingHealth()).leaders.items() if name not in explained}
 
