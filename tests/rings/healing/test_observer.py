@@ -33,13 +33,14 @@ def test_silence_counts_from_the_closed_connection(probe_fails_first: bool, seco
     assert registry.last_known(uid).unreachable_since == NOW + 10.5 - counted - SILENCE_SECONDS
 
 
-def test_all_silent_members_are_probed_in_the_round_in_which_one_is_back() -> None:
-    client, pods = ScriptedClient(reported(1, 2)), [pod(1), pod(2)]
+@pytest.mark.parametrize("error", [ProbeError.UNREACHABLE, ProbeError.CLOSED])
+def test_all_silent_members_are_probed_in_the_round_in_which_one_is_back(error: ProbeError) -> None:
+    client, pods = Mock(wraps=ScriptedClient(reported(1, 2))), [pod(1), pod(2)]
     registry = SupervisorRegistry(client, map)
-    client.blocked = {pod(1).uid, pod(2).uid}
+    client.identify.side_effect = lambda _: error
     registry.identify_new(pods[:1], NOW)
     registry.identify_new(pods, NOW + 30)
-    client.blocked.clear()
+    client.identify.side_effect = None
     registry.identify_new(pods, NOW + 60)
     assert len(registry.supervisors) == 2
 

@@ -97,7 +97,7 @@ class ContainerState:
         if identity.hooks is None and self.identity is not None:
             self.crashes.checked_at = now
             return
-        if self.keeps_timing_out(now):
+        if self.is_cut_off(now):
             self.returned_at = now
         if self.member_id not in ("", identity.member_id):
             self.role, self.pid = RoleCheck(), None
@@ -129,7 +129,7 @@ class ContainerState:
         if self.failing_since is None:
             self.failing_since = now
         self.identity, self.error = None, error
-        if self.keeps_timing_out(now):  # The members on its side of a cut may elect another leader.
+        if self.is_cut_off(now):  # The members on its side of a cut may elect another leader.
             self.role.doubt(math.inf)
             self.census = CensusCheck()
         if self.has_ended and error is not ProbeError.CLOSED:  # Its kubelet may have started the next container.
@@ -160,8 +160,11 @@ class ContainerState:
     def has_timed_out(self) -> bool:
         return self.identity is None and self.error is ProbeError.UNREACHABLE
 
-    def keeps_timing_out(self, now: float) -> bool:
-        return self.has_timed_out and now - self.last_contact > STARTUP_SECONDS
+    def is_cut_off(self, now: float) -> bool:
+        """Return whether its probes keep timing out, or have all been refused although its pod has become Ready."""
+        is_refused = not self.member_id and self.failing_since is not None and self.error is ProbeError.CLOSED
+        is_blocked = self.has_timed_out or (is_refused and self.pod.has_been_ready)
+        return is_blocked and now - self.last_contact > STARTUP_SECONDS
 
     def next_service_check(self) -> float | None:
         """Return when to check the service for crashes, or None if nothing suggests any."""

@@ -58,7 +58,7 @@ class SupervisorRegistry:
         """Identify the Supervisors that are not known yet, and return whether one of them has answered."""
         self._containers, self._listed_at = {pod.uid: self._container_of(pod, now) for pod in running}, now
         due = [c for c in self._worth_probing(now, hurried=hurried) if c.identity is None and c.retry_at <= now]
-        silent = [container for container in self._containers.values() if container.keeps_timing_out(now)]
+        silent = [container for container in self._containers.values() if container.is_cut_off(now)]
         self._identify(due, now)
         if back := [container.last_contact for container in silent if container.identity]:
             self._after_cut([container for container in silent if container.identity is None], min(back), now)
@@ -93,14 +93,14 @@ class SupervisorRegistry:
         """
         if any(container.is_about_to_vote(now) for container in self._containers.values()):
             return [container for container in self._containers.values() if not container.has_timed_out]
-        return [c for c in self._containers.values() if not (hurried and c.keeps_timing_out(now))]
+        return [c for c in self._containers.values() if not (hurried and c.is_cut_off(now))]
 
     def _container_of(self, pod: RingPod, now: float) -> ContainerState:
         container = self._containers.get(pod.uid)
         if container is None or container.pod.running_since != pod.running_since:
             started = min(now, pod.running_since or now)
             is_reported_late = started < self._listed_at - STARTUP_SECONDS  # Its kubelet may have been cut off, too.
-            was_cut_off = is_reported_late or (container is not None and container.keeps_timing_out(now))
+            was_cut_off = is_reported_late or (container is not None and container.is_cut_off(now))
             returned_at = now if was_cut_off else container.returned_at if container else 0.0
             return ContainerState(pod, started, CrashCounter(started), returned_at=returned_at)
         container.update_pod(pod, now)
