@@ -2,7 +2,7 @@
 # be a package. Copy the name of a condition from the output of `python -m testbed.rings.conditions`.
 
 webhook/rings/delivery:
-  tests: [tests/rings/delivery/conditions]
+  tests: [tests/rings/delivery/conditions, tests/rings/delivery/test_repeater.py]
   redundant:
     "deliverer.Deliverer.plan: always ring_is_old or any((s.service and s.service.binds for s in supervisors))": >-
       It saves keeping the views of a young ring without binds. Such a ring gets the same messages either way.
@@ -11,6 +11,7 @@ webhook/rings/delivery:
     "deliverer.Deliverer.plan: if s.reported": It saves work. A Supervisor without a report has no view, and is skipped.
     "deliverer.Deliverer.plan: never len(reporting) < 2": It saves work. A copy needs two reports.
     "first.BoundGroup._needs_stand_in: and self._lowest": It only narrows the type, because there is a provider.
+    "repeater.BindRepeater.plan: if p.service_binds": It saves memory. Only the entries of consumers are read.
     "views._with_address_of_first: and first": It only narrows the type, because there is no entry without it.
 
 webhook/rings/leadership/rules.py:

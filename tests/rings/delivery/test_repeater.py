@@ -8,7 +8,7 @@ import pytest
 
 from tests.rings.delivery.application import CLUSTER_IP, Application
 from webhook.rings.delivery.repeater import REPORT_SECONDS
-from webhook.rings.gossip import reported_services
+from webhook.rings.gossip import reported, reported_services
 from webhook.rings.gossip.message import ElectionRumor
 from webhook.rings.healing.healer import Healer
 
@@ -143,11 +143,11 @@ def test_consumer_that_does_not_answer_is_polled_with_backoff():
 
 
 @pytest.mark.parametrize("reports_process", [True, False])
-def test_only_the_poll_notices_the_restart_of_a_lone_consumer_with_the_same_id(reports_process):
+def test_only_the_poll_notices_the_restart_of_a_lone_consumer_with_the_same_id(reports_process, monkeypatch):
     outage = Outage()
     del outage.pods[0]
     if not reports_process:
-        outage.app.client.identify.side_effect = lambda pod: replace(outage.app.network.identify(pod), process=None)
+        monkeypatch.setattr(reported, "_process", lambda _: None)
     outage.run(3)
     outage.restart()
     outage.run(12)
