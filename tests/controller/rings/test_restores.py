@@ -145,6 +145,20 @@ def test_group_waits_without_the_claim_of_its_last_leader(restored, original_nam
     assert [volume.entries for volume in restored.cluster.nodes.claims.values()] == [NEWEST] * 3
 
 
+def test_restored_leader_stays_if_its_followers_are_reported_ready_first(restored):
+    cluster = restored.cluster
+    restored.service()
+    restored.claims()
+    for _ in range(300):
+        restored.pods(0.1)
+        if leader := cluster.labeled:
+            break
+    assert not leader.stored.ready
+    Actions(cluster).hang_kubelet(leader, 20)
+    restored.assert_newest_data_is_served()
+    assert cluster.labeled is leader
+
+
 def test_group_that_has_served_since_its_restore_moves_to_another_ring_like_any_other(restored):
     restored.service()
     restored.claims()

@@ -166,7 +166,7 @@ class LeaderTracker:
         claims = {key: self._claims[key][1] for key in keys}
         served_at = restores.last_served(pods, [record]) if claims else 0.0
         group.restored_claims = frozenset(key for key, claim in claims.items() if claim.is_restored_after(served_at))
-        stored_at = self.cluster.service_created(pods[0].ring) if group.restored_claims and pods[0].ring else 0.0
+        stored_at = self.cluster.service_created(pods[0].ring) if claims and pods[0].ring else 0.0
         group.claims_created = restores.creation_times(claims, record, stored_at)
 
     def _groups(
