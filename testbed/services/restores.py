@@ -1,7 +1,8 @@
-"""Restore a group of which one member is behind, as Velero does, and test that the newest data survives.
+"""Restore a leader group as Velero does, and test that the newest data survives.
 
 Velero itself does not run. The order of kinds, the labels, and the fields that it drops are from its source
-(pkg/restore/restore.go, and the actions for pods, Services and claims).
+(pkg/restore/restore.go, and the actions for pods, Services and claims). Velero 1.18 also restores and labels a claim
+whose volume was not saved, which then gets an empty one.
 """
 
 from __future__ import annotations
@@ -9,10 +10,12 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
+import itertools
 import json
-import shutil
+import signal
+import subprocess
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -20,12 +23,12 @@ from testbed.node.pods import Manifest
 from testbed.services import containers, replication
 from testbed.services.clients import redis
 from testbed.services.group import ENTRIES, POLL_SECONDS, START_SECONDS, Group, Setup
-from testbed.services.packages import REDIS, REDIS_PORT
+from testbed.services.packages import POSTGRESQL, PUBLIC_REDIS, REDIS, REDIS_PORT
 from testbed.services.results import Result
-from testbed.services.scenario import LABELS, Batch, Run, Scenario
-from testbed.services.workload import Workload, host_volumes, until
+from testbed.services.scenario import Batch, Run, Scenario
+from testbed.services.workload import REPLICAS, Pod, host_volumes, until
 
-KINDS = ("persistentvolumeclaims", "secrets", "pods", "statefulsets", "services")
+KINDS = ("persistentvolumeclaims", "secrets", "configmaps", "pods", "statefulsets", "services")
 """Velero restores StatefulSets even after the Services. This order is harder, because the pods have an owner sooner."""
 VELERO_LABELS = {"velero.io/backup-name": "backup", "velero.io/restore-name": "restore"}
 OWN_RING = {"habitat.sh/ring": "own", "habitat.sh/gateway-auth": "managed"}
@@ -33,12 +36,13 @@ OWN_RING = {"habitat.sh/ring": "own", "habitat.sh/gateway-auth": "managed"}
 
 @dataclass(frozen=True, slots=True)
 class Backup:
-    """The objects of a namespace in the order of `KINDS`, and a folder with a copy of each volume."""
+    """The objects of a namespace in the order of `KINDS`, and a folder with a copy of each saved volume."""
 
-    workload: Workload
+    group: Group
+    labels: dict[str, str]
+    """The labels of the namespace."""
     objects: list[Manifest]
     volumes: Path
-    keys: list[str]
     newest: str
     """The name of a pod that has all entries."""
 
@@ -60,7 +64,29 @@ def _without_ours(objects: list[Manifest]) -> list[Manifest]:
     return [manifest for manifest in objects if not _is_ours(manifest)]
 
 
-def _back_up(run: Run) -> Backup:
+def _copy(source: Path, target: Path) -> None:
+    """Copy the content of a folder with its owners, which PostgreSQL checks."""
+    target.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["cp", "-a", f"{source}/.", target], check=True)
+
+
+def _back_up(run: Run, group: Group, saved: Sequence[Pod]) -> Backup:
+    """Save all objects, and the volumes of some pods. Their service is frozen meanwhile, as a snapshot is atomic."""
+    cluster, volumes, leader = run.product.cluster, run.scratch / uuid.uuid4().hex, group.workload.leader()
+    labels = cluster.get("namespace", run.namespace)["metadata"]["labels"]
+    objects = json.loads(group.workload.kubectl("get", ",".join(KINDS), "-o", "json"))["items"]
+    for pod in saved:
+        claim = f"data-{pod.name}"
+        source = cluster.get("persistentvolume", f"{run.namespace}-{claim}")["spec"]["hostPath"]["path"]
+        containers.kill(pod, group.database.PROGRAM, signal.SIGSTOP)
+        try:
+            _copy(Path(source), volumes / claim)
+        finally:
+            containers.kill(pod, group.database.PROGRAM, signal.SIGCONT)
+    return Backup(group, labels, objects, volumes, leader.name)
+
+
+def _back_up_with_one_behind(run: Run) -> Backup:
     """Cut a follower off from the leader's Redis, write more entries, and take a backup when it counts as behind."""
     group = Group.create(run, Setup(REDIS, volumes=True))
     group.fill()
@@ -80,9 +106,8 @@ def _back_up(run: Run) -> Backup:
             expected = 0 if pod.uid == behind.uid else ENTRIES
             until("the entries", functools.partial(_has_entries, pod.address, key, expected), 60)
             redis(pod.address, "SAVE")
-        volumes = Path(shutil.copytree(run.scratch / run.namespace, run.scratch / f"backup-{run.namespace}"))
-        objects = json.loads(cluster.kubectl("get", ",".join(KINDS), "-n", run.namespace, "-o", "json"))["items"]
-    return Backup(group.workload, objects, volumes, [*group.keys, key], leader.name)
+        group.keys.append(key)
+        return _back_up(run, group, group.pods())
 
 
 def _has_entries(address: str, key: str, count: int) -> bool:
@@ -107,23 +132,31 @@ def _wait_until_deleted(run: Run, path: str) -> None:
 
 @contextlib.contextmanager
 def _restored(run: Run, backup: Backup, objects: list[Manifest], namespace: str) -> Iterator[Group]:
-    """Create a namespace with these objects, and skip those that exist."""
-    cluster, workload = run.product.cluster, dataclasses.replace(backup.workload, namespace=namespace)
-    path, folder = f"/api/v1/namespaces/{namespace}", run.scratch / uuid.uuid4().hex
-    volumes = (f"/api/v1/persistentvolumes/{namespace}-{claim.name}" for claim in backup.volumes.iterdir())
-    for former in (path, *volumes):
+    """Restore the volumes and these objects, as soon as those of the same names are gone."""
+    workload, folder = dataclasses.replace(backup.group.workload, namespace=namespace), run.scratch / uuid.uuid4().hex
+    volumes = (f"/api/v1/persistentvolumes/{namespace}-data-{workload.name}-{ordinal}" for ordinal in range(REPLICAS))
+    for former in (f"/api/v1/namespaces/{namespace}", *volumes):
         _wait_until_deleted(run, former)
-    manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace, "labels": LABELS}}
-    with host_volumes(workload, folder, 0o777), cluster.temporary(manifest):
+    with host_volumes(workload, folder, 0o777):
         run.namespace = namespace
-        shutil.copytree(backup.volumes, folder / namespace, dirs_exist_ok=True)
-        until("the ServiceAccount", lambda: cluster.request("GET", f"{path}/serviceaccounts/default")[0] == 200, 60)
+        _copy(backup.volumes, folder / namespace)
+        with _namespace_with(run, backup, objects):
+            yield dataclasses.replace(backup.group, workload=workload, keys=list(backup.group.keys))
+
+
+@contextlib.contextmanager
+def _namespace_with(run: Run, backup: Backup, objects: list[Manifest]) -> Iterator[None]:
+    """Create the namespace with these objects, and skip those that exist."""
+    cluster, namespace = run.product.cluster, run.namespace
+    metadata, account = {"name": namespace, "labels": backup.labels}, f"{namespace}/serviceaccounts/default"
+    with cluster.temporary({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}):
+        until("the ServiceAccount", lambda: cluster.request("GET", f"/api/v1/namespaces/{account}")[0] == 200, 60)
         for each in objects:
             prefix = "/api/v1" if each["apiVersion"] == "v1" else f"/apis/{each['apiVersion']}"
             collection = f"{prefix}/namespaces/{namespace}/{each['kind'].lower()}s"
             status, response = cluster.request("POST", collection, _as_restored(each, namespace))
             assert status in (201, 409), f"POST {collection} returned {status}: {response}"
-        yield Group(workload, (), workload.spec["replicas"], replication, list(backup.keys))
+        yield
 
 
 def _force_newest(run: Run, backup: Backup, group: Group, result: Result) -> None:
@@ -131,24 +164,51 @@ def _force_newest(run: Run, backup: Backup, group: Group, result: Result) -> Non
     until("status to ask for a leader", lambda: "--to POD --force" in run.status().stdout, 2 * START_SECONDS, 10)
     until("all pods to run", lambda: all(pod.raw["status"]["phase"] == "Running" for pod in group.pods()), 60, 1)
     result.require(run.status().returncode == 1, "status shows no error while the group waits")
-    run.product.run("switchover", backup.workload.reference, "-n", run.namespace, "--to", backup.newest, "--force")
+    run.product.run(
+        "switchover", backup.group.workload.reference, "-n", run.namespace, "--to", backup.newest, "--force"
+    )
 
 
 def _restore(run: Run, select: Callable[[list[Manifest]], list[Manifest]], *, renames: bool) -> None:
     if select is _as_in_runbook:
         run.options = dataclasses.replace(run.options, annotations={**run.options.annotations, **OWN_RING})
     run.member.leave()
-    backup = _back_up(run)
-    original = backup.workload.namespace
+    backup = _back_up_with_one_behind(run)
+    original = backup.group.workload.namespace
     run.cleanup.close()
     for number in range(run.options.tries):
         result = Result(run.scenario.name)
         with _restored(run, backup, select(backup.objects), f"{original}-{number}" if renames else original) as group:
             if select is _without_ours:
                 _force_newest(run, backup, group, result)
-            group.judge_recovery(result)
-            result.require("DataLost" not in group.workload.kubectl("get", "events"), "an Event reports a loss")
-            run.record(result)
+            _judge(run, group, result)
+
+
+def _judge(run: Run, group: Group, result: Result) -> None:
+    group.judge_recovery(result)
+    result.require("DataLost" not in group.workload.kubectl("get", "events"), "an Event reports a loss")
+    run.record(result)
+
+
+def _restore_each_leader(run: Run, package: str) -> None:
+    """Back up and restore a group twice for each ordinal of its leader. Every second group gets other names."""
+    run.member.leave()
+    group, original = (
+        Group.create(run, Setup(package, volumes=True, ready_command=package == POSTGRESQL)),
+        run.namespace,
+    )
+    for saved, ordinal in itertools.product(("leader", "all"), reversed(range(REPLICAS))):
+        workload, result = group.workload, Result(f"{run.scenario.name}/{saved}")
+        if workload.leader().name != (name := f"{workload.name}-{ordinal}"):
+            run.product.run("switchover", workload.reference, "-n", run.namespace, "--to", name)
+            group.settle()
+        group.fill()
+        backup = _back_up(run, group, group.pods() if saved == "all" else [workload.leader()])
+        result.require(backup.newest == name, f"{name} did not lead at the backup")
+        run.cleanup.close()
+        namespace = f"{original}-{saved}-{ordinal}" if run.number % 2 else original
+        group = run.cleanup.enter_context(_restored(run, backup, _as_in_runbook(backup.objects), namespace))
+        _judge(run, group, result)
 
 
 def _scenario(name: str, select: Callable[[list[Manifest]], list[Manifest]], *, renames: bool) -> Scenario:
@@ -156,7 +216,14 @@ def _scenario(name: str, select: Callable[[list[Manifest]], list[Manifest]], *, 
     return Scenario(name, [name], run, batch=Batch("restores"), grouped=True)
 
 
+def _scenario_for_each_leader(name: str, package: str) -> Scenario:
+    name, run = f"data/restore/{name}", functools.partial(_restore_each_leader, package=package)
+    return Scenario(name, [name], run, batch=Batch("restores"), grouped=True)
+
+
 SCENARIOS = [
+    _scenario_for_each_leader("redis", PUBLIC_REDIS),
+    _scenario_for_each_leader("postgresql", POSTGRESQL),
     _scenario("everything/same-name", _everything, renames=False),
     _scenario("everything/other-name", _everything, renames=True),
     _scenario("runbook/same-name", _as_in_runbook, renames=False),
