@@ -68,7 +68,7 @@ def _run_again(package: str, commit: str, run: Run) -> None:
     workload.apply()
     _add_own_configuration(workload, package, commit)
     # Without volumes, the pods from before that change have not started yet.
-    workload.kubectl("delete", "pods", "--all")
+    workload.kubectl("delete", "pods", "--all", "--wait=false")  # It might wait for a successor of the same name.
     run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
     group = Group(workload, (), replicas, database_of(package))
     group.settle()
