@@ -72,6 +72,7 @@ def _run_again(package: str, commit: str, run: Run) -> None:
     run.cleanup.enter_context(host_volumes(workload, run.scratch, 0o777))
     group = Group(workload, (), replicas, database_of(package))
     group.settle()
+    workload.wait_for_rollout()  # Otherwise, its end would look like a rollout that the second run has started.
     group.fill()
 
     result = Result(run.scenario.name)
