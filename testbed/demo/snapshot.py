@@ -175,7 +175,6 @@ class Observer:
     def _view(self, pod: RingPod) -> PodView:
         simulated = self._nodes.pod(pod.uid)
         supervisor = simulated.process if simulated else None
-        namespace, kind, owner = pod.workload
         binds = {name: self._bind(pod, supervisor, name) for name in supervisor.binds} if supervisor else {}
         waits_for = _waits_for(simulated, binds) if simulated else ""
         member = supervisor if supervisor and supervisor.leads and supervisor.service.runs else None
@@ -187,7 +186,7 @@ class Observer:
             nickname=self._nicknames.get(pod),
             ring=f"{pod.ring.namespace}/{pod.ring.name}" if pod.ring else "outside",
             group=pod.service_group,
-            workload=(namespace, "Deployment" if kind == "ReplicaSet" else kind, owner),
+            workload=(pod.namespace, pod.workload.kind, pod.workload.name),
             node=pod.node,
             version=_version_of(pod.image),
             phase="off" if is_off else _phase(pod, simulated, is_waiting=bool(waits_for)),

@@ -87,6 +87,6 @@ def review_in_process(body: bytes, settings: EngineSettings | None = None) -> Re
 
 def pod_with_large_patch(size: int) -> dict[str, Any]:
     """Return a pod whose patch is larger than `size`, because an init container repeats its long image name."""
-    result = pod({"habitat.sh/service": "redis", "habitat.sh/files-secret": "files"})
+    result = pod({"habitat.sh/service": "redis", "habitat.sh/config-map": "c", "habitat.sh/config-update": "rollout"})
     result["spec"]["containers"][0]["image"] = "x" * size
     return result
