@@ -60,6 +60,7 @@ def test_our_package_is_complete(site: Path) -> None:
     for name in ("webhook", "certs"):
         folder = ROOT / name
         kinds = ("*.py", "*.json", "py.typed", "*.yaml", "static/*", "*.toml", "hooks/*/config/*", "hooks/*/hooks/*")
+        kinds += ("scripts/*.sh", "scripts/*.awk")
         files = {path for kind in kinds for path in folder.rglob(kind)}
         expected = {
             path.relative_to(ROOT) for path in (*files, *([COMMIT_FILE, IMAGE_FILE] if name == "webhook" else []))
