@@ -53,12 +53,10 @@ def test_pod_keeps_its_args_and_probes_behind_a_webhook_that_changes_everything(
         [alone] = dry_run(cluster, namespace, annotated_pod(ANNOTATIONS))["spec"]["containers"]
         with later_webhook(cluster, namespace, change, tmp_path):
             spec = dry_run(cluster, namespace, annotated_pod(ANNOTATIONS))["spec"]
-    (_, container), (_, copier) = spec["containers"], spec["initContainers"]
+    (_, container), (_, *copiers) = spec["containers"], spec["initContainers"]
     assert (container["command"], container["args"]) == ([others.LOADER], ["/init.sh", *alone["args"]])
     assert container["readinessProbe"]["httpGet"]["port"] == 15020
     assert startup.checked_ports(container["startupProbe"]) is not None
     assert container["lifecycle"] == HOOK
-    assert (copier["image"], copier["securityContext"]["seccompProfile"]) == (
-        container["image"],
-        {"type": "RuntimeDefault"},
-    )
+    restored = [(copier["image"], copier["securityContext"]["seccompProfile"]) for copier in copiers]
+    assert restored == [(container["image"], {"type": "RuntimeDefault"})] * 2

@@ -107,8 +107,8 @@ def test_edited_copy_of_a_stored_pod_follows_its_edits(installed: Installed) -> 
         container["readinessProbe"]["periodSeconds"] = 30
         names = [variable["name"] for variable in container["env"]]
         again = dry_run(installed.cluster, namespace, copied)["spec"]
-        [container], [files] = again["containers"], again["initContainers"]
+        [container], copiers = again["containers"], again["initContainers"]
         assert container["readinessProbe"]["httpGet"]["scheme"] == "HTTPS"
         assert container["readinessProbe"]["periodSeconds"] == 30
         assert [variable["name"] for variable in container["env"]] == names
-        assert files["image"] == "example/other:2"
+        assert [copier["image"] for copier in copiers] == ["example/other:2"] * 2
