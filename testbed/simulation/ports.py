@@ -4,17 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import ctypes
 import socket
-import struct
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 from testbed.kubelet.loop import Loop
 
 ConnectionHandler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
-_SO_ATTACH_FILTER = 26
-_BPF_RETURN = 0x06
+_IP_MINTTL = 21
+"""This is the value in <linux/in.h>."""
 
 
 class Port:
@@ -70,9 +68,11 @@ class Port:
 
 
 def _drop_packets(receiver: socket.socket) -> None:
-    """Attach a filter that accepts no packet, so that the kernel neither acknowledges nor refuses any (socket(7))."""
-    program = ctypes.create_string_buffer(struct.pack("HBBI", _BPF_RETURN, 0, 0, 0))
-    receiver.setsockopt(socket.SOL_SOCKET, _SO_ATTACH_FILTER, struct.pack("HP", 1, ctypes.addressof(program)))
+    """Require a higher TTL than any client sends, so that the kernel neither acknowledges nor refuses a packet.
+
+    On recent kernels, only root could attach a socket filter for that.
+    """
+    receiver.setsockopt(socket.IPPROTO_IP, _IP_MINTTL, 255)
 
 
 _GREETING = bytes([0xFF, *bytes(8), 0x7F, 3, 0]) + b"NULL".ljust(20, b"\0") + bytes(32)

@@ -17,7 +17,7 @@ async def greet_and_wait(reader, writer) -> None:
     await reader.read()
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="socket filters need Linux")
+@pytest.mark.skipif(sys.platform != "linux", reason="IP_MINTTL needs Linux")
 def test_port_that_drops_packets_lets_new_and_open_connections_time_out() -> None:
     addresses = LoopbackAddresses()
     endpoint = addresses.take(), 9638
