@@ -180,3 +180,9 @@ def test_token_service_on_another_domain_gets_the_login_only_if_named(origins: O
         assert "name its host with --token-service" in run(*command, SSL_CERT_FILE=str(files.ca)).stderr
         assert registry.requests_to("GET", "/token") == []
         assert run(*command, "--token-service", service, SSL_CERT_FILE=str(files.ca)).exit_code == 0
+
+
+def test_folder_that_cannot_be_searched_has_no_credentials(home, monkeypatch):
+    """A name that is too long fails like the folder of another user, also for root."""
+    monkeypatch.setenv("XDG_RUNTIME_DIR", "/" + "x" * 300)
+    assert find_credential("registry.example.com", "web") == ""

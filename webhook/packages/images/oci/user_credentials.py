@@ -68,7 +68,8 @@ def _auth_files() -> Iterator[Path]:
     ]
     docker = os.environ.get("DOCKER_CONFIG")
     docker_file = Path(docker or Path.home() / ".docker", "config.json")
-    yield from filter(Path.is_file, [docker_file, *podman] if docker else [*podman, docker_file])
+    # Once root has used Podman, other users cannot search /run/containers, and `Path.is_file` would raise an error.
+    yield from filter(os.path.isfile, [docker_file, *podman] if docker else [*podman, docker_file])
 
 
 def _credential_in_file(file: Path, host: str, path: str) -> str:
