@@ -79,6 +79,6 @@ def test_webhook_answers_while_others_connect_and_say_nothing(webhook: WebhookCl
 
 def test_cpu_watchdog_sets_no_limit_without_a_clock_for_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     """macOS has no such clock."""
-    monkeypatch.delattr(time, "pthread_getcpuclockid")
+    monkeypatch.delattr(time, "pthread_getcpuclockid", raising=False)
     with cpu_watchdog() as budget:
         assert budget.run(time.sleep, 0.4) is None  # it would be checked after 0.25 s
