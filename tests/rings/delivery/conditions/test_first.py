@@ -231,3 +231,8 @@ def test_rolling_update_moves_first_straight_to_the_new_template(pods):
 def test_first_is_pinned_before_a_preview_can_announce_a_lower_id(other, is_pinned):
     assert outcome(plan(rumor(1), deployed(1, "blue"), others=[other])) == ("web-1", is_pinned)
     assert outcome(plan(stand_in(1), deployed(1, "blue"), others=[other])) == ("web-1", False)
+
+
+def test_first_of_a_single_version_ignores_what_the_service_selects():
+    pods = member(1, selectable=labels(color="blue")), member(2, selectable=labels(color="green"))
+    assert outcome(plan(stand_in(1), *pods, services={"web": GREEN})) == ("web-1", False)
