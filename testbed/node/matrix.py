@@ -49,7 +49,7 @@ EXITING_CONTROLS: Mapping[str, tuple[str, Mapping[str, Any], str]] = {
 }
 """For each control, the row that it copies, what it lacks, and what its Supervisor prints before it exits with 1."""
 UNREADY_CONTROLS = {"1000-0-mounts-bare": "1000-0-mounts", "1000-1000-mounts-bare": "1000-1000-mounts"}
-"""For each control, the row that it copies. It lacks the emptyDir on the service's folder, so the service fails."""
+"""For each control, the row that it copies. It lacks the init container that creates the service's folder."""
 
 TOML = 'plain = "$(HOSTNAME)"\nknown = "$(POD_IP)"\ndollars = "$$ $$(POD_IP) $x"\n'
 RING_KEY = f"SYM-SEC-1\nring-20260101000000\n\n{'A' * 43}=\n"
@@ -80,9 +80,7 @@ def plain_pods(namespace: str) -> dict[str, Manifest]:
     """Return the controls and the rows of root, by name. The others run under `restricted`, which takes more away."""
     injected = dict(zip(ROWS, inject(map(_row, ROWS), namespace), strict=True))
     controls = [control_without(injected[row], name, **lacks) for name, (row, lacks, _) in EXITING_CONTROLS.items()]
-    controls += [
-        control_without(injected[row], name, volumes=["habitat-service"]) for name, row in UNREADY_CONTROLS.items()
-    ]
+    controls += [control_without(injected[row], name) for name, row in UNREADY_CONTROLS.items()]
     return {row: injected[row] for row in ROOT} | {control["metadata"]["name"]: control for control in controls}
 
 

@@ -1,4 +1,4 @@
-"""Build the stand-in image: busybox and two scripts that imitate an exported image, its Supervisor, and its gateway."""
+"""Build the stand-in image: busybox and scripts that imitate an exported image, `hab`, and the gateway."""
 
 from __future__ import annotations
 
@@ -33,6 +33,7 @@ def image_name() -> str:
 def write_archive(path: Path, name: str = "", *more_layers: Layer) -> None:
     """Write the image as an archive that docker, kind, minikube and ctr load."""
     files = FILES | {script.name: script.read_bytes() for script in SCRIPTS}
+    files["bin/hab"] = files.pop("hab.sh")
     with tempfile.TemporaryDirectory(prefix="habitat-node-") as folder, path.open("wb") as output:
         layer = busybox.write_layer(Path(folder, "layer.tar"), FOLDERS, files)
         image = busybox.image(layer, ["/init.sh"], ["run", "acme/web"])

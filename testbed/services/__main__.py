@@ -43,6 +43,7 @@ from testbed.services import (
     fields,
     first,
     gateway,
+    hardening,
     new_again,
     operations,
     orders,
@@ -95,7 +96,7 @@ MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env)
 MODULES += (bind_restarts, bind_edits, saved_state, restores)
 MODULES += (peerless, releases)
-MODULES += (rejections, apiserver_outage)
+MODULES += (rejections, apiserver_outage, hardening)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -182,6 +183,7 @@ def _installed_product(
     upgrades += [first.BEFORE_STAND_INS for scenario in scenarios if "binds/first/upgrade" in scenario.operations]
     upgrades += [config_sources.BEFORE_REPORTS for scenario in scenarios if scenario.name == config_sources.UPGRADE]
     upgrades += [bind_restarts.BEFORE_SAVED_STATE for s in scenarios if "binds/upgrade" in s.operations]
+    upgrades += [hardening.RELEASES["0.5.0"] for s in scenarios if s.name.startswith("hardened/upgrade")]
     for commit in upgrades:
         cached_image(tree_of(commit))
     if upgrades or not arguments.reuse:
@@ -246,7 +248,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
-    areas += ("rejected/", "apiserver-down/")
+    areas += ("rejected/", "apiserver-down/", "hardened/")
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

@@ -161,10 +161,11 @@ slaveof {{svc.leader.sys.ip}} {{svc.leader.cfg.port}}
 
 @dataclass(frozen=True, slots=True)
 class Packages:
-    """A folder of signed packages, and the version of the Supervisor among them."""
+    """A folder of signed packages, the version of the Supervisor among them, and the folder of its programs."""
 
     folder: Path
     version: str
+    programs: Path = Path()
 
     @property
     def generation(self) -> str:
@@ -185,7 +186,7 @@ def packages(supervisor: Path) -> Packages:
     sources = [Path(__file__), Path(harts.__file__), *sorted(file for file in PLANS.rglob("*") if file.is_file())]
     key = content_key([], [*programs.values(), POSTGRESQL_FOLDER / "bin/postgres", *sources])
     folder = make_once(f"services-{key}", lambda new: _build(new, programs, version), label="building packages")
-    return Packages(folder, version)
+    return Packages(folder, version, supervisor)
 
 
 def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
@@ -210,8 +211,8 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     _service(origins, REDIS, REDIS_PORT, _REDIS_RUN, redis)
     _service(origins, RECONFIGURING_REDIS, REDIS_PORT, _REDIS_RUN, redis | {"hooks/reconfigure": _RECONFIGURE})
     run = "exec redis-server {{pkg.svc_config_path}}/redis.config"
-    _service(origins, PUBLIC_REDIS, REDIS_PORT, run, {**relocated("redis-server", "redis-cli"), **_plan_files("redis")})
-    postgresql = _postgresql_files(folder) | _plan_files("postgresql")
+    _service(origins, PUBLIC_REDIS, REDIS_PORT, run, {**relocated("redis-server", "redis-cli"), **plan_files("redis")})
+    postgresql = _postgresql_files(folder) | plan_files("postgresql")
     _service(origins, POSTGRESQL, POSTGRESQL_PORT, "exit 1", postgresql, EXPORTS=_POSTGRESQL_EXPORTS)
     page = {"config/index.html": "{{bind.database.first.cfg.superuser_password}}"}
     run = "exec /bin/httpd -f -p {{cfg.port}} -h {{pkg.svc_config_path}}"
@@ -230,7 +231,7 @@ def _build(folder: Path, programs: Mapping[str, Path], version: str) -> None:
     )
 
 
-def _plan_files(name: str) -> dict[str, str]:
+def plan_files(name: str) -> dict[str, str]:
     return {
         str(file.relative_to(PLANS / name)): file.read_text() for file in (PLANS / name).rglob("*") if file.is_file()
     }

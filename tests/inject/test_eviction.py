@@ -29,7 +29,7 @@ def blocking_volumes(pod):
         ({"stateless": "false"}, READ_ONLY, {}, ["habitat-svc"]),
         ({"topology": "leader", "stateless": "true"}, READ_ONLY, {}, []),
         ({"topology": "leader", "data_claim": "d"}, {"runAsUser": 42}, {}, []),
-        ({"topology": "leader", "files_secret": "f"}, {"runAsUser": 42}, {}, ["habitat-service"]),
+        ({"topology": "leader", "files_secret": "f"}, {"runAsUser": 42}, {}, ["habitat-svc"]),
         ({"data_volume": "data"}, READ_ONLY, OWN_VOLUME, ["data"]),
     ],
 )

@@ -155,7 +155,7 @@ def test_every_injected_empty_dir_gets_the_size_limit_and_those_of_the_user_stay
     own = {"volumes": [{"name": "habitat-tmp", "emptyDir": {}}, {"name": "own", "emptyDir": {}}]}
     pod = a_pod(EVERY_VOLUME, spec=own, securityContext={"runAsUser": 1000, "runAsGroup": 1000})
     expected = {name: {"sizeLimit": "1024Mi"} for name in empty_dirs(patched(pod))} | {"habitat-tmp": {}, "own": {}}
-    assert len(expected) == 9
+    assert len(expected) == 8
     assert empty_dirs(patched(pod, LIMITED)) == empty_dirs(patched(patched(pod), LIMITED)) == expected
     assert uninject(patched(pod, LIMITED)) == pod
 

@@ -19,6 +19,7 @@ READ_ONLY = {"securityContext": {"readOnlyRootFilesystem": True}}
 OWN_PROBE = {"readinessProbe": {"tcpSocket": {"port": 6379}}}
 OWN_HOOK = {"lifecycle": {"preStop": {"sleep": {"seconds": 4}}}}
 LEADER = with_redis(topology="leader")
+STOPPED_LEADER = {"topology": "leader", "ready_port": "6379", "shutdown_timeout": "60"}
 OLD_ID = "9f" * 16
 
 
@@ -76,6 +77,7 @@ class Container:
         variables = {"PATH": str(self.bin), "HAB_LAUNCH_BINARY": "launch", "random": "own"}
         result = subprocess.run(command, env=variables, cwd="/", capture_output=True, text=True, check=False)
         assert (result.returncode, result.stdout.splitlines()[-1], result.stderr) == (0, "sup run core/redis own /", "")
+        self.output = result.stdout
         return {str(path.relative_to(self.state)) for path in self.state.rglob("*") if path.is_file()}
 
     @property
@@ -148,6 +150,7 @@ def test_supervisor_keeps_its_own_folder_without_shared_memory(container):
     container.memory.rmdir()
     container.start({}, topology="leader")
     assert not (container.state / "data").is_symlink()
+    assert "/dev/shm is full" in container.output.replace(str(container.memory), "/dev/shm")
 
 
 @needs_proc
@@ -177,7 +180,9 @@ def test_script_has_nothing_that_flux_or_the_kubelet_would_replace():
         (a_pod(with_redis(), securityContext={"runAsUser": 1000, "runAsGroup": 1000}), True),
         (a_pod(with_redis(config_from_env="a=POD_IP"), **READ_ONLY, **OWN_PROBE), True),
         (a_pod(with_redis(topology="leader", ready_port="6379", shutdown_timeout="60"), **READ_ONLY), True),
-        (a_pod(with_redis(ready_port="6379", shutdown_timeout="20"), **READ_ONLY), False),
+        (a_pod(with_redis(ready_port="6379"), **READ_ONLY), True),
+        (with_volume(with_redis(ready_port="6379", shutdown_timeout="20"), "/hab/sup", {"emptyDir": {}}), False),
+        (with_volume(with_redis(**STOPPED_LEADER), "/hab/sup", {"emptyDir": {}}), True),
         (with_volume(with_redis(), "/hab/sup/default", {"emptyDir": {}}), True),
         (with_volume(with_redis(), "/hab/sup", {"persistentVolumeClaim": {"claimName": "c"}}), False),
         (with_volume(with_redis(topology="leader"), "/hab/sup", {"persistentVolumeClaim": {"claimName": "c"}}), True),
@@ -199,7 +204,16 @@ def test_state_is_discarded_where_a_volume_would_keep_it(pod, discards):
     ],
 )
 def test_writable_pod_gets_a_script_only_with_data_a_certain_shell_and_its_own_shared_memory(pod, spec, inherits):
-    assert bool(script_of(pod | {"spec": pod["spec"] | spec})) is inherits
+    assert saved_state.is_in(script_of(pod | {"spec": pod["spec"] | spec})) is inherits
+
+
+@pytest.mark.parametrize(
+    "pod", [a_pod(LEADER, spec={"hostIPC": True}), with_volume(LEADER, "/dev/shm", {"emptyDir": {}})]
+)
+def test_member_without_its_own_shared_memory_is_told_at_apply_and_in_its_log(pod):
+    (warning,) = inject(pod).advice
+    assert warning.endswith("at /dev/shm")
+    assert f"echo 'habitat.sh: {warning}'" in script_of(pod)
 
 
 @pytest.mark.parametrize(
@@ -232,7 +246,9 @@ def test_script_uses_a_shell_that_the_pod_needs_anyway(fields, shell):
 )
 def test_pod_that_may_not_run_the_script_starts_without_it(options, fields, advice):
     def warnings(**more):
-        pod = a_pod(with_redis(**options, **more), **READ_ONLY, **fields)
+        volume = {"volumeMounts": [{"name": "own", "mountPath": "/hab/sup"}]}
+        spec = {"volumes": [{"name": "own", "emptyDir": {}}]}
+        pod = a_pod(with_redis(**options, **more), spec=spec, **volume, **fields)
         assert "habitat-launch-script" not in str(patched(pod))
         return [warning for warning in inject(pod).warnings if "erase newer data" in warning]
 

@@ -30,9 +30,11 @@ def packages(tmp_path: Path) -> Path:
     shell = {f"bin/{name}": "-> busybox" for name in applets} | {"bin/busybox": busybox.BUSYBOX.read_bytes()}
     origins.package(BUSYBOX, shell)
     hab_bin = f"/hab/pkgs/{HAB}/bin"
-    files = {"bin/hab": f'#!/bin/sh\nshift\nexec {hab_bin}/init.sh "$@"\n'}
-    for script in standin.SCRIPTS:
-        files[f"bin/{script.name}"] = script.read_text().replace("/gateway.sh", f"{hab_bin}/gateway.sh")
+    files = {
+        f"bin/{script.name}": script.read_text().replace("/gateway.sh", f"{hab_bin}/gateway.sh")
+        for script in standin.SCRIPTS
+    }
+    files["bin/hab"] = files.pop("bin/hab.sh")
     origins.package(HAB, files)
     origins.package(WEB, {"hooks/run": "#!/bin/sh\n"})
     return folder

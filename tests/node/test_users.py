@@ -81,7 +81,7 @@ def test_without_what_is_injected_the_supervisor_exits(plain: Table, control: st
 
 
 @pytest.mark.parametrize("control", UNREADY_CONTROLS)
-def test_mount_below_the_services_folder_needs_a_volume_on_that_folder(plain: Table, control: str) -> None:
+def test_mount_below_the_services_folder_needs_that_folder_to_exist(plain: Table, control: str) -> None:
     failures = ("get", "events", f"--field-selector=involvedObject.name={control},reason=Unhealthy")
     message = "Startup probe failed: the service is not running"
     with plain.running(control) as pods:

@@ -14,7 +14,7 @@ _VOLUMES = {"configMap", "downwardAPI", "emptyDir", "persistentVolumeClaim", "se
 _OWN = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
 _INHERITED = {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}}
 _REQUIRED = _OWN | _INHERITED
-_FREE = {"fsGroup", "runAsGroup", "readOnlyRootFilesystem"}
+_FREE = {"fsGroup", "fsGroupChangePolicy", "runAsGroup", "readOnlyRootFilesystem"}
 
 
 def violations(pod: Mapping[str, Any]) -> set[str]:
@@ -34,6 +34,8 @@ def violations(pod: Mapping[str, Any]) -> set[str]:
 
 def _context(context: Mapping[str, Any]) -> Iterator[str]:
     for name, value in context.items():
+        if name == "capabilities" and list(value or ()) == ["drop"] and "ALL" in value["drop"]:
+            continue
         if not (name in _FREE or value == _REQUIRED.get(name) or (name == "runAsUser" and value != 0)):
             yield f"{name}={value}"
 

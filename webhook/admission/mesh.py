@@ -13,7 +13,6 @@ from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.objects.raw import mapping
 from webhook.inject.annotations.spec import listen_port
 from webhook.inject.mesh import find_bypass, has_proxy
-from webhook.inject.startup import shell_of_command
 
 
 def _check_supervisor_ports(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
@@ -33,7 +32,7 @@ def _check_ready_port(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     spec, bypass = reviewed.outcome.spec, find_bypass(reviewed.template, reviewed.context)
     if not (spec and bypass) or spec.options.ready_port == "auto" or has_proxy(reviewed.template):
         return
-    if reviewed.container.get("startupProbe") or shell_of_command(reviewed.container):
+    if reviewed.container.get("startupProbe") or (reviewed.outcome.shell and reviewed.outcome.shell.is_known):
         return
     port = mapping(mapping(reviewed.injected_container, "startupProbe"), "tcpSocket").get("port")
     if port and not bypass.includes(port):

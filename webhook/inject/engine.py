@@ -47,6 +47,7 @@ from webhook.inject.pod_fields import check_pod
 from webhook.inject.reasons import Reason
 from webhook.inject.record import COMMAND_LINE, Record, checksums, command_line_sums
 from webhook.inject.reinject import Merge, operations_between
+from webhook.inject.shell import Shell, find_shell
 from webhook.inject.signs import keeps_entrypoint, runs_supervisor
 from webhook.inject.target import Target, check_other_supervisors, find_target
 from webhook.inject.uninject import name_of, with_current_container, without_injection
@@ -231,13 +232,19 @@ class _Injection:
         spec = resolve(self.annotations, self.context, own_settings, self.collector)
         if spec is None:
             return self._refuse(target.name)
-        annotations = self._write_patch(spec, target, own_settings)
+        annotations, shell = self._write_patch(spec, target, own_settings)
         if self.collector.problems:
             return self._refuse(target.name)
         new_record = self._write_record(spec, target, annotations)
         operations = self.patch.operations
         return _build_outcome(
-            Reason.INJECTED, operations, self.collector, container=target.name, spec=spec, record=new_record
+            Reason.INJECTED,
+            operations,
+            self.collector,
+            container=target.name,
+            spec=spec,
+            record=new_record,
+            shell=shell,
         )
 
     def _raw_option(self, name: str) -> Any:
@@ -272,27 +279,35 @@ class _Injection:
         can_store_key = filesystem.can_store_key(mounts, target.container, self.spec)
         return ContainerSettings(target.field, command_line, variables, prefixes, entries, mounts, can_store_key)
 
-    def _write_patch(self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings) -> dict[str, str]:
-        """Add the operations for each part of the pod, and return the annotations to write with the record."""
+    def _write_patch(
+        self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings
+    ) -> tuple[dict[str, str], Shell]:
+        """Add the operations for each part of the pod. Return the annotations that the record lists, and the shell."""
         settings, container, patch, collector = self.context.settings, target.container, self.patch, self.collector
         if self.pod.get("metadata") is None:
             patch.add("/metadata", {})
             patch.created.append("metadata")
 
-        # Plan the volumes and mounts first, because the environment depends on them.
+        # Plan the probes, volumes and scripts first, because the environment depends on them.
+        shell = find_shell(container, spec.options)
+        new_probes, shell = probes.plan(
+            target, spec, collector, pod=self.pod, env=own_settings.env, shell=shell, earlier=self.earlier
+        )
         identity = filesystem.identity_of(self.spec, container)
         storage = volumes.Storage(own_settings.mounts)
         files.prepare(spec, self.pod, self.context.claim_templates, storage, collector)
         membership.prepare(spec, storage)
-        home = filesystem.prepare(identity, spec.service, storage)
+        copy_shell = image_files.shell_for_copy(spec.options, shell, identity, storage)
+        can_launch = launch_script.can_run(container)
+        home = filesystem.prepare(
+            identity, spec.service, storage, has_copy=bool(copy_shell), has_launch_script=can_launch
+        )
         if not identity.root:
             filesystem.check_home(target, self.spec, storage, home, collector)
         filesystem.check_mounts(target, self.spec, spec, identity, storage, collector)
-        new_probes = probes.plan(target, spec, collector, pod=self.pod, env=own_settings.env, earlier=self.earlier)
-        actions = [probe.action for probe in new_probes.values()]
-        copier = files.build_copier(target, identity, spec.options, inherits=settings.inherits_security_context)
-        image_copier = image_files.prepare(spec.options, target, self.spec, actions, identity, storage, settings)
-        script = launch_script.prepare(spec, target, self.spec, actions, storage, collector)
+        copier = files.build_copier(self.pod, target, identity, spec.options, settings)
+        copy = image_files.prepare(copy_shell, spec.service, target, self.pod, identity, storage, settings)
+        script = launch_script.prepare(spec, target, self.spec, shell, copy, storage, collector)
 
         # Configure the Supervisor through the container's args and environment.
         ring = Ring.from_label(spec.options.ring, self.context.namespace)
@@ -311,7 +326,7 @@ class _Injection:
             args.write(patch, target.path, container, merged_args)
             if command or user_args:
                 self.command_line = command_line_sums(command, merged_args)
-        token = self._managed_token(spec, target, own_settings, ring) if spec.has_managed_token else ()
+        token = self._managed_token(spec, target, own_settings, ring, shell) if spec.has_managed_token else ()
         variables = env.desired_variables(spec, ring_service, key_secret, home, token, has_launch_script=bool(script))
         overrides = gateway.log_overrides(own_settings) if token else []
         env.write(patch, target, own_settings.env, variables, collector, overrides=overrides)
@@ -322,16 +337,16 @@ class _Injection:
             ports.check_neighbors(neighbors, spec, collector)
             check_other_supervisors(neighbors, collector)
         probes.write(patch, target, new_probes)
-        lifecycle.write(patch, target, self.spec, spec, collector, as_command=self.earlier.avoids_sleep_action)
+        lifecycle.write(patch, target, self.spec, spec, shell, collector, as_command=self.earlier.avoids_sleep_action)
         volumes.write(patch, target, self.spec, storage, collector, size_limit=settings.empty_dir_size_limit)
         filesystem.write_fs_group(patch, identity, spec, self.spec)
         membership.write_labels(patch, self.metadata, membership.desired_labels(spec), collector)
-        init_containers.write(patch, self.spec, target, [*filter(None, (copier, image_copier))], collector)
+        init_containers.write(patch, self.spec, target, [*filter(None, (copier, copy.container))], collector)
         check_pod(self.spec, spec.options.discovery, collector)
-        return eviction.desired_annotations(self.annotations, spec, storage, collector) | script
+        return eviction.desired_annotations(self.annotations, spec, storage, collector) | script, shell
 
     def _managed_token(
-        self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings, ring: Ring
+        self, spec: SupervisorSpec, target: Target, own_settings: ContainerSettings, ring: Ring, shell: Shell
     ) -> list[env.Variable]:
         """Check that the pod can use the managed gateway token, and return the variables for it."""
         secret = ring.token_secret_in(self.context.namespace)
@@ -339,7 +354,7 @@ class _Injection:
         is_default = not is_forced and gateway.GATEWAY_AUTH not in self.annotations
         gateway.check(self.pod, spec, own_settings, secret, self.collector)
         if is_default:
-            gateway.check_default(target, spec, self.collector)
+            gateway.check_default(target, spec, shell, self.collector)
         return gateway.desired_variables(secret)
 
     def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> Record:

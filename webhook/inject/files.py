@@ -14,11 +14,13 @@ from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import list_names, quote_value
 from webhook.inject import copy_script, init_containers
+from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.filesystem import SERVICE_USER, Identity
 from webhook.inject.init_containers import SECURITY_FIELDS, USER_FIELDS
+from webhook.inject.privileges import capabilities_in
 from webhook.inject.target import Target
 from webhook.inject.volumes import Storage
 
@@ -74,18 +76,23 @@ def needs_copier(options: Options) -> bool:
     return bool(options.files_secret) or _copies_once(options)
 
 
-def security_context(target: Target, identity: Identity, *, inherits: bool) -> dict[str, Any]:
+def security_context(
+    target: Target, identity: Identity, settings: EngineSettings, *, has_same_rights: bool = False
+) -> dict[str, Any]:
     """Return a securityContext that meets the Pod Security Standard `restricted`, or that of the target container.
 
     A rule can also forbid what is stricter. OpenShift's `anyuid` allows no seccomp profile at all
     (openshift/apiserver-library-go, pkg/securitycontextconstraints/seccomp/strategy.go, `validateProfile`).
     """
     own = mapping(target.container, "securityContext")
-    if inherits:
+    if settings.inherits_security_context:  # A rule may require any of its fields. A copy needs no privileges.
+        return {name: False if name == "privileged" else value for name, value in own.items() if value is not None}
+    if has_same_rights:
         return {name: own[name] for name in SECURITY_FIELDS if own.get(name) is not None}
     restricted: dict[str, Any] = {
         "allowPrivilegeEscalation": False,
-        "capabilities": {"drop": ["ALL"]},
+        # A rule such as Kyverno's drop-cap-net-raw looks for the name of a capability, and does not accept ALL.
+        "capabilities": {"drop": ["ALL", *sorted(capabilities_in(target.container, "drop") - {"ALL"})]},
         "readOnlyRootFilesystem": True,
         "runAsNonRoot": True,
         "seccompProfile": {"type": "RuntimeDefault"},
@@ -95,11 +102,10 @@ def security_context(target: Target, identity: Identity, *, inherits: bool) -> d
     return restricted | {name: own[name] for name in USER_FIELDS if own.get(name) is not None}
 
 
-def build_copier(target: Target, identity: Identity, options: Options, *, inherits: bool) -> dict[str, Any] | None:
-    """Return the init container that makes the copies, or None if there are none.
-
-    `inherits` is `EngineSettings.inherits_security_context`.
-    """
+def build_copier(
+    pod: Mapping[str, Any], target: Target, identity: Identity, options: Options, settings: EngineSettings
+) -> dict[str, Any] | None:
+    """Return the init container that makes the copies, or None if there are none."""
     if not needs_copier(options):
         return None
     steps, mounts = [copy_script.COPY], _copy_mounts(FILES_VOLUME, COPIER) if options.files_secret else []
@@ -111,8 +117,8 @@ def build_copier(target: Target, identity: Identity, options: Options, *, inheri
     if once_in and once_in not in directories:
         mounts.append({"name": CONFIG_COPY_VOLUME, "mountPath": once_in})
     command = ["/bin/sh", "-c", copy_script.script(steps, once_in), "copy", *directories]
-    security = security_context(target, identity, inherits=inherits)
-    return init_containers.build(COPIER, target.container, command, security, mounts)
+    security = security_context(target, identity, settings)
+    return init_containers.build(COPIER, pod, target.container, command, security, mounts)
 
 
 def _copy_mounts(source: str, destination: str) -> list[dict[str, Any]]:

@@ -4,10 +4,11 @@ These rules follow from observations (testbed/supervisor.md#users):
 
 | user | needs |
 |---|---|
-| root, or any user with group 0; writable root file system | nothing in a plain export; see `image_files.py` |
+| root; writable root file system | nothing |
+| another user with group 0 | emptyDirs on /hab/sup and /hab/svc, if the image leaves them to root |
 | any user; read-only root file system | an emptyDir on each of the five paths |
 | user and group both not 0, or the image's own user 42 | the same, and HOME in a writable folder |
-| not root, with a mount below /hab/svc/<service> | an emptyDir on that folder, which would belong to root otherwise |
+| not root, with a mount below /hab/svc/<service> | that folder, which the runtime would create for root |
 | not root, with a mount below /hab/sup/default | the same there |
 | a volume for data, or a group that is not 0 | fsGroup, unless the pod sets it |
 """
@@ -63,6 +64,15 @@ class Identity(NamedTuple):
         """Whether the group is other than 0, which is the default for a user that the image does not know."""
         return not self.root and self.group not in (None, 0)
 
+    @property
+    def is_hardened(self) -> bool:
+        return self.read_only or not self.root
+
+    @property
+    def needs_all_volumes(self) -> bool:
+        """Whether the process cannot write to the folders of any exported image."""
+        return self.read_only or self.has_other_group
+
 
 def identity_of(spec: Mapping[str, Any], container: Mapping[str, Any]) -> Identity:
     """Return the identity from the container's securityContext, or else the pod's. The image's default is root."""
@@ -77,28 +87,45 @@ def identity_of(spec: Mapping[str, Any], container: Mapping[str, Any]) -> Identi
     return Identity(user, group, root, container_security.get("readOnlyRootFilesystem") is True)
 
 
-def prepare(identity: Identity, service: str, storage: Storage) -> str | None:
-    """Add the emptyDirs that this user needs. Return the HOME to set, or None."""
-    needs_all = identity.read_only or identity.has_other_group
-    if needs_all:
+def prepare(
+    identity: Identity, service: str, storage: Storage, *, has_copy: bool = False, has_launch_script: bool = False
+) -> str | None:
+    """Add the emptyDirs that this user needs. Return the HOME to set, or None.
+
+    Group 0 needs its emptyDirs only for some images, so it gets them only if they do the others no harm: with a copy of
+    the image's files, and with the script that keeps a restarted leader from resuming its role.
+    """
+    if identity.needs_all_volumes:
         for name, path in WRITABLE_PATHS.items():
             storage.add_empty_dir(name, path)
-    if not identity.root:
-        for name, folder in (("habitat-sup-default", "/hab/sup/default"), ("habitat-service", f"/hab/svc/{service}")):
-            if storage.has_mount_below(folder):
-                storage.add_empty_dir(name, folder)
-        if "/hab/sup/default" in storage.mounts:
-            storage.add_empty_dir("habitat-sup", "/hab/sup")
+    if identity.root:
+        return None
+    if has_copy and has_launch_script:
+        storage.add_empty_dir("habitat-sup", "/hab/sup")
+    if has_copy:
+        storage.add_empty_dir("habitat-svc", "/hab/svc")
+    if storage.has_mount_below("/hab/sup/default"):
+        storage.add_empty_dir("habitat-sup-default", "/hab/sup/default")
+    copy_creates_folder = has_copy and "/hab/svc" in storage.mounts
+    if storage.has_mount_below(f"/hab/svc/{service}") and not copy_creates_folder:
+        storage.add_empty_dir("habitat-service", f"/hab/svc/{service}")
+    if "/hab/sup/default" in storage.mounts:
+        storage.add_empty_dir("habitat-sup", "/hab/sup")
     # For users other than root, the key cache is in HOME (testbed/supervisor.md#command-line).
-    return _HOME if needs_all and not identity.root else None
+    return _HOME if identity.needs_all_volumes else None
 
 
 def write_fs_group(patch: Patch, identity: Identity, spec: SupervisorSpec, pod_spec: Mapping[str, Any]) -> None:
     """Set fsGroup if the pod needs one and has none."""
+    security = mapping(pod_spec, "securityContext")
     needed = identity.has_other_group or spec.options.data_claim or spec.options.data_volume
-    if needed and mapping(pod_spec, "securityContext").get("fsGroup") is None:
-        group = identity.group if identity.has_other_group else SERVICE_USER
-        patch.update(pod_spec, "/spec", "securityContext", {"fsGroup": group})
+    if needed and security.get("fsGroup") is None:
+        fields: dict[str, Any] = {"fsGroup": identity.group if identity.has_other_group else SERVICE_USER}
+        if (
+            security.get("fsGroupChangePolicy") is None
+        ):  # By default, each start of the pod visits every file of a claim.
+            fields["fsGroupChangePolicy"] = "OnRootMismatch"
+        patch.update(pod_spec, "/spec", "securityContext", fields)
 
 
 def check_mounts(
@@ -114,10 +141,6 @@ def check_mounts(
     if spec.options.license == "accept" and identity.root and identity.read_only and _LICENSES not in mounts:
         what = f"accept writes a file to {_LICENSES}, and the root file system is read-only"
         collector.add_problem(PREFIX + "license", what, "set accept-no-persist")
-    if identity.user is None and not identity.root:
-        collector.warn(
-            "runAsNonRoot without runAsUser: exported images run as root, so the kubelet will not start the container"
-        )
     if identity.root and (spec.options.data_claim or spec.options.data_volume):
         volume = _MountTable(target.container, pod_spec, storage).volume_for(f"/hab/svc/{spec.service}/data")
         _check_data_group(target.container, pod_spec, volume, collector)

@@ -12,13 +12,15 @@ from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import containers_of, mapping, sequence
-from webhook.inject import probes, startup
+from webhook.inject import probes
 from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.variables import escape_references, is_unresolved
 from webhook.inject.env import Variable, from_secret
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.shell import Evidence, Shell
+from webhook.inject.signs import keeps_entrypoint
 from webhook.inject.target import Target
 from webhook.inject.uninject import PROBES
 
@@ -65,7 +67,7 @@ def check(
         collector.add_problem(GATEWAY_AUTH, f"{handler} would get 401 from the gateway", allowed)
 
 
-def check_default(target: Target, spec: SupervisorSpec, collector: ProblemCollector) -> None:
+def check_default(target: Target, spec: SupervisorSpec, shell: Shell, collector: ProblemCollector) -> None:
     """Report a pod in which the probes that send the token may fail. Only its author can know, not a default."""
     added = {name for name in spec.options.probes if target.container.get(f"{name}Probe") is None}
     if spec.options.ready_port not in ("auto", "none"):
@@ -73,7 +75,11 @@ def check_default(target: Target, spec: SupervisorSpec, collector: ProblemCollec
     if not added or not spec.command.flags.keys().isdisjoint(probes.UNPROBED_FLAGS):
         return
     allowed = "if wget in the container can query the gateway, set the annotation on the pod"
-    if startup.expected_shell(target.container) is None or spec.options.ready_port == "none":
+    # Other evidence of a shell does not suggest the `wget` of an exported image.
+    if (
+        not (keeps_entrypoint(target.container) or shell.evidence is Evidence.COMMAND)
+        or spec.options.ready_port == "none"
+    ):
         collector.add_problem(GATEWAY_AUTH, "the image may have no shell for the probes", allowed)
     elif "--certs" in spec.command.flags:
         collector.add_problem(GATEWAY_AUTH, "the image's wget may not support TLS", allowed)

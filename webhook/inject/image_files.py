@@ -1,82 +1,118 @@
-"""Keep the image's own files visible below the injected emptyDirs, with an init container that copies them.
+"""Give a hardened pod the files and modes that a root pod of its image has, at each start of its container.
 
-The copy needs a shell, and the webhook cannot look into an image. So only a pod that needs a shell anyway gets it.
+Injected emptyDirs hide the image's files, and keep what the last container has left. So an init container copies the
+files (`scripts/init-image-files.sh`), and a step of the launch script restores them (`scripts/launch-restore.sh`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.common.objects.quantity import parse_quantity
 from webhook.common.objects.raw import mapping, running_containers
-from webhook.inject import files, init_containers, launch_script
+from webhook.inject import files, init_containers
 from webhook.inject.annotations.context import EngineSettings
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.variables import MAX_STRING_BYTES, escape_references
 from webhook.inject.filesystem import WRITABLE_PATHS, Identity, is_within
 from webhook.inject.scripts import Script
+from webhook.inject.shell import Shell
 from webhook.inject.target import Target
 from webhook.inject.volumes import Storage
 
 CONTAINER = "habitat-image-files"
-NOT_COPIED = "not copied:"
-"""The start of the termination message, which continues with paths."""
 
-_SCRIPT = Script("init-image-files.sh").render(not_copied=NOT_COPIED)
+# The termination message of the init container begins with one of these, and continues with paths.
+NOT_COPIED, TOO_LARGE, FAILED = "not copied:", "too large:", "the node could not store"
 
-_COPIED = ("/hab/sup", "/hab/svc", "/hab/cache", WRITABLE_PATHS["habitat-tmp"])
+_BUSYBOX = ("hab", "pkg", "exec", "core/busybox-static", "sh")
+"""A shell for an image that may have no /bin/sh. The Supervisor needs this package (testbed/supervisor.md#images)."""
+
+_FOLDER, _SHELL_LINK = "current", "sh"
+"""The names of the mounted folder and of a link to the init container's shell, in each emptyDir that is restored."""
+
+_COPY = Script("init-image-files.sh").render(
+    not_copied=NOT_COPIED, too_large=TOO_LARGE, failed=FAILED, folder=_FOLDER, shell=_SHELL_LINK
+)
+_RESTORE = Script("launch-restore.sh")
+
+_RESTORED = ("/hab/svc", WRITABLE_PATHS["habitat-tmp"])
+"""The folders to which the service writes. The others belong to the Supervisor."""
+_COPIED = ("/hab/sup", "/hab/cache", *_RESTORED)
 _DOWNLOADS = "/hab/cache/artifacts"
 """`hab pkg install` in a Dockerfile leaves the archive of each package here. No service needs them."""
 
-_SHARE_OF_LIMIT = 0.1
-"""The copies may take this much of a limit on storage, which was chosen without them."""
+_COPIED_SHARE, _SAVED_SHARE = 1 / 4, 1 / 3
+"""The parts of a limit on storage for the copy, and for saving a folder to which an entrypoint may have added files."""
 
 Fields = Mapping[str, Any]
 
 
+class Copy(NamedTuple):
+    """The parts that copy and restore the files of an image. The defaults describe a pod that gets none."""
+
+    container: dict[str, Any] | None = None
+    restore_step: str = ""
+    shell_link: str = ""
+    """The path at which the Supervisor's container finds the shell that the init container has used."""
+
+
+def shell_for_copy(options: Options, shell: Shell, identity: Identity, storage: Storage) -> tuple[str, ...]:
+    """Return the command of the init container's shell, or () if the pod needs no copy, or cannot make one."""
+    if not (shell.path and (identity.is_hardened or options.files_secret)):
+        return ()
+    if not (shell.is_known or options.license):  # `hab` would ask for the license.
+        return ()
+    # The init container lacks the user's volumes, and gets their paths as one word.
+    programs = (shell.path if shell.is_known else "/bin/hab", "/hab/pkgs")
+    if any(is_within(path, folder) for folder in storage.user_mounts for path in programs):
+        return ()
+    if sum(len(path.encode()) + 1 for path in storage.user_mounts) >= MAX_STRING_BYTES // 2:
+        return ()
+    return (shell.path,) if shell.is_known else _BUSYBOX
+
+
 def prepare(
-    options: Options,
+    shell: tuple[str, ...],
+    service: str,
     target: Target,
-    pod_spec: Fields,
-    injected_probes: Iterable[Fields],
+    pod: Fields,
     identity: Identity,
     storage: Storage,
     settings: EngineSettings,
-) -> dict[str, Any] | None:
-    """Add the emptyDirs that are safe only with a copy, and return the init container, if the pod gets one."""
-    is_hardened = identity.read_only or not identity.root
-    if not (is_hardened or options.files_secret):
-        return None
-    uses_default_shell = options.config_from_env or files.needs_copier(options)
-    shell = "/bin/sh" if uses_default_shell else launch_script.needed_shell(target.container, injected_probes)
-    if not (shell and _can_copy(shell, storage)):
-        return None
-    limit = storage_limit(pod_spec, settings.empty_dir_size_limit)
-    # An install hook or a Dockerfile can leave these folders to root (testbed/supervisor.md#images). Other images work
-    # without the volumes, so they are added only if all files fit into them.
-    if not identity.root and limit is None:
-        if launch_script.can_run(target.container):  # Without that script, a restarted leader would resume its role.
-            storage.add_empty_dir("habitat-sup", "/hab/sup")
-        storage.add_empty_dir("habitat-svc", "/hab/svc")
-    volumes = _hiding_volumes(storage)
+) -> Copy:
+    """Return the parts for the emptyDirs in `storage`, and add the mounts that they need. See `shell_for_copy`."""
+    volumes = _hiding_volumes(storage) if shell else {}
     if not volumes:
-        return None
+        return Copy()
+    folders = {path: f"/{name}" for path, name in volumes.items()}
+    restored = [folders[path] for path in _RESTORED if path in folders]
+    skipped = sorted({_DOWNLOADS, *_in_copied_folders((*storage.user_mounts, *storage.mounts))}.difference(_COPIED))
+    for path in filter(folders.__contains__, _RESTORED):
+        storage.add_mount(volumes[path], folders[path])
+        storage.mounts[path]["subPath"] = _FOLDER
+        folders[path] += f"/{_FOLDER}"
+
+    limit = _storage_limit(mapping(pod, "spec"), settings.empty_dir_size_limit)
+    # Without our volumes, a pod of group 0 sees the files of an image that it can write to. It may well need them.
+    if_too_large = "0" if identity.root or identity.needs_all_volumes else "1"
+    command = [*shell, "-c", _COPY, "copy", service, _kibibytes(limit, _COPIED_SHARE), if_too_large]
+    command += [escape_references(f":{':'.join(skipped)}:"), *(word for pair in folders.items() for word in pair)]
     # With the Supervisor's own user, it reads what that could read, and as root, it keeps the owners.
-    security = files.security_context(target, identity, inherits=is_hardened or settings.inherits_security_context)
-    command = [shell, "-c", _SCRIPT, "copy", *_arguments(volumes, storage, limit)]
+    security = files.security_context(target, identity, settings, has_same_rights=identity.is_hardened)
     mounts = [{"name": name, "mountPath": f"/{name}"} for name in volumes.values()]
-    return init_containers.build(CONTAINER, target.container, command, security, mounts)
+    container = init_containers.build(CONTAINER, pod, target.container, command, security, mounts)
+    if shell == _BUSYBOX:
+        container["env"] = [dict(init_containers.LICENSE)]
+    if not restored:
+        return Copy(container)
+    room = _kibibytes(limit, _SAVED_SHARE)
+    step = _RESTORE.render(volumes=" ".join(restored), folder=_FOLDER, service=service, room=room)
+    return Copy(container, step, f"{restored[0]}/{_SHELL_LINK}")
 
 
-def _can_copy(shell: str, storage: Storage) -> bool:
-    """Return whether the init container would start. It lacks the user's volumes, and gets their paths as one word."""
-    programs = (shell, "/hab/pkgs")
-    is_mounted = any(is_within(path, folder) for folder in storage.user_mounts for path in programs)
-    return not is_mounted and sum(len(path.encode()) + 1 for path in storage.user_mounts) < MAX_STRING_BYTES // 2
-
-
-def storage_limit(pod_spec: Fields, size_limit: str) -> float | None:
+def _storage_limit(pod_spec: Fields, size_limit: str) -> float | None:
     """Return how many bytes an injected emptyDir can hold before the kubelet evicts the pod, or None for any amount.
 
     The pod's limit is the sum of those that its containers have (kubernetes/kubernetes,
@@ -87,17 +123,14 @@ def storage_limit(pod_spec: Fields, size_limit: str) -> float | None:
     return min(filter(None, (of_pod, parse_quantity(size_limit))), default=None)
 
 
+def _kibibytes(limit: float | None, share: float) -> str:
+    return "" if limit is None else str(int(limit * share / 1024))
+
+
 def _hiding_volumes(storage: Storage) -> dict[str, str]:
     """Return the name of each injected emptyDir that can hide a file, by its path."""
     names = {path: storage.mounts[path]["name"] for path in _in_copied_folders(storage.mounts)}
     return {path: name for path, name in names.items() if "emptyDir" in storage.volumes.get(name, ())}
-
-
-def _arguments(volumes: Mapping[str, str], storage: Storage, limit: float | None) -> list[str]:
-    room = "" if limit is None else str(int(limit * _SHARE_OF_LIMIT / 1024))
-    skipped = sorted({_DOWNLOADS, *_in_copied_folders((*storage.user_mounts, *storage.mounts))}.difference(_COPIED))
-    pairs = (word for path, name in volumes.items() for word in (path, f"/{name}"))
-    return [room, escape_references(f":{':'.join(skipped)}:"), *pairs]
 
 
 def _in_copied_folders(paths: Iterable[str]) -> list[str]:

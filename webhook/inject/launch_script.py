@@ -4,35 +4,35 @@ The pod carries `scripts/launch.sh` in an annotation, which the kubelet projects
 
 | step | a pod gets it |
 |---|---|
-| `saved_state.py` | in a leader group with data, or if /hab/sup is a volume; but only if it needs a shell anyway |
+| `image_files.py` | with an injected emptyDir on /hab/svc or /tmp |
+| `saved_state.py` | in a leader group with data, or if /hab/sup is a volume |
 | `config_script.py` | with `habitat.sh/config-from-env` |
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
-from itertools import pairwise
+from collections.abc import Mapping
 from typing import Any
 
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import config_script, lifecycle, saved_state, shutdown, startup
+from webhook.inject import config_script, lifecycle, saved_state, shutdown
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, LAUNCHER_VARIABLE, build_template
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.variables import escape_references
-from webhook.inject.annotations.wrapper import ENTRYPOINT, required_shell
+from webhook.inject.annotations.wrapper import ENTRYPOINT
+from webhook.inject.image_files import Copy
 from webhook.inject.scripts import Script
+from webhook.inject.shell import DEFAULT_PATH, SHOW_SHELL, Shell, find_shell
 from webhook.inject.target import Target
-from webhook.inject.uninject import PROBES
 from webhook.inject.volumes import Storage
 
 SCRIPT_VOLUME = "habitat-launch-script"
 SCRIPT_PATH = f"/{SCRIPT_VOLUME}/launch"
 
-_DEFAULT_SHELL = "/bin/sh"
 _ABSOLUTE_PATH = re.compile(r"/[\w./+-]{1,120}", re.ASCII)
 _BYPASSES_HAB = re.compile(r"(?<![\w.-])hab-(?:launch|sup)(?![\w./-])")
 _SCRIPT = Script("launch.sh")
@@ -44,72 +44,62 @@ def prepare(
     spec: SupervisorSpec,
     target: Target,
     pod_spec: Fields,
-    injected_probes: Iterable[Fields],
+    shell: Shell,
+    copy: Copy,
     storage: Storage,
     collector: ProblemCollector,
 ) -> dict[str, str]:
     """Add the volume for the script to `storage`, and return the annotation that has the script, if there is one."""
-    container, options, steps, shell = target.container, spec.options, [], None
+    container, options = target.container, spec.options
     if options.config_from_env:
         _check_container(spec, container, collector)
-        steps, shell = [config_script.step(spec.service)], _DEFAULT_SHELL
+    keeps_data = options.topology == "leader" and not options.stateless
+    on_volume = saved_state.must_discard(options, container, pod_spec, storage)
+    would_resume = keeps_data and on_volume
+    path = shell.path if shell.is_known else copy.shell_link
+    if not path and would_resume and lifecycle.gets_script(target, pod_spec, options):
+        path = shell.path  # A leader's data counts for more than the risk that this hook's shell is missing.
+    if obstacle := _obstacle(container, has_shell=bool(path)):
+        if would_resume:
+            collector.advise(f"a leader that restarts can erase newer data: {obstacle}")
+        return {}
+    steps = [copy.restore_step]
     files: list[Fields] = [
         {"path": "launch", "fieldRef": {"fieldPath": f"metadata.annotations['{LAUNCH_SCRIPT}']"}, "mode": 0o555}
     ]
-    keeps_data = options.topology == "leader" and not options.stateless
-    rejoins = keeps_data and saved_state.can_rejoin(container, pod_spec)
-    on_volume = saved_state.must_discard(options, container, pod_spec, storage)
-    if on_volume or rejoins:
-        shell = shell or needed_shell(container, injected_probes)
-        would_resume = keeps_data and on_volume
-        if would_resume and lifecycle.gets_script(target, pod_spec, options):  # That script needs the same shell.
-            shell = shell or startup.expected_shell(container)
-        if obstacle := _obstacle(container, shell):
-            if would_resume:
-                collector.advise(f"a leader that restarts can erase newer data: {obstacle}")
-        elif rejoins:
-            steps.insert(0, saved_state.rejoin(f"/{SCRIPT_VOLUME}/labels", on_volume=on_volume))
-            files.append({"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}})
-        else:
-            steps.insert(0, saved_state.NEW_MEMBER)
-    if not steps:
+    if keeps_data and saved_state.can_rejoin(container, pod_spec):
+        steps.append(saved_state.rejoin(f"/{SCRIPT_VOLUME}/labels", on_volume=on_volume))
+        files.append({"path": "labels", "fieldRef": {"fieldPath": "metadata.labels"}})
+    else:
+        steps += [saved_state.NEW_MEMBER] if on_volume else []
+        steps += [saved_state.report_shared_memory(collector)] if keeps_data else []
+    if options.config_from_env:
+        steps.append(config_script.step(spec.service))
+    if not any(steps):
         return {}
     storage.add_volume(SCRIPT_VOLUME, {"downwardAPI": {"items": files}})
     storage.add_mount(SCRIPT_VOLUME, f"/{SCRIPT_VOLUME}", read_only=True)
-    return {LAUNCH_SCRIPT: f"#!{shell}\n" + _SCRIPT.render(steps="".join(steps).rstrip())}
+    interpreter = path if _ABSOLUTE_PATH.fullmatch(path) and not options.config_from_env else DEFAULT_PATH
+    return {LAUNCH_SCRIPT: f"#!{interpreter}\n" + _SCRIPT.render(steps="".join(steps).rstrip())}
 
 
 def obstacle_in(container: Fields) -> str:
     """Return how to change an injected container so that it can get a script, or "" if it can already."""
     has_stop_script = shutdown.sleep_and_timeout(mapping(mapping(container, "lifecycle"), "preStop")) is not None
-    return _obstacle(container, _DEFAULT_SHELL if has_stop_script else needed_shell(container, ()))
+    return _obstacle(container, has_shell=has_stop_script or find_shell(container).is_known)
 
 
 def can_run(container: Fields) -> bool:
     """Return whether a container with a shell would run the script."""
-    return not _obstacle(container, _DEFAULT_SHELL)
+    return not _obstacle(container, has_shell=True)
 
 
-def _obstacle(container: Fields, shell: str | None) -> str:
+def _obstacle(container: Fields, *, has_shell: bool) -> str:
     if _overrides(container, LAUNCHER_VARIABLE, SCRIPT_PATH):
         return f"remove {LAUNCHER_VARIABLE} from env"
     if _bypasses_hab(container):
         return f"let the command run `hab sup run` or {ENTRYPOINT}"
-    return "" if shell else f"in an exported image, set command: [{ENTRYPOINT}]"
-
-
-def needed_shell(container: Fields, injected_probes: Iterable[Fields]) -> str | None:
-    """Return a shell without which the pod would not start or become Ready anyway, or None if it may have none."""
-    probes = (*injected_probes, *(mapping(container, name) for name in PROBES))
-    shells = (_shell_of_probe(sequence(mapping(probe, "exec"), "command")) for probe in probes)
-    shell = next(filter(None, shells), None) or startup.shell_of_command(container)
-    return shell and (shell if _ABSOLUTE_PATH.fullmatch(shell) else _DEFAULT_SHELL)
-
-
-def _shell_of_probe(command: Sequence[str]) -> str | None:
-    """Return the shell that a probe runs, also behind a program that another webhook has put before it."""
-    programs = (*command[:1], *(word for word, following in pairwise(command) if following == "-c"))
-    return next(filter(None, (required_shell([program]) for program in programs)), None)
+    return "" if has_shell else SHOW_SHELL
 
 
 def _check_container(spec: SupervisorSpec, container: Fields, collector: ProblemCollector) -> None:

@@ -18,11 +18,12 @@ from typing import Any
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
-from webhook.inject import shutdown, startup
+from webhook.inject import shutdown
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Patch
+from webhook.inject.shell import DEFAULT_PATH, Shell
 from webhook.inject.target import Target
 
 SLEEP_SECONDS = 2
@@ -51,6 +52,7 @@ def write(
     target: Target,
     pod_spec: Mapping[str, Any],
     spec: SupervisorSpec,
+    shell: Shell,
     collector: ProblemCollector,
     *,
     as_command: bool,
@@ -62,7 +64,7 @@ def write(
     if default == LEADER_SLEEP_SECONDS and not options.stateless:
         _check_handover_time(target, options, available, collector)
     if "preStop" in mapping(target.container, "lifecycle"):
-        _check_own_hook(target, options, grace, collector)
+        _check_own_hook(target, options, grace, shell, collector)
         return
     requested = default if options.pre_stop_sleep is None else options.pre_stop_sleep
     seconds = min(requested, available)
@@ -72,15 +74,15 @@ def write(
             f"{PREFIX}pre-stop-sleep is cut to {seconds} s: set terminationGracePeriodSeconds to {required_grace}"
         )
     hook: dict[str, Any]
-    if shell := _shell_for_shutdown(target, options, grace, collector):
+    if _needs_script(target, options, grace, shell, collector):
         _check_timeout(options, grace, seconds, collector)
         timeout = min(options.shutdown_timeout or grace, grace, MAX_TIMEOUT_SECONDS)
         script = shutdown.script(spec.service, ctl_port=options.ctl_port, sleep=seconds, timeout=timeout, grace=grace)
-        hook = {"exec": {"command": [shell, "-c", script]}}
+        hook = {"exec": {"command": [shell.path, "-c", script]}}
     elif not seconds:
         return
     elif as_command:
-        hook = {"exec": {"command": ["/bin/sh", "-c", f"sleep {seconds}"]}}
+        hook = {"exec": {"command": [DEFAULT_PATH, "-c", f"sleep {seconds}"]}}
     else:
         hook = {"sleep": {"seconds": seconds}}
     patch.update(target.container, target.path, "lifecycle", {"preStop": hook})
@@ -106,20 +108,19 @@ def _asks_for_time(options: Options, grace: int) -> bool:
     return grace > DEFAULT_GRACE_SECONDS or (grace > 0 and options.shutdown_timeout is not None)
 
 
-def _shell_for_shutdown(target: Target, options: Options, grace: int, collector: ProblemCollector) -> str | None:
-    """Return the shell for the script that stops the service, or None if the pod does not get that script."""
+def _needs_script(target: Target, options: Options, grace: int, shell: Shell, collector: ProblemCollector) -> bool:
+    """Return whether the pod gets the script that stops the service. Warn if it asks for that in vain."""
     if not _asks_for_time(options, grace):
-        return None
+        return False
     if target.native_sidecar:
         # The kubelet runs its hook while the other containers still need the service (kubernetes/kubernetes,
         # pkg/kubelet/kuberuntime/kuberuntime_container.go, `killContainer`).
         if has_long_timeout(options):
             collector.advise(f"{_ONLY}: a native sidecar has no more; use an ordinary container")
-        return None
-    shell = startup.expected_shell(target.container)
-    if shell is None:
+        return False
+    if not shell.path:
         collector.advise(f"{_ONLY}: the image may have no shell; add a preStop hook that stops it")
-    return shell
+    return bool(shell.path)
 
 
 def has_long_timeout(options: Options) -> bool:
@@ -134,11 +135,11 @@ def _check_timeout(options: Options, grace: int, sleep: int, collector: ProblemC
         collector.advise(f"{what}: set terminationGracePeriodSeconds to {needed}")
 
 
-def _check_own_hook(target: Target, options: Options, grace: int, collector: ProblemCollector) -> None:
+def _check_own_hook(target: Target, options: Options, grace: int, shell: Shell, collector: ProblemCollector) -> None:
     """Warn if the container's own hook takes the place of a script that would give the service more time."""
     hook = mapping(mapping(target.container, "lifecycle"), "preStop")
     command, sleep = _command_of(hook), sleep_seconds(hook)
-    can_run_script = not target.native_sidecar and startup.expected_shell(target.container) is not None
+    can_run_script = not target.native_sidecar and bool(shell.path)
     # A grace period that only makes room for the hook's sleep asks for nothing.
     has_spare_time = grace > max(DEFAULT_GRACE_SECONDS, sleep + _SHUTDOWN_SECONDS)
     would_get_more = can_run_script and has_spare_time and (options.shutdown_timeout or grace) > STOP_SECONDS

@@ -10,6 +10,7 @@ from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Operation
 from webhook.inject.reasons import Reason
 from webhook.inject.record import Record
+from webhook.inject.shell import Shell
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +43,9 @@ class Outcome:
 
     advice: tuple[str, ...] = ()
     """The warnings that a test of a policy does not have to expect."""
+
+    shell: Shell | None = None
+    """The shell that the pod's scripts use, or None if the pod is not injected."""
 
     def message(self) -> str:
         """Return the message for a refused pod: every problem with a link to the documentation."""

@@ -24,6 +24,7 @@ from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.patch import Patch, covers
+from webhook.inject.shell import DEFAULT_PATH, Shell
 from webhook.inject.startup import PROBE_TIMEOUT_SECONDS
 from webhook.inject.target import Target
 
@@ -83,9 +84,10 @@ def plan(
     *,
     pod: Fields,
     env: Collection[str],
+    shell: Shell,
     earlier: EarlierChoices,
-) -> dict[str, Probe]:
-    """Return the requested probes that the container does not have, by the name of their field.
+) -> tuple[dict[str, Probe], Shell]:
+    """Return the requested probes that the container lacks, by the name of their field, and the shell given these.
 
     `env` has the names of the container's own variables.
     """
@@ -93,7 +95,7 @@ def plan(
     for flag, effect in UNPROBED_FLAGS.items():
         if names and flag in spec.command.flags:
             collector.warn(f"{flag} in args {effect}: no probes are injected")
-            return {}
+            return {}, shell
     has_token = bool(spec.options.gateway_auth_secret) or GATEWAY_TOKEN_VARIABLE in env
     names_port = spec.sources.get("ready_port") == POD and spec.options.ready_port not in ("auto", "none")
     has_own_startup = container.get("startupProbe") is not None and "startupProbe" not in earlier.probes
@@ -101,17 +103,17 @@ def plan(
         collector.warn(f"{PREFIX}ready-port has no effect, because no startup probe is injected")
     liveness, is_protected = _early_liveness_probe(container, spec, earlier), container.get("startupProbe") is not None
     planned = {}
-    for name in names:
+    for name in sorted(names, key="startup".__eq__):  # It depends on whether the others need a shell.
         field = f"{name}Probe"
         present = container.get(field)
         if present is None:
-            if name == "startup" and (action := startup.action(pod, target, spec, collector, earlier)):
+            if name == "startup" and (action := startup.action(pod, target, spec, shell, collector, earlier)):
                 timing, is_protected = startup.TIMING, True
             elif name == "startup" and liveness and spec.options.ready_port == "auto" and not target.native_sidecar:
                 (action, timing), is_protected = startup.from_liveness_probe(liveness), True
             else:
-                action, timing = _gateway_probe(name, container, spec, earlier, has_token=has_token)
-            planned[field] = Probe(action, timing)
+                action, timing = _gateway_probe(name, shell, spec, earlier, has_token=has_token)
+            planned[field], shell = Probe(action, timing), shell.confirmed_by(action)
         elif failure := _describe_failure(present, container, spec, has_token=has_token):
             collector.warn(f"the container's {field} {failure}")
         elif name != "readiness" and _may_wait_for_peers(spec) and _http_path(present) == _health_path(spec):
@@ -121,7 +123,7 @@ def plan(
         collector.advise(
             "the container's livenessProbe may kill a pod that waits for a leader or for binds: add a startupProbe"
         )
-    return planned
+    return {field: planned[field] for name in names if (field := f"{name}Probe") in planned}, shell
 
 
 def _early_liveness_probe(container: Fields, spec: SupervisorSpec, earlier: EarlierChoices) -> Fields:
@@ -191,7 +193,7 @@ def _health_path(spec: SupervisorSpec) -> str:
 
 
 def _gateway_probe(
-    name: str, container: Fields, spec: SupervisorSpec, earlier: EarlierChoices, *, has_token: bool
+    name: str, shell: Shell, spec: SupervisorSpec, earlier: EarlierChoices, *, has_token: bool
 ) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the action and the timing of a probe that queries the gateway.
 
@@ -201,10 +203,10 @@ def _gateway_probe(
     if not has_token and not _gateway_address(spec)[1]:
         request = {"path": route, "port": spec.options.http_port, "scheme": _scheme(spec).upper()}
         return {"httpGet": request}, _TIMING[name]
-    shell = (spec.has_managed_token and startup.expected_shell(container)) or "/bin/sh"
+    path = (spec.has_managed_token and shell.path) or DEFAULT_PATH
     watches = name == "readiness" and has_token and not earlier.has_short_readiness_timeout
     script = gateway_scripts.watch if watches else gateway_scripts.query_once
-    action = {"exec": {"command": [shell, "-c", script(_wget_command(spec, route, has_token=has_token))]}}
+    action = {"exec": {"command": [path, "-c", script(_wget_command(spec, route, has_token=has_token))]}}
     if has_token:
         return action, _TOKEN_TIMING[name]
     return action, _LOCAL_READINESS if name == "readiness" and not spec.options.restart_delay else _TIMING[name]

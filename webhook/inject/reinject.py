@@ -24,7 +24,7 @@ from typing import Any
 
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.problems import ProblemCollector
-from webhook.inject.init_containers import INHERITED_FIELDS, SECURITY_FIELDS, is_injected_mount
+from webhook.inject.init_containers import INHERITED_FIELDS, LICENSE, SECURITY_FIELDS, is_injected_mount
 from webhook.inject.patch import Operation, Pod, covers
 from webhook.inject.record import Record
 from webhook.inject.uninject import (
@@ -154,13 +154,16 @@ def _with_seccomp(current: dict[str, Any], desired: Mapping[str, Any]) -> dict[s
 
 
 def _merge_init_container(current: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the desired container with the fields and mounts that other webhooks and the API server have added."""
-    kept_fields = {key: value for key, value in current.items() if key not in INHERITED_FIELDS}
+    """Return the desired container with the fields, variables, and mounts that others have added."""
+    kept_fields = {key: value for key, value in current.items() if key not in (*INHERITED_FIELDS, "env")}
     security = {key: value for key, value in mapping(current, "securityContext").items() if key not in SECURITY_FIELDS}
     mounts = [mount for mount in sequence(current, "volumeMounts") if not is_injected_mount(mount)]
+    variables = [variable for variable in sequence(current, "env") if variable.get("name") != LICENSE["name"]]
+    variables += sequence(desired, "env")
     return {
         **kept_fields,
         **desired,
+        **({"env": variables} if variables else {}),
         "securityContext": security | desired["securityContext"],
         "volumeMounts": [*desired["volumeMounts"], *mounts],
     }

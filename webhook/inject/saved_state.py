@@ -12,6 +12,7 @@ from webhook.common.objects.raw import mapping, sequence
 from webhook.common.objects.volumes import mount_containing
 from webhook.inject import filesystem
 from webhook.inject.annotations.options import Options
+from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.scripts import Script
 from webhook.inject.volumes import Storage, mounts_by_path
 
@@ -24,7 +25,8 @@ SAVE_SECONDS = 5
 
 NEW_MEMBER = Script("launch-new-member.sh").render()
 _REJOIN = Script("launch-rejoin.sh")
-_LINK = Script("launch-rejoin-link.sh").render().rstrip()
+_UNPROTECTED = "a member that restarts while no controller runs can erase the data"
+_LINK = Script("launch-rejoin-link.sh").render(unprotected=_UNPROTECTED).rstrip()
 
 
 def rejoin(labels_path: str, *, on_volume: bool) -> str:
@@ -44,6 +46,13 @@ def can_rejoin(container: Mapping[str, Any], pod_spec: Mapping[str, Any]) -> boo
         return not pod_spec.get("hostIPC")
     volumes = (volume for volume in sequence(pod_spec, "volumes") if volume.get("name") == mount.get("name"))
     return any(mapping(volume, "emptyDir").get("medium") == "Memory" for volume in volumes)
+
+
+def report_shared_memory(collector: ProblemCollector) -> str:
+    """Warn that a member cannot rejoin, and return the step that repeats this in its log."""
+    text = f"{_UNPROTECTED}: mount a Memory emptyDir at /dev/shm"
+    collector.advise(text)
+    return f"echo 'habitat.sh: {text}'\n"
 
 
 def is_in(script: str) -> bool:

@@ -22,11 +22,10 @@ from webhook.common.text import list_names, quote_value
 from webhook.inject.annotations.context import POD
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec, listen_port
-from webhook.inject.annotations.wrapper import ENTRYPOINT, required_shell
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.mesh import has_proxy
 from webhook.inject.scripts import Script
-from webhook.inject.signs import keeps_entrypoint
+from webhook.inject.shell import DEFAULT_PATH, SHOW_SHELL, Shell
 from webhook.inject.target import Target
 from webhook.inject.uninject import split_probe
 
@@ -59,7 +58,12 @@ _PORT_LIST = re.compile(r"^for port in ((?:\d{1,5} )*\d{1,5});", re.MULTILINE)
 
 
 def action(
-    pod: Mapping[str, Any], target: Target, spec: SupervisorSpec, collector: ProblemCollector, earlier: EarlierChoices
+    pod: Mapping[str, Any],
+    target: Target,
+    spec: SupervisorSpec,
+    shell: Shell,
+    collector: ProblemCollector,
+    earlier: EarlierChoices,
 ) -> dict[str, Any] | None:
     """Return the action of a startup probe that waits for the service, or None if the service is not checked."""
     ready_port, container = spec.options.ready_port, target.container
@@ -67,19 +71,18 @@ def action(
         return None
     if ready_port != "auto":
         port = _named_port(target, spec, collector)
-        return _port_action(pod, container, spec.service, port, collector, earlier) if port else None
+        return _port_action(pod, shell, spec.service, port, collector, earlier) if port else None
     has_own_readiness = container.get("readinessProbe") is not None and not _had_script(earlier)
     if has_own_readiness or "readiness" not in spec.options.probes:
         return None  # the user decides what Ready means
     if target.native_sidecar:
         return None  # its startup probe holds back the other containers, which the service may need
     ports = service_ports(container, spec)
-    shell = expected_shell(container)
-    if shell is None:
+    if not shell.path:
         if ports:
             collector.warn(f"the image may have no shell, so Ready does not wait for a port: set {PREFIX}ready-port")
         return None
-    return {"exec": {"command": [shell, "-c", script(spec.service, ports)]}}
+    return {"exec": {"command": [shell.path, "-c", script(spec.service, ports)]}}
 
 
 def from_liveness_probe(probe: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
@@ -105,7 +108,7 @@ def _had_script(earlier: EarlierChoices) -> bool:
 
 def _port_action(
     pod: Mapping[str, Any],
-    container: Mapping[str, Any],
+    shell: Shell,
     service: str,
     port: int,
     collector: ProblemCollector,
@@ -114,27 +117,14 @@ def _port_action(
     """Return an action that requires a port.
 
     The proxy of a mesh accepts every connection, so the script replaces `tcpSocket` there. Users name a port because
-    their image has no shell, so the script needs evidence of one. The image's name is none.
+    their image has no shell, so the script needs one that is known.
     """
     if has_proxy(pod):
         had_shell = checked_ports(earlier.startup_probe) and required_port(earlier.startup_probe)
-        if shell := shell_of_command(container) or ("/bin/sh" if had_shell else None):
-            return {"exec": {"command": [shell, "-c", script(service, [port], required=True)]}}
-        collector.advise(
-            f"{PREFIX}ready-port may only check a mesh's proxy: in an exported image, set command: [{ENTRYPOINT}]"
-        )
+        if shell.is_known or had_shell:
+            return {"exec": {"command": [shell.path or DEFAULT_PATH, "-c", script(service, [port], required=True)]}}
+        collector.advise(f"{PREFIX}ready-port may only check a mesh's proxy: {SHOW_SHELL}")
     return {"tcpSocket": {"port": port}}
-
-
-def expected_shell(container: Mapping[str, Any]) -> str | None:
-    """Return the shell that the image presumably has: that of an exported image, or that of the container's command."""
-    return "/bin/sh" if keeps_entrypoint(container) else shell_of_command(container)
-
-
-def shell_of_command(container: Mapping[str, Any]) -> str | None:
-    """Return the shell that the container's own command needs. The command may continue in the args."""
-    command = sequence(container, "command")
-    return required_shell(command) or ("/bin/sh" if command and ENTRYPOINT in sequence(container, "args") else None)
 
 
 def script(service: str, ports: Sequence[int], *, required: bool = False) -> str:

@@ -40,6 +40,8 @@ class ContainerRuntime:
     read_only_root: bool
     fs_group: int | None
     mounts: tuple[Mount, ...]
+    has_service_folder: bool = False
+    """Whether the init container habitat-image-files has created /hab/svc/<service> before the runtime could."""
 
     @property
     def root(self) -> bool:
@@ -82,9 +84,12 @@ def container_runtime(container: Mapping[str, Any], pod: Mapping[str, Any]) -> C
         )
         for mount in container.get("volumeMounts") or ()
     )
-    return ContainerRuntime(
-        uid, frozenset(groups), bool(container_context.get("readOnlyRootFilesystem")), fs_group, mounts
+    has_folder = any(
+        "/hab/svc" in init.get("command", ()) and init.get("name") == "habitat-image-files"
+        for init in spec.get("initContainers") or ()
     )
+    read_only = bool(container_context.get("readOnlyRootFilesystem"))
+    return ContainerRuntime(uid, frozenset(groups), read_only, fs_group, mounts, has_folder)
 
 
 def mount_is_writable(mount: Mount, runtime: ContainerRuntime) -> bool:
@@ -194,6 +199,6 @@ def _check_service_folder(supervisor: Running, runtime: ContainerRuntime) -> Nev
     direct_mounts = [mount for mount in runtime.mounts if mount.path == folder]
     if direct_mounts and not mount_is_writable(direct_mounts[0], runtime):
         return NeverReady(f"Can't create {folder}/hooks, Permission denied: the volume on {folder} cannot be written")
-    if nested and not direct_mounts:
+    if nested and not (direct_mounts or runtime.has_service_folder):
         return NeverReady(f"Can't create {folder}/hooks, Permission denied: the runtime makes {folder} as root 0755")
     return None

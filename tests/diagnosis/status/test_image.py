@@ -5,21 +5,23 @@ from __future__ import annotations
 import pytest
 
 from testbed.samples.pods import a_pod, patched, with_redis
+from testbed.samples.ring_pods import injected_pod, stored
 from tests.diagnosis.status.test_startup import OBSERVED, observed
 from webhook.common.findings.pod_causes import Cause
-from webhook.diagnosis.status.causes import UnreadyReason
+from webhook.diagnosis.status.causes import UnreadyReason, reason_from_waiting_state
 from webhook.diagnosis.status.image import ImageAdvice, explain_image, read_image_advice
 from webhook.diagnosis.status.service_log import parse_log
+from webhook.diagnosis.status.startup import unready_container
 from webhook.inject import image_files, record
+from webhook.rings.pod_parser import ring_pod
 
 GROUP_0 = {"securityContext": {"runAsUser": 42, "runAsGroup": 0}}
 GROUP_42 = {"securityContext": {"runAsUser": 42, "runAsGroup": 42}}
-SHELL = {"command": ["/init.sh"]}
-LIMITED = {"resources": {"limits": {"ephemeral-storage": "1Gi"}}}
+SHELL, NO_SHELL = {"command": ["/init.sh"]}, {"command": ["hab", "sup", "run", "core/redis"]}
 
 
 def advice_for(container, message=""):
-    pod = patched(a_pod(with_redis(ready_port="80"), **container))
+    pod = patched(a_pod(with_redis(ready_port="80", entrypoint="custom"), **container))
     status = {"name": image_files.CONTAINER, "state": {"terminated": {"message": message}}}
     pod["status"] = {"initContainerStatuses": [status]}
     return read_image_advice(pod, pod["spec"]["containers"][0], record.read(pod["metadata"]["annotations"]))
@@ -33,8 +35,7 @@ def log_named(name):
     ("container", "text", "cure"),
     [
         (SHELL, "repeat it in runAsUser", GROUP_0),
-        (GROUP_0, "set command: [/init.sh]", SHELL),
-        (GROUP_0 | SHELL | LIMITED, "set runAsGroup: 42", GROUP_42),
+        (GROUP_0 | NO_SHELL, "set command: [/init.sh]", SHELL),
     ],
 )
 def test_folder_that_is_not_writable_gets_a_cure(container, text, cure):
@@ -43,10 +44,31 @@ def test_folder_that_is_not_writable_gets_a_cure(container, text, cure):
 
 
 def test_hidden_files_are_noted():
-    assert "set command: [/init.sh]" in advice_for(GROUP_42).hidden_files
+    assert "set command: [/init.sh]" in advice_for(GROUP_42 | NO_SHELL).hidden_files
+    assert "raise the limit" in advice_for(GROUP_42 | SHELL, "too large: /hab/svc/a").hidden_files
     noted = advice_for(GROUP_42 | SHELL, "not copied: /hab/svc/a\x1b").hidden_files
     assert "from /hab/svc/a" in noted
     assert noted.isprintable()
+
+
+@pytest.mark.parametrize(
+    ("run", "text"),
+    [
+        ({"exitCode": 1, "message": "too large: /hab/svc/web/static"}, "from /hab/svc/web/static; raise the limit"),
+        ({"exitCode": 1, "message": "the node could not store /tmp/a"}, "free space"),
+        ({"exitCode": 128, "message": 'exec: "hab": executable file not found in $PATH'}, "set command: [/init.sh]"),
+    ],
+)
+def test_init_container_that_fails_gets_a_cure(run, text):
+    pod = stored(injected_pod("web"), "10.0.0.1")
+    failed = {"state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated": run}}
+    pod["status"] = {"phase": "Pending", "initContainerStatuses": [{"name": image_files.CONTAINER, **failed}]}
+    assert text in unready_container(pod, ring_pod(pod)).blocked.message
+
+
+def test_image_that_runs_as_root_under_run_as_non_root_gets_a_cure():
+    message = 'container has runAsNonRoot and image will run as root (pod: "web_shop(1)", container: web)'
+    assert "set runAsUser" in reason_from_waiting_state("CreateContainerConfigError", message).message
 
 
 @pytest.mark.parametrize(("expected", "differs"), [("web.default", True), ("web.prod", False), ("db.default", False)])

@@ -24,7 +24,7 @@ spec:
         habitat.sh/config-update: rollout
         habitat.sh/files-secret: web-files
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: habitat-config-copy,habitat-files
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"1098bff653ef4f93","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1366992868,635395364,1606525041,1453853257,3846790771],"volumeMounts":[2707376408,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3012189982,2801322573],"annotations":[3638989869]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"1098bff653ef4f93","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-config","habitat-config-copy","habitat-files-source","habitat-files","habitat-peers"],"volumeMounts":["/hab/user/web/config","/hab/svc/web/files","/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-files","habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[1366992868,635395364,1606525041,1453853257,3846790771],"volumeMounts":[2707376408,1019425243,550353942],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[3012189982,3831233692],"annotations":[3638989869]}}'
     spec:
       containers:
         - name: web
@@ -176,45 +176,58 @@ spec:
             - /bin/sh
             - "-c"
             - |
-              room=$1 skipped=$2 missing=
-              shift 2
+              service=$1 room=$2 if_too_large=$3 skipped=$4 unreadable= too_large=
+              shift 4
+              export LC_ALL=C
               for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+              finish() { printf '%.1000s' "$2" >/dev/termination-log; exit "$1"; }
+              exists() { [ -e "$1" ] || [ -L "$1" ]; }
               fits() {
                 [ "$room" ] || return 0
-                size=$(du -sk "$1"); size=${size%%[!0-9]*}
-                [ "$size" -le "$room" ] && room=$((room - size))
+                size=$(du -sk "$1" 2>/dev/null); size=${size%%[!0-9]*}
+                [ "${size:-0}" -le "$room" ] && room=$((room - size))
               }
               copy() {
-                [ -r "$1" ] || [ -L "$1" ] || return
-                if [ "${skipped#*":$1/"}" = "$skipped" ] && fits "$1" || [ -L "$1" ]; then
-                  cp -a "$1" "$2" && return
-                  rm -rf "$2"
-                fi
-                [ -d "$1" ] && [ ! -L "$1" ] && mkdir "$2" || return
-                fill "$1" "$2"
-                chmod "$(stat -c %a "$1")" "$2"
-                chown "$(stat -c %u:%g "$1")" "$2" 2>/dev/null || true
-              }
-              add() {
-                case $skipped in *":$1:"*) return ;; esac
-                if [ -e "$2/${1##*/}" ] || [ -L "$2/${1##*/}" ]; then
-                  fits "$2/${1##*/}" || room=0
-                  return
-                fi
-                rm -rf "$2/.partial"
-                copy "$1" "$2/.partial" || missing="$missing $1"
+                exists "$2/${1##*/}" && return
+                if exists "$2/.partial"; then chmod -R u+rwx "$2/.partial"; rm -rf "$2/.partial"; fi
+                errors=$(cp -a "$1" "$2/.partial" 2>&1)
+                case $?:$errors in
+                  0:*) ;;
+                  *'No space left'* | *'uota exceeded'* | *'Input/output error'* | 1??:*) finish 1 "the node could not store $1" ;;
+                  *) unreadable="$unreadable $1" ;;
+                esac
                 mv "$2/.partial" "$2/${1##*/}" 2>/dev/null
               }
               fill() {
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-                  if [ -e "$path" ] || [ -L "$path" ]; then add "$path" "$2"; fi
+                  case $skipped in *":$path:"*) continue ;; esac
+                  exists "$path" || continue
+                  if [ "$1" = /hab/svc ] && [ -d "$path" ] && [ ! -L "$path" ]; then
+                    [ -r "$path" ] || unreadable="$unreadable $path"
+                    mkdir -p "$2/${path##*/}" && fill "$path" "$2/${path##*/}"
+                  elif fits "$path"; then
+                    copy "$path" "$2"
+                  else
+                    too_large="$too_large $path"
+                  fi
                 done
               }
-              while [ $# -gt 0 ]; do fill "$1" "$2"; shift 2; done
-              [ -z "$missing" ] || printf '%.1000s' "not copied:$missing" >/dev/termination-log
-              exit 0
+              while [ $# -gt 0 ]; do
+                case $2 in */current)
+                  mkdir -p "$2" && chmod "$([ "$1" = /tmp ] && echo 1777 || echo 755)" "$2" && chmod g-s "$2"
+                  chmod 755 "${2%/*}" 2>/dev/null
+                  (cd -P /proc/self && ln -sf "$(readlink exe)" "${2%/*}/sh")
+                esac
+                fill "$1" "$2"
+                [ "$1" != /hab/svc ] || mkdir -p "$2/$service"
+                shift 2
+              done
+              [ -z "$too_large" ] || finish "$if_too_large" "too large:$too_large"
+              [ -z "$unreadable" ] || finish 0 "not copied:$unreadable"
             - copy
+            - web
             - ""
+            - "0"
             - ":/hab/cache/artifacts:/hab/svc/web/files:"
             - /hab/svc/web/files
             - /habitat-files

@@ -25,12 +25,58 @@ spec:
           #!/bin/sh
           unset HAB_LAUNCH_BINARY
           (
+            for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+            export LC_ALL=C TZ=UTC0
+            began=$(stat -c %z /dev/fd)
+            older() {
+              find . -mindepth 1 \( -path "$data" ! -path './*/*/*' -o -name "$(printf '*\n*')" \) -prune -o \
+                "$@" -exec stat -c '%z %n' {} + | awk -v began="$began" '$0 < began { sub("[^/]*", "."); print }' | sort -r
+            }
+            each() { tr '\n' '\0' | xargs -0 "$@"; }
+            restore() {
+              folders=$(older -type d)
+              printf %s "$folders" | each chmod u+rwx
+              older ! -type d | each rm -f
+              printf %s "$folders" | each rmdir
+              cp -ai ../saved/. . </dev/null
+            }
+            fits() { room=; [ ! "$room" ] || [ "$(du -sk "$1" | cut -f 1)" -le "$room" ]; }
+            replace_links() {
+              [ ! -L web ] && for link in web/data web/logs web/var; do
+                target=/hab/svc/$link/
+                [ -L $link ] && [ "$(stat -c %d $target)" = "$(stat -c %d /)" ] && fits $target || continue
+                mkdir $target.habitat && rmdir $target.habitat && continue
+                mkdir $link.partial; cp -a $target. $link.partial; chmod u+rwx $link.partial
+                rm $link && mv $link.partial $link
+              done
+            }
+            save() {
+              chmod -R u+rwx ../partial; rm -rf ../partial
+              [ "$data" ] || { fits . && cp -a . ../partial; return; }
+              replace_links
+              fits . && mkdir -m 755 ../partial && [ ! "$(find . -mindepth 1 -maxdepth 2 \( -path './*/*' -o ! -type d \) \
+                ! -path "$data" ! -exec cp -a --parents {} ../partial \; -print)" ]
+            }
+            for volume in /habitat-svc /habitat-tmp; do
+              cd $volume/current || continue
+              case $volume in *-svc) folder=/hab/svc data='./*/data' ;; *) folder=/tmp data= ;; esac
+              if [ ! -e ../started ]; then
+                save && mv ../partial ../saved || rm -rf ../partial
+                true >../started
+              elif [ -d ../saved ]; then
+                restore
+              fi
+              [ -d ../saved ] || echo "habitat.sh: $folder could not be saved, so a restart keeps its files: raise the storage limit"
+            done
+          ) 2>/dev/null
+          [ . -ef "$PWD" ] || cd "$PWD" 2>/dev/null
+          (
             cd /hab/sup/default && [ -e MEMBER_ID ] || exit
             rm -f MEMBER_ID data/*.rst data/INCARNATION
           ) 2>/dev/null
           command -v hab >/dev/null && exec hab sup "$@"
           for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"f358cb1e31fbc417","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HOME"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-sup","habitat-svc","habitat-launcher","habitat-cache","habitat-tmp","habitat-launch-script"],"volumeMounts":["/habitat","/hab/sup","/hab/svc","/hab/launcher","/hab/cache","/tmp","/habitat-launch-script"],"securityContext":["fsGroup"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,2737695911],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771,1432293148,1502264795,900344556,2152871757,1926409340,4261358659],"volumeMounts":[550353942,981794752,617164097,3426196563,1882613590,3015320324,4259250637],"securityContext":[841265288],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[4175632692],"annotations":[2983132361,1615093450]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"f358cb1e31fbc417","added":{"args":["--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HOME"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-sup","habitat-svc","habitat-launcher","habitat-cache","habitat-tmp","habitat-launch-script"],"volumeMounts":["/habitat","/hab/sup","/hab/svc","/hab/launcher","/hab/cache","/tmp","/habitat-svc","/habitat-tmp","/habitat-launch-script"],"securityContext":["fsGroup","fsGroupChangePolicy"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"initContainers":["habitat-image-files"],"annotations":["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes","habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts","securityContext","initContainers"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,2225209023,953502341,1675332324,2737695911],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[1063273896],"volumes":[3846790771,1432293148,1502264795,900344556,2152871757,1926409340,4261358659],"volumeMounts":[550353942,981794752,1405864031,3426196563,1882613590,2003159348,2306282350,476622192,4259250637],"securityContext":[841265288,1371960491],"labels":[1052860110,1199329878,1052860110,2511422538],"initContainers":[1374926250],"annotations":[2983132361,2424341342]}}'
     spec:
       containers:
         - name: web
@@ -129,12 +175,18 @@ spec:
               mountPath: /hab/sup
             - name: habitat-svc
               mountPath: /hab/svc
+              subPath: current
             - name: habitat-launcher
               mountPath: /hab/launcher
             - name: habitat-cache
               mountPath: /hab/cache
             - name: habitat-tmp
               mountPath: /tmp
+              subPath: current
+            - name: habitat-svc
+              mountPath: /habitat-svc
+            - name: habitat-tmp
+              mountPath: /habitat-tmp
             - name: habitat-launch-script
               mountPath: /habitat-launch-script
               readOnly: true
@@ -164,6 +216,7 @@ spec:
                 mode: 365
       securityContext:
         fsGroup: 42
+        fsGroupChangePolicy: OnRootMismatch
       initContainers:
         - name: habitat-image-files
           image: registry.example.com/acme/web:1.0
@@ -171,54 +224,67 @@ spec:
             - /bin/sh
             - "-c"
             - |
-              room=$1 skipped=$2 missing=
-              shift 2
+              service=$1 room=$2 if_too_large=$3 skipped=$4 unreadable= too_large=
+              shift 4
+              export LC_ALL=C
               for folder in /hab/pkgs/*/busybox-static/*/*/bin; do PATH=$PATH:$folder; done
+              finish() { printf '%.1000s' "$2" >/dev/termination-log; exit "$1"; }
+              exists() { [ -e "$1" ] || [ -L "$1" ]; }
               fits() {
                 [ "$room" ] || return 0
-                size=$(du -sk "$1"); size=${size%%[!0-9]*}
-                [ "$size" -le "$room" ] && room=$((room - size))
+                size=$(du -sk "$1" 2>/dev/null); size=${size%%[!0-9]*}
+                [ "${size:-0}" -le "$room" ] && room=$((room - size))
               }
               copy() {
-                [ -r "$1" ] || [ -L "$1" ] || return
-                if [ "${skipped#*":$1/"}" = "$skipped" ] && fits "$1" || [ -L "$1" ]; then
-                  cp -a "$1" "$2" && return
-                  rm -rf "$2"
-                fi
-                [ -d "$1" ] && [ ! -L "$1" ] && mkdir "$2" || return
-                fill "$1" "$2"
-                chmod "$(stat -c %a "$1")" "$2"
-                chown "$(stat -c %u:%g "$1")" "$2" 2>/dev/null || true
-              }
-              add() {
-                case $skipped in *":$1:"*) return ;; esac
-                if [ -e "$2/${1##*/}" ] || [ -L "$2/${1##*/}" ]; then
-                  fits "$2/${1##*/}" || room=0
-                  return
-                fi
-                rm -rf "$2/.partial"
-                copy "$1" "$2/.partial" || missing="$missing $1"
+                exists "$2/${1##*/}" && return
+                if exists "$2/.partial"; then chmod -R u+rwx "$2/.partial"; rm -rf "$2/.partial"; fi
+                errors=$(cp -a "$1" "$2/.partial" 2>&1)
+                case $?:$errors in
+                  0:*) ;;
+                  *'No space left'* | *'uota exceeded'* | *'Input/output error'* | 1??:*) finish 1 "the node could not store $1" ;;
+                  *) unreadable="$unreadable $1" ;;
+                esac
                 mv "$2/.partial" "$2/${1##*/}" 2>/dev/null
               }
               fill() {
                 for path in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-                  if [ -e "$path" ] || [ -L "$path" ]; then add "$path" "$2"; fi
+                  case $skipped in *":$path:"*) continue ;; esac
+                  exists "$path" || continue
+                  if [ "$1" = /hab/svc ] && [ -d "$path" ] && [ ! -L "$path" ]; then
+                    [ -r "$path" ] || unreadable="$unreadable $path"
+                    mkdir -p "$2/${path##*/}" && fill "$path" "$2/${path##*/}"
+                  elif fits "$path"; then
+                    copy "$path" "$2"
+                  else
+                    too_large="$too_large $path"
+                  fi
                 done
               }
-              while [ $# -gt 0 ]; do fill "$1" "$2"; shift 2; done
-              [ -z "$missing" ] || printf '%.1000s' "not copied:$missing" >/dev/termination-log
-              exit 0
+              while [ $# -gt 0 ]; do
+                case $2 in */current)
+                  mkdir -p "$2" && chmod "$([ "$1" = /tmp ] && echo 1777 || echo 755)" "$2" && chmod g-s "$2"
+                  chmod 755 "${2%/*}" 2>/dev/null
+                  (cd -P /proc/self && ln -sf "$(readlink exe)" "${2%/*}/sh")
+                esac
+                fill "$1" "$2"
+                [ "$1" != /hab/svc ] || mkdir -p "$2/$service"
+                shift 2
+              done
+              [ -z "$too_large" ] || finish "$if_too_large" "too large:$too_large"
+              [ -z "$unreadable" ] || finish 0 "not copied:$unreadable"
             - copy
+            - web
             - ""
+            - "0"
             - ":/hab/cache/artifacts:"
             - /hab/sup
             - /habitat-sup
             - /hab/svc
-            - /habitat-svc
+            - /habitat-svc/current
             - /hab/cache
             - /habitat-cache
             - /tmp
-            - /habitat-tmp
+            - /habitat-tmp/current
           securityContext:
             readOnlyRootFilesystem: true
             runAsUser: 42

@@ -25,8 +25,6 @@ from webhook.admission.policy.values import option_named
 from webhook.common.manifests.nodes import Node, value_of
 from webhook.common.runtime.errors import UnreadableInputError
 from webhook.inject.annotations.globs import Glob
-from webhook.inject.lifecycle import has_long_timeout
-from webhook.inject.outcome import Outcome
 from webhook.inject.reasons import Reason
 
 KIND = "PolicyTest"
@@ -63,19 +61,11 @@ class Expected:
             if actual != value:
                 yield f"values.{name}", value, f"{actual} ({source})"
         yield from _pattern_differences("problems", self.problems, evaluation.problems)
-        outcome = evaluation.outcome
-        former = _former_warnings(outcome)
+        outcome, former = evaluation.outcome, evaluation.former_warnings
         yield from _pattern_differences(
             "warnings", self.warnings, (*outcome.warnings, *former), (*outcome.advice, *former)
         )
         yield from _pattern_differences("audit", self.audit, evaluation.outcome.audit)
-
-
-def _former_warnings(outcome: Outcome) -> tuple[str, ...]:
-    """Return the warnings that version 0.2.0 gave in addition. Tests that were written for it still expect them."""
-    if outcome.spec and has_long_timeout(outcome.spec.options):
-        return ("habitat.sh/shutdown-timeout: when the pod stops, the service gets only 8 seconds",)
-    return ()
 
 
 def _pattern_differences(

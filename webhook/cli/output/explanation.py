@@ -55,6 +55,8 @@ def _explanation_lines(explanation: Explanation) -> Iterator[str]:
         for setting in explanation.settings
     ]
     yield from _section("settings, and where they come from", _table(settings))
+    shell = explanation.outcome.shell
+    yield from _section("does the image have a shell?", [escape_controls(str(shell))] if shell else [])
     rules = [(name, mismatch or "matches") for name, mismatch in explanation.policy_rules]
     yield from _section("rules of the policy", _table(rules))
     parts = [(part, line) for part in PARTS for line in explanation.injected_parts.get(part, ())]
@@ -102,7 +104,7 @@ def as_json(explanations: Iterable[Explanation], notes: Sequence[str]) -> dict[s
 
 
 def _explanation_json(explanation: Explanation) -> dict[str, Any]:
-    labels = explanation.namespace_labels
+    labels, shell = explanation.namespace_labels, explanation.outcome.shell
     return {
         "object": explanation.subject.label,
         "namespace": explanation.subject.namespace,
@@ -123,6 +125,7 @@ def _explanation_json(explanation: Explanation) -> dict[str, Any]:
             {"option": setting.option, "value": setting.value, "source": setting.source}
             for setting in explanation.settings
         ],
+        "shell": shell and {"path": shell.path or None, "known": shell.is_known, "because": shell.evidence.value},
         "injected": {part: list(explanation.injected_parts.get(part, ())) for part in PARTS},
         "live": _comparison_json(explanation.comparison) if explanation.comparison else None,
     }

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.common.names.keys import LAUNCH_SCRIPT, PEERS
 from webhook.common.objects.raw import containers_of, mapping, sequence
 from webhook.common.text import list_names, truncate
 from webhook.inject import Pod, gateway_scripts, lifecycle, shutdown, startup, uninject
+from webhook.inject.launch_script import SCRIPT_VOLUME
 
 Lines = dict[str, list[str]]
 
@@ -91,7 +93,7 @@ def _describe_pre_stop(new: Mapping[str, Any], old: Mapping[str, Any]) -> list[s
 def _describe_volume(name: str, volumes: Mapping[str, Any]) -> str:
     volume = mapping(volumes, name)
     if "downwardAPI" in volume:
-        return "annotation habitat.sh/peers of this pod"
+        return f"annotation {LAUNCH_SCRIPT if name == SCRIPT_VOLUME else PEERS} of this pod"
     if "secret" in volume:
         return f"Secret {volume['secret']['secretName']}"
     if "configMap" in volume:

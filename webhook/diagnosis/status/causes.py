@@ -47,6 +47,8 @@ _OBJECT_NOT_FOUND = re.compile(rf'(secret|configmap) "{_OBJECT_NAME}" not found'
 _KEY_NOT_FOUND = re.compile(
     rf"couldn't find key {_OBJECT_NAME} in (Secret|ConfigMap) [\w-]{{1,63}}/{_OBJECT_NAME}", re.ASCII
 )
+_RUNS_AS_ROOT = "container has runAsNonRoot and image"
+"""The image has no numeric USER (kubernetes/kubernetes, pkg/kubelet/kuberuntime, `verifyRunAsNonRoot`)."""
 _NO_ENTRYPOINT = re.compile(r'exec: \\?"(?:--[a-z]|run\\?")')
 _UNUSABLE_VALUES = {
     "string field contains invalid UTF-8": "is not UTF-8",
@@ -70,6 +72,8 @@ def reason_from_waiting_state(kubelet_reason: str, kubelet_message: str) -> Unre
             return missing_reference(_KINDS[match[1]], match[2])
         if match := _KEY_NOT_FOUND.match(kubelet_message):
             return missing_key(match[2], match[3], match[1])
+        if kubelet_message.startswith(_RUNS_AS_ROOT):
+            return UnreadyReason(Cause.NOT_CREATED, "runAsNonRoot needs a user with this image: set runAsUser: 42")
     return _reason_from_variable(kubelet_message) or _WAITING_REASONS.get(kubelet_reason)
 
 

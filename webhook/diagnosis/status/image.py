@@ -13,11 +13,15 @@ from webhook.diagnosis.status.service_log import printable
 from webhook.inject import image_files
 from webhook.inject.annotations.wrapper import ENTRYPOINT
 from webhook.inject.filesystem import SERVICE_USER, identity_of
-from webhook.inject.launch_script import needed_shell
 from webhook.inject.record import Record
+from webhook.inject.shell import SHOW_SHELL, find_shell
 
-_SHOW_SHELL = f"set command: [{ENTRYPOINT}], which shows that the image has a shell"
 _REPLACE = "replace the pod, if an earlier version has injected it"
+_RAISE_LIMIT = "raise the limit on storage to four times their size"
+_NO_BUSYBOX = (
+    f"it needs hab on the PATH, and core/busybox-static; if the image has /bin/sh, set command: [{ENTRYPOINT}], "
+    "or else repeat its entrypoint in command, with habitat.sh/entrypoint: custom"
+)
 
 Fields = Mapping[str, Any]
 
@@ -35,35 +39,39 @@ class ImageAdvice:
 
 def read_image_advice(pod: Fields, container: Fields, injection: Record) -> ImageAdvice:
     """Return the advice for the Supervisor's container of a pod, as the API server sends it."""
-    spec = mapping(pod, "spec")
-    identity, is_limited = identity_of(spec, container), image_files.storage_limit(spec, "") is not None
-    volumes = injection.added.get("volumes", ())
+    identity, volumes = identity_of(mapping(pod, "spec"), container), injection.added.get("volumes", ())
     has_copy = image_files.CONTAINER in injection.added.get("initContainers", ())
-    has_shell = has_copy or needed_shell(container, ()) is not None
-    cure = _REPLACE if has_shell else _SHOW_SHELL
-    hidden = not_writable = ""
-    if paths := _not_copied(pod):
-        size = "raise the limit on storage to ten times their size"
-        user = f"let the pod's user read them, for example with supplementalGroups: [{SERVICE_USER}]"
-        hidden = f"files of the image were not copied from {paths}; to get them, "
-        hidden += f"{size}, or {user}" if is_limited else f"{user}, or {size}"
-    elif not has_copy and ("habitat-svc" in volumes or "habitat-service" in volumes):
-        hidden = f"emptyDirs hide any files that the image has below /hab/svc or /hab/sup; to get a copy, {cure}"
+    cure = _REPLACE if find_shell(container).path else SHOW_SHELL
+    statuses = sequence(mapping(pod, "status"), "initContainerStatuses")
+    copier: Fields = next((status for status in statuses if status.get("name") == image_files.CONTAINER), {})
+    hidden, not_writable = _describe_report(mapping(mapping(copier, "state"), "terminated")), ""
+    if not has_copy and ("habitat-svc" in volumes or "habitat-service" in volumes):
+        hidden = "emptyDirs hide any files that the image has below /hab/svc or /hab/sup, and keep those of a "
+        hidden += f"restarted container; {cure}"
     if identity.user is None:
         not_writable = "if the image sets USER, repeat it in runAsUser and runAsGroup"
     elif not identity.root and "habitat-svc" not in volumes:
         not_writable = f"an install hook or a Dockerfile may have left it to root: {cure}"
-        if has_shell or is_limited:
-            not_writable += f"; with a limit on storage, set runAsGroup: {SERVICE_USER}"
     return ImageAdvice(hidden, not_writable)
 
 
-def _not_copied(pod: Fields) -> str:
-    """Return the paths that the init container has reported, ready for printing."""
-    for status in sequence(mapping(pod, "status"), "initContainerStatuses"):
-        message = string(mapping(mapping(status, "state"), "terminated"), "message")
-        if status.get("name") == image_files.CONTAINER and message.startswith(image_files.NOT_COPIED):
-            return printable([message.removeprefix(image_files.NOT_COPIED).strip()])[0]
+def explain_failed_copy(run: Fields) -> str:
+    """Return why a run of the init container has failed, and the cure. `run` is its `terminated` state."""
+    if string(run, "message").startswith(image_files.FAILED):
+        return f"{printable([run['message']])[0]}; free space on its disk"
+    # Only `hab` can fail without a message of the script.
+    return _describe_report(run) or ("" if run.get("reason") == "OOMKilled" else _NO_BUSYBOX)
+
+
+def _describe_report(run: Fields) -> str:
+    """Return which files the init container has left out, and how to get them."""
+    message = string(run, "message")
+    paths = printable([message.partition(":")[2].strip()])[0]
+    if message.startswith(image_files.TOO_LARGE):
+        return f"files of the image are too large to be copied from {paths}; {_RAISE_LIMIT}"
+    if message.startswith(image_files.NOT_COPIED):
+        cure = f"let the pod's user read them, for example with supplementalGroups: [{SERVICE_USER}]"
+        return f"files of the image were not copied from {paths}; to get them, {cure}"
     return ""
 
 

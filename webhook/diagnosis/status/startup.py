@@ -21,11 +21,12 @@ from webhook.diagnosis.status.causes import (
     reason_from_runtime_error,
     reason_from_waiting_state,
 )
+from webhook.diagnosis.status.image import explain_failed_copy
 from webhook.diagnosis.status.log_patterns import reason_from_log
 from webhook.diagnosis.status.mounts import Mount, required_mounts
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.diagnosis.status.service_log import ServiceLog
-from webhook.inject import copy_script, record
+from webhook.inject import copy_script, image_files, record
 from webhook.inject.startup import OPTIONAL_PORT_SECONDS
 from webhook.rings.pods import RingPod
 
@@ -187,6 +188,9 @@ def _failing_container(others: Iterable[ContainerStatus]) -> UnreadyReason | Non
         if status.get("ready"):
             continue
         name, state = status.get("name"), mapping(status, "state")
+        last_run = mapping(state, "terminated") or mapping(mapping(status, "lastState"), "terminated")
+        if name == image_files.CONTAINER and last_run.get("exitCode") and (text := explain_failed_copy(last_run)):
+            return UnreadyReason(Cause.OTHER_CONTAINER, f"container {name}: {text}")
         if reason := _waiting_reason(status):
             return UnreadyReason(reason.cause, f"container {name}: {reason.message}")
         in_backoff = mapping(state, "waiting").get("reason") == "CrashLoopBackOff"

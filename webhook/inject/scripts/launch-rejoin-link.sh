@@ -3,3 +3,4 @@
 # shellcheck disable=SC2154,SC3067 # The main script sets the variable, and all supported shells have -O.
   [ ! -e data ] && [ -O "$memory" ] && printf %65536s '' >"$memory/room" && ln -s "$memory" data
   rm -f "$memory/room"
+  [ -L data ] || echo "habitat.sh: __UNPROTECTED__: /dev/shm is full, or not writable"

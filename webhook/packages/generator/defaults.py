@@ -183,5 +183,5 @@ def _gateway_auth(workload: WorkloadOptions, existing: Existing) -> str:
     if running.option("gateway-auth") or running.option("gateway-auth-secret") or is_outside_of_our_rings:
         return running.option("gateway-auth")
     if workload.restricted and existing.is_new:
-        return "managed"  # Its probes also show that the image has a shell, which `inject/image_files.py` must know.
+        return "managed"
     return "managed" if workload.needs_closed_gateway and (existing.is_new or workload.own_secret) else ""
