@@ -21,8 +21,8 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.informer import Informer
 from webhook.common.names.keys import PEERS
 from webhook.common.runtime.log import Log
+from webhook.inject.membership import RING_LABEL
 from webhook.rings.peers import PEERS_PER_POD
-from webhook.rings.service import RING_LABEL
 
 Peers = tuple[str, ...]
 

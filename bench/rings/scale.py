@@ -12,8 +12,7 @@ from typing import Any
 from bench.reviews import written_pod
 from webhook.common.names.keys import PREFIX
 from webhook.inject import InjectionContext, apply, inject
-from webhook.inject.membership import JOINS_LABEL
-from webhook.rings.service import RING_LABEL
+from webhook.inject.membership import JOINS_LABEL, RING_LABEL
 
 NAMESPACE = "default"
 APP = "app"

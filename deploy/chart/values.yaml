@@ -187,7 +187,8 @@ certificates:
 
 # Rings. See docs/rings.md.
 rings:
-  # Rings that pods of other namespaces can join, each as name.namespace.
+  # Rings that pods of other namespaces can join. {ring: shared.infra, namespaces: [shop]} admits only these namespaces.
+  # A plain shared.infra admits every namespace.
   shared: []
   # managed: the controller contacts Supervisors and heals split rings. none: it never contacts them, and split rings stay
   # split.

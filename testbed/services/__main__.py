@@ -44,6 +44,7 @@ from testbed.services import (
     first,
     gateway,
     hardening,
+    neighbors,
     new_again,
     operations,
     orders,
@@ -96,7 +97,7 @@ MODULES += (stopping, stopping_databases, probes)
 MODULES += (config_sources, config_from_env)
 MODULES += (bind_restarts, bind_edits, saved_state, restores)
 MODULES += (peerless, releases)
-MODULES += (rejections, apiserver_outage, hardening)
+MODULES += (rejections, apiserver_outage, hardening, neighbors)
 SCENARIOS = [scenario for module in MODULES for scenario in module.SCENARIOS]
 ERRORS = (
     NodeError,
@@ -248,7 +249,7 @@ def _options(arguments: argparse.Namespace) -> Options:
 
 def _needs_workers(operation: str) -> bool:
     areas = ("data/", "availability/", "supervisor/", "gateway/cost", "stop/node/", "own-builder/", "rollout/webhook")
-    areas += ("rejected/", "apiserver-down/", "hardened/")
+    areas += ("rejected/", "apiserver-down/", "hardened/", "neighbors/")
     return operation.startswith(areas) or operation.endswith((*upgrade.NODE_OPERATIONS, "node-dies", "binds/restart"))
 
 

@@ -353,15 +353,14 @@ def hardened_leader_group(container: dict[str, Any], *, is_from_0_3_0: bool, **o
 
 @pytest.mark.parametrize(
     ("container", "is_from_0_3_0", "advice"),
-    [(PORT, False, None), (PORT, True, "kubectl rollout restart "), (OWN_PROBE, False, "set command: [/init.sh]")],
+    [(PORT, False, None), (PORT, True, "kubectl rollout restart "), (OWN_PROBE, False, None)],
 )
 def test_leader_group_that_keeps_its_saved_state_gets_the_cure(
     container: dict[str, Any], is_from_0_3_0: bool, advice: str | None, api: FakeApiServer
 ) -> None:
     group = hardened_leader_group(container, is_from_0_3_0=is_from_0_3_0)
     found = findings(api, GroupSummary(frozenset({"health-check"})), pods=group, poddisruptionbudgets=[BUDGET])
-    without_shell = ["ImageFilesHidden"] if container is OWN_PROBE else []
-    assert list(found) == without_shell + (["LeaderMayResume"] if advice else [])
+    assert list(found) == (["LeaderMayResume"] if advice else [])
     assert advice is None or advice in found["LeaderMayResume"]["advice"]
 
 

@@ -121,12 +121,12 @@ class FakeClient:
         objects, key = self._call("patch", path)
         if isinstance(operations, dict):
             self.patches.append((key.partition("/")[2], [operations]))
-            return {"metadata": {"uid": "1"}}
+            return {}
         tested = [o["value"] for o in operations if o["path"] == "/metadata/resourceVersion"]
         if key in objects and tested not in ([], [objects[key]["metadata"]["resourceVersion"]]):
             raise ApiError(422, "Invalid", key)
         self.patches.append((key.partition("/")[2], operations))
-        return {}
+        return {"metadata": {"uid": "1"}} if path.startswith("/apis/apps/") else {}
 
 
 class FakeWatch(contextlib.AbstractContextManager):

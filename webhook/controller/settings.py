@@ -55,7 +55,9 @@ class ControllerSettings:
         "Address for /livez, /readyz and /metrics in plain HTTP, as host:port. Port 0 selects a free port.",
     )
     shared_rings: str = setting(
-        "", "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace."
+        "",
+        "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace. To admit only some "
+        "namespaces, write name.namespace:guest for each of them.",
     )
     watch_secrets: bool = setting(
         default=False, doc="Also deliver changed Secrets to running Supervisors. Requires permission to read Secrets."

@@ -10,6 +10,7 @@ from typing import Any
 
 import click
 
+from webhook.common.commands import split_steps
 from webhook.common.findings.model import Finding, LogExcerpt, Severity
 from webhook.common.text import escape_controls, pluralize
 
@@ -39,7 +40,7 @@ def _advice_lines(advice: str, width: int | None) -> list[str]:
     text, separator, commands = advice.partition(", run: ")
     if width is None or not separator or ". " in f"{commands} ":
         return wrap_text(advice, width)
-    return [*wrap_text(f"{text}, run:", width), *(f"  {command}" for command in commands.split(" && "))]
+    return [*wrap_text(f"{text}, run:", width), *(f"  {command}" for command in split_steps(commands))]
 
 
 def _log_lines(source: str, log: LogExcerpt | None) -> list[str]:

@@ -15,7 +15,6 @@ from functools import cache, cached_property, partial
 from typing import Any
 
 import orjson
-import rtoml
 
 from webhook.admission.warnings import ReviewedWorkload
 from webhook.common.findings.model import Finding
@@ -31,6 +30,7 @@ from webhook.inject.annotations.binds import EXPORTS_TABLE, ServiceBind
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV, entry_variables
 from webhook.inject.annotations.options import Options
 from webhook.inject.annotations.shape import ListOf, MapOf, ObjectOf, type_problems
+from webhook.inject.annotations.toml_syntax import parse_toml
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import KubeObject, value_at
@@ -120,7 +120,7 @@ class RelatedObjects:
         if not (keys and (source := config_source(pod)) and (raw := self._find(*source))):
             return
         try:
-            settings = rtoml.loads((user_toml(source.kind, raw) or b"").decode())
+            settings = parse_toml((user_toml(source.kind, raw) or b"").decode())
         except ValueError:
             return
         if overridden := [key for key in keys if _overrides(settings, key)]:
@@ -254,7 +254,7 @@ def _overrides(settings: Any, key: str) -> bool:
 
 def _parse_config(text: str) -> Any:
     """Return the values in TOML or JSON, or None if the text is neither."""
-    for parse in (rtoml.loads, orjson.loads):
+    for parse in (parse_toml, orjson.loads):
         with contextlib.suppress(ValueError):
             return parse(text)
     return None

@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from webhook.common.commands import command
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import PREFIX, SWITCHOVER
 from webhook.common.text import join_names, quote_value
@@ -113,7 +114,7 @@ def describe_loss(target: RingPod, record: Record | None) -> str:
 
 def withdraw_command(leader: RingPod) -> str:
     """Return the command that removes a request."""
-    return f"kubectl -n {leader.namespace} annotate pod {leader.name} {SWITCHOVER}-"
+    return command("kubectl -n {} annotate pod {} {}-", leader.namespace, leader.name, SWITCHOVER)
 
 
 def serves_as_leader(pod: RingPod) -> bool:

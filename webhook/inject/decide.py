@@ -14,7 +14,7 @@
 | namespace not labeled, and no habitat.sh/inject: "true" | NamespaceNotEnabled |
 | no habitat.sh/service, /package or inject: "true", and no policy rule that opts the pod in | NotAnnotated |
 | a copy of an injected pod without its labels | DebugCopy |
-| the container's own command starts a Supervisor | HandWrittenSupervisor |
+| the container's own command starts a Supervisor, and violates no rule | HandWrittenSupervisor |
 | only a policy rule opts the pod in, and it cannot run under a Supervisor | Unsuitable |
 | invalid settings | Invalid |
 | settings that a policy rule does not allow | PolicyDenied |

@@ -18,6 +18,7 @@ from webhook.inject import (
     filesystem,
     gateway,
     image_files,
+    indirect_values,
     init_containers,
     launch_script,
     lifecycle,
@@ -31,6 +32,7 @@ from webhook.inject.annotations.command_line import CommandLine, parse_command_l
 from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.context import InjectionContext, Layer, Rules
 from webhook.inject.annotations.demands import Action
+from webhook.inject.annotations.hand_written import check_hand_written
 from webhook.inject.annotations.layers import warn_about_unknown_annotations
 from webhook.inject.annotations.problems import Problem, ProblemCollector, truncate_warning
 from webhook.inject.annotations.resolve import resolve
@@ -221,8 +223,7 @@ class _Injection:
             return self._refuse("")
         if not self.has_wrapper and not keeps_entrypoint(target.container):
             if runs_supervisor(target.container):
-                reason = Reason.HAND_WRITTEN_SUPERVISOR
-                return Outcome(reason, [], (truncate_warning(reason.advice),), container=target.name)
+                return self._skip_hand_written(target)
             what = "the container's own command replaces the image's entrypoint, which starts the Supervisor"
             allowed = f"remove it, or set {PREFIX}entrypoint: custom if it passes its args to the Supervisor"
             self.collector.add_problem(f"{target.field}.command", what, allowed)
@@ -233,6 +234,9 @@ class _Injection:
         if spec is None:
             return self._refuse(target.name)
         annotations, shell = self._write_patch(spec, target, own_settings)
+        if self.context.rules.has_conditions:
+            values = indirect_values.find(self.pod, target, own_settings, spec, shell, self.context.namespace)
+            indirect_values.check(values, self.context, self.collector)
         if self.collector.problems:
             return self._refuse(target.name)
         new_record = self._write_record(spec, target, annotations)
@@ -246,6 +250,18 @@ class _Injection:
             record=new_record,
             shell=shell,
         )
+
+    def _skip_hand_written(self, target: Target) -> Outcome:
+        """Skip a pod whose own command starts a Supervisor, or refuse it if it has annotations and violates a rule."""
+        reason = Reason.HAND_WRITTEN_SUPERVISOR
+        self.collector.warnings = [truncate_warning(reason.advice)]
+        if self.context.rules.has_conditions and has_habitat_annotations(self.pod):
+            self.has_wrapper = True
+            if own_settings := self._read_container(target):
+                check_hand_written(self.annotations, self.context, own_settings, self.collector)
+        if self.collector.problems:
+            return self._refuse(target.name)
+        return _build_outcome(reason, [], self.collector, container=target.name)
 
     def _raw_option(self, name: str) -> Any:
         """Return the text of an option that is needed before the others are resolved, with the same precedence."""

@@ -21,6 +21,7 @@ from webhook.inject.patch import Patch
 from webhook.inject.volumes import Storage
 
 PEERS_VOLUME = "habitat-peers"
+RING_LABEL = PREFIX + "ring"
 JOINS_LABEL = PREFIX + "joins"
 """The label that names the ring of a pod with discovery dns or services.
 
@@ -41,6 +42,11 @@ UNHEALTHY_AFTER_LABEL = PREFIX + "leader-unhealthy-after"
 
 _OPTION_LABELS = {APPOINTMENT_LABEL: "leader_appointment", UNHEALTHY_AFTER_LABEL: "leader_unhealthy_after"}
 """The labels that pass a field of `Options` to the controller. A pod gets one only if the value is not the default."""
+
+INJECTED_LABELS = frozenset(
+    {RING_LABEL, JOINS_LABEL, DISCOVERY_LABEL, *_OPTION_LABELS, *(PREFIX + n for n in ("service", "group", "topology"))}
+)
+"""All labels that `desired_labels` may return."""
 
 
 def dns_peer(spec: SupervisorSpec, service: str) -> str:
@@ -72,7 +78,7 @@ def desired_labels(spec: SupervisorSpec) -> dict[str, str]:
             labels[label] = str(value)
     if spec.options.discovery == "services":
         labels[DISCOVERY_LABEL] = "services"
-    ring_label = PREFIX + "ring" if spec.options.discovery == "managed" else JOINS_LABEL
+    ring_label = RING_LABEL if spec.options.discovery == "managed" else JOINS_LABEL
     return {ring_label: spec.options.ring} | labels if spec.in_ring else labels
 
 

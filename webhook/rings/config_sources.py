@@ -53,7 +53,8 @@ class SourceVersion:
     @property
     def is_readable(self) -> bool:
         """Whether it has a user.toml that is not known to fail."""
-        return bool(self.toml_digest) and (self.toml_problem is None or self.toml_problem.fault is Fault.TOML_1_1)
+        problem = self.toml_problem
+        return bool(self.toml_digest) and (problem is None or problem.fault in (Fault.TOML_1_1, Fault.UNCHECKED))
 
     @classmethod
     def read(cls, kind: str, raw: Mapping[str, Any]) -> SourceVersion:

@@ -30,6 +30,7 @@ from webhook.inject.membership import (
     JOINS_LABEL,
     LEADER_LABEL,
     PEERS_VOLUME,
+    RING_LABEL,
     UNHEALTHY_AFTER_LABEL,
 )
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
@@ -51,7 +52,7 @@ from webhook.rings.pods import (
     Owner,
     RingPod,
 )
-from webhook.rings.service import HTTP_PORT, RING_LABEL
+from webhook.rings.service import HTTP_PORT
 
 _MAX_ANNOTATION_LENGTH = 1024
 """deploy/chart/templates/fence.yaml allows the controller to write no longer annotation."""

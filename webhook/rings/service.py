@@ -22,13 +22,14 @@ from typing import Any
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
 from webhook.common.text import quote_value
+from webhook.inject.membership import RING_LABEL
 from webhook.rings.gossip.message import GOSSIP_PORT
 
 Object = dict[str, Any]
 
 MANAGED_BY = ("app.kubernetes.io/managed-by", "habitat-webhook")
 """The label of every object that the controller creates. It never changes a Service or Secret without this label."""
-RING_LABEL = PREFIX + "ring"
+
 KEY_REVISION = PREFIX + "ring-key-revision"
 """This annotation has the revision of the ring's managed key, which is not secret. It shows the controller, which
 cannot read the key's Secret, that the ring has a key (keys.py)."""

@@ -311,3 +311,18 @@ labels:
 {{- define "habitat-webhook.excluded" -}}
 {{- toYaml (uniq (concat (list "kube-system" "kube-node-lease" .Release.Namespace) .Values.admission.excludedNamespaces)) -}}
 {{- end }}
+
+{{/* The value of --shared-rings. Takes rings.shared. */}}
+{{- define "habitat-webhook.sharedRings" -}}
+{{- $entries := list -}}
+{{- range $shared := . -}}
+{{- if kindIs "string" $shared -}}
+{{- $entries = append $entries $shared -}}
+{{- else -}}
+{{- range $shared.namespaces -}}
+{{- $entries = append $entries (printf "%s:%s" $shared.ring .) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- join "," $entries -}}
+{{- end -}}

@@ -72,7 +72,7 @@ spec:
             - --keyless-rings={{ $name }}-keyless-rings
             {{- end }}
             {{- with .Values.rings.shared }}
-            - --shared-rings={{ join "," . }}
+            - --shared-rings={{ include "habitat-webhook.sharedRings" . }}
             {{- end }}
             - --adopt-keys={{ join "," .Values.rings.adoptKeys }}
             {{- if ne .Values.rings.gossip "managed" }}

@@ -89,7 +89,7 @@ spec:
             {{- end }}
             - --cluster-domain={{ .Values.clusterDomain }}
             {{- with .Values.rings.shared }}
-            - --shared-rings={{ join "," . }}
+            - --shared-rings={{ include "habitat-webhook.sharedRings" . }}
             {{- end }}
             - --policy=/etc/habitat-webhook/policy/policy.yaml
             - --policy-config-map={{ include "habitat-webhook.policyConfigMap" . }}

@@ -16,10 +16,12 @@ rules:
       namespaces: ["!sandbox-*"]
     force:
       ring-key: managed
+    deny:
+      entrypoint: [custom]  # A container's own command could get around the other conditions of a rule.
     message: The controller creates the ring's key. Do not use your own.
 
   - name: production
-    description: Packages never change at run time, and every pod names its team.
+    description: The Supervisor does not update a service at run time, and every pod names its team.
     match:
       namespaceSelector:
         matchExpressions:
@@ -36,6 +38,7 @@ rules:
       shutdown-timeout: {min: 1, max: 120}
       discovery: [managed, dns]
     deny:
+      entrypoint: [custom]
       http-port: {max: 1023}
       gossip-port: {max: 1023}
     message: Ask the platform team for an exemption.

@@ -16,11 +16,10 @@ from webhook.common.names.keys import INJECTED, PEERS, PREFIX
 from webhook.common.names.rings import Ring
 from webhook.controller.settings import ControllerSettings
 from webhook.inject.env import RING_KEY
-from webhook.inject.membership import LEADER_LABEL, PEERS_VOLUME
+from webhook.inject.membership import LEADER_LABEL, PEERS_VOLUME, RING_LABEL
 from webhook.inject.record import Record
 from webhook.rings import keys, service
 from webhook.rings.pods import DELETION_COST, PEERS_MANAGER, RESTORE_LABEL, SELECTOR
-from webhook.rings.service import RING_LABEL
 
 EPOCH = 1_760_000_000
 """The wall-clock time at which a run begins."""

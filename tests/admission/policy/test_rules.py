@@ -8,6 +8,7 @@ import pytest
 
 from testbed.samples.pods import a_pod, with_redis
 from tests.admission.policy.helpers import inject_with_policy, inject_with_rule, policy, problems
+from webhook.common.names.rings import shared_rings
 from webhook.inject import EngineSettings, Reason, inject
 from webhook.inject.annotations.context import InjectionContext
 
@@ -203,3 +204,14 @@ def test_name_that_looks_like_a_number_stays_as_typed(typed: str) -> None:
 def test_sentences_of_a_rule_are_joined_without_their_punctuation(action: str, end: str) -> None:
     outcome = inject_with_rule(f"action: {action}, refuse: Use acme.com{end}, message: Ask Ann.", a_pod(with_redis()))
     assert "spec: policy rule a: Use acme.com; Ask Ann." in (*problems(outcome), *outcome.warnings, *outcome.audit)
+
+
+@pytest.mark.parametrize(("namespace", "is_allowed"), [("infra", True), ("shop", True), ("other", False)])
+def test_policy_does_not_open_a_ring_that_the_installation_limits(namespace: str, *, is_allowed: bool) -> None:
+    pod, settings = (
+        a_pod(with_redis(ring="shared.infra")),
+        EngineSettings(shared_rings=shared_rings("shared.infra:shop")),
+    )
+    loaded = policy("- {name: a, defaults: {channel: stable}}", more="sharedRings: [shared.infra]\n")
+    refusals = problems(inject(pod, loaded.apply_to(InjectionContext(namespace, settings=settings), pod)))
+    assert [("is not shared with namespace other" in text) for text in refusals] == ([] if is_allowed else [True])

@@ -142,3 +142,36 @@ def test_timers_fire_while_the_worker_that_watched_them_is_busy() -> None:
             assert sorted(worker.result(SECONDS) for worker in workers) == list(range(8))
         finally:
             queue.shutdown()
+
+
+def take(queue: WorkQueue[str], count: int) -> list[str | None]:
+    keys = []
+    for _ in range(count):
+        keys.append(key := queue.get(0))
+        queue.done(key)
+    return keys
+
+
+def test_tenants_take_turns_and_an_urgent_key_goes_first() -> None:
+    queue = WorkQueue[str](lambda key: key[0])
+    for key in ("a1", "a2", "a3", "a4", "b1", "b2", "c1", "c2"):
+        queue.add(key)
+    assert take(queue, 2) == ["a1", "b1"]
+    for key in ("a4", "a3", "d1"):
+        queue.expedite(key)
+    queue.add("d1")
+    assert take(queue, 7) == ["d1", "a4", "c1", "b2", "a3", "c2", "a2"]
+    assert (queue._ready._lines, queue._ready._running, queue._urgent) == ({}, {}, set()), "tenants come and go"
+
+
+def test_tenant_at_its_limit_leaves_the_other_workers_to_others() -> None:
+    queue = WorkQueue[str](lambda key: key[0], 2)
+    for key in ("a1", "a2", "a3"):
+        queue.add(key)
+    assert [queue.get(0) for _ in range(3)] == ["a1", "a2", None]
+    queue.add("b1")
+    assert queue.get(0) == "b1"
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(queue.get, SECONDS)
+        queue.done("a1")
+        assert waiting.result() == "a3"

@@ -64,7 +64,7 @@ class Harness:
             self.log,
         )
         self.controller = RingController(context, self.metrics)
-        self.controller._queue = self.queue = WorkQueue(clock=time.monotonic)
+        self.controller._queue = self.queue = WorkQueue(lambda ring: ring.namespace, clock=time.monotonic)
         self.controller._events.event = lambda regarding, kind, note, action="": self.events.append(
             Event(regarding["kind"], kind.event_type, kind.code, note, action)
         )

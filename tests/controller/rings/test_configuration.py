@@ -105,7 +105,7 @@ def settle(harness, clock, *pods):
     for _ in range(3):
         harness.reconcile(*pods)
         clock.now += DEBOUNCE_SECONDS
-    return [patch["spec"]["template"]["metadata"]["annotations"] for _, [patch] in harness.api.patches]
+    return [{last["path"].rpartition("/")[2]: last["value"]} for _, [*_, last] in harness.api.patches]
 
 
 def test_rollout_starts_once_for_each_change_and_only_with_the_setting(clock):
@@ -116,7 +116,7 @@ def test_rollout_starts_once_for_each_change_and_only_with_the_setting(clock):
     assert settle(disabled, clock, first) == []
     second = copying_pod(3, write(harness, "a = 2"), "def")
     [checksum] = settle(harness, clock, first)
-    assert (list(checksum), patched(harness)) == (["checksum/habitat-config"], ["web"])
+    assert (list(checksum), patched(harness)) == (["checksum~1habitat-config"], ["web"])
     assert notes(harness, "ConfigurationChanged") == ["Started a rollout for the ConfigMap settings."]
     assert settle(harness, clock, first, second) == []
     assert settle(harness, clock, first) == [], "another tool has removed the annotation, or undone the rollout"
@@ -135,6 +135,18 @@ def test_pod_that_has_started_with_a_reverted_change_is_replaced(clock):
     assert settle(harness, clock, second, broken) == []
     write(harness, "a = 2")
     assert settle(harness, clock, second, broken) not in ([], [checksum])
+
+
+@pytest.mark.parametrize("text", ["k.a.b.c.d.e.f.g.h.i.j=1\n" * 4000, "#\n" * 300_000], ids=["many keys", "long"])
+def test_file_that_is_too_large_to_check_still_reaches_its_pods(clock, text):
+    harness = Harness(start_rollouts=True)
+    copying = copying_pod(2, write(harness, "a = 1"))
+    write(harness, text)
+    assert len(settle(harness, clock, copying)) == 1
+    harness.reconcile(copying, pod(3))
+    assert patched(harness) == ["web", "web-3"]
+    [note] = notes(harness, "ConfigurationNotChecked")
+    assert "was not checked, because it" in note
 
 
 def test_other_key_of_the_config_map_starts_no_rollout(clock):

@@ -12,7 +12,7 @@ import pytest
 from testbed.rings.model.apiserver import SHARED, ApiServer, StoredPod
 from testbed.supervisor.running.clock import Clock
 from webhook.common.kube.client import ApiError
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import Ring, shared_rings
 from webhook.common.runtime.log import Log
 from webhook.controller.rings.staleness import match_api_server
 from webhook.rings.pod_parser import ring_pod
@@ -52,6 +52,11 @@ def test_list_that_the_api_server_has_too_is_current(shared: frozenset[str]) -> 
 )
 def test_stale_list_is_not_current(current: list[StoredPod]) -> None:
     assert not confirms(current)
+
+
+def test_pod_of_a_namespace_that_may_not_join_does_not_block_an_appointment() -> None:
+    assert confirms([ONE, TWO, pod(3, "outsider")], shared_rings("shared.infra:apps"))
+    assert not confirms([ONE, TWO, pod(3, "apps")], shared_rings("shared.infra:apps"))
 
 
 def test_list_is_not_current_while_the_api_server_does_not_confirm_it() -> None:

@@ -2,10 +2,10 @@
 - op: add
   path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/env/1
   value: {name: HABITAT_WEBHOOK_START_ROLLOUTS, value: 'true'}
-- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/6, value: --shared-rings=shared.infra}
+- {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/6, value: '--shared-rings=shared.infra,logs.platform:shop,logs.platform:payments'}
 - {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/8, value: --gossip=none}
 - {op: add, path: /Deployment habitat-webhook-controller/spec/template/spec/containers/0/args/9, value: --watch-secrets}
-- {op: add, path: /Deployment habitat-webhook/spec/template/spec/containers/0/args/8, value: --shared-rings=shared.infra}
+- {op: add, path: /Deployment habitat-webhook/spec/template/spec/containers/0/args/8, value: '--shared-rings=shared.infra,logs.platform:shop,logs.platform:payments'}
 - {op: replace, path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/spec/variables/6/expression, value: '(variables.annotations.filter(k, !(k in variables.oldAnnotations) || variables.annotations[k] != variables.oldAnnotations[k]) + variables.oldAnnotations.filter(k, !(k in variables.annotations))) .filter(k, !(k in [''habitat.sh/peers'', ''habitat.sh/config-generation'', ''habitat.sh/switchover'', ''habitat.sh/switchover-refused'', ''controller.kubernetes.io/pod-deletion-cost''])).filter(k, !(k in ["example.com/touched"]))'}
 - {op: replace, path: /ValidatingAdmissionPolicy habitat-webhook-controller-pods/spec/variables/7/expression, value: '(variables.labels.filter(k, !(k in variables.oldLabels) || variables.labels[k] != variables.oldLabels[k]) + variables.oldLabels.filter(k, !(k in variables.labels))) .filter(k, !(k in [''habitat.sh/leader'', ''habitat.sh/follower''])).filter(k, !(k in ["example.com/touched"]))'}
 - op: add

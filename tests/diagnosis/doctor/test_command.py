@@ -21,6 +21,7 @@ from tests.cli.test_status_services import CRASH_LOOP, hardened_leader_group, ri
 from tests.cli.test_status_services import pods as redis_pods
 from tests.diagnosis.cluster.test_pod_logs import crashing
 from tests.diagnosis.doctor.test_examine import pod_from_old_version
+from webhook import __version__
 from webhook.common.names.keys import INJECTED
 from webhook.diagnosis.check import dry_run
 from webhook.diagnosis.restarts import RESTARTED_AT
@@ -269,6 +270,24 @@ def test_doctor_lists_what_a_policy_would_refuse(api: FakeApiServer, tmp_path: P
         for subject in ("Pod/bare", "StatefulSet/bad", "StatefulSet/idle")
     ]
     assert result.exit_code == 0, result.stdout
+
+
+@pytest.mark.parametrize(("version", "code"), [("0.5.0", "RefusedAfterUpgrade"), (__version__, "Refused")])
+def test_doctor_lists_what_an_upgrade_would_refuse(api: FakeApiServer, version: str, code: str) -> None:
+    annotations = api["shop/pods"]["metadata"]["annotations"]
+    annotations[INJECTED] = json.dumps(json.loads(annotations[INJECTED]) | {"version": version})
+    api["deployments"] = [webhook_deployment("--policy=/etc/p.yaml")]
+    api["hab/configmaps/rules"] = {"data": {"p.yaml": policy("name: a, allow: {shutdown-timeout: {max: 120}}")}}
+    slow, explicit = template(), template(shutdown_timeout="600")
+    slow["spec"]["terminationGracePeriodSeconds"] = 600
+    api["statefulsets"] = [stateful("good"), stateful("slow", slow), stateful("explicit", explicit)]
+    found = {finding.partition(":")[0] for finding in findings_of(api)}
+    assert found == {f"{code} StatefulSet/slow", "Refused StatefulSet/explicit"}
+
+
+def test_doctor_notes_a_ring_that_every_namespace_can_join(api: FakeApiServer) -> None:
+    api["deployments"] = [webhook_deployment("--shared-rings=open.shop,limited.shop:a,limited.shop")]
+    assert findings_of(api) == ["RingOpenToAll Ring/open: every namespace can join it"]
 
 
 def test_doctor_names_the_rollout_for_leaders_that_would_resume_their_role(api: FakeApiServer) -> None:

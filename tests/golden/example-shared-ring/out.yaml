@@ -2,8 +2,8 @@
 # joins it.
 #
 # Add the ring to the Helm values of the installation, rings.shared:
-# [shared.habitat-infra]. Otherwise the application's pods are refused. For
-# NetworkPolicies, see docs/rings.md.
+# [{ring: shared.habitat-infra, namespaces: [YOUR-NAMESPACE]}]. Otherwise the
+# application's pods are refused. For NetworkPolicies, see docs/rings.md.
 apiVersion: v1
 kind: Namespace
 metadata:

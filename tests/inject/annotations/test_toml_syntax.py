@@ -55,7 +55,7 @@ def test_value_that_no_supervisor_reads_is_refused(text):
         (b'a = 1\npassword = "s3cret\n', (Fault.SYNTAX, "is not valid TOML at line 2, column 19")),
         (b"s3cret = 1\ns3cret = 2", (Fault.SYNTAX, "is not valid TOML at line 2, column 1")),
         (b'{"a": 1}', (Fault.SYNTAX, "is not valid TOML at line 1, column 1")),
-        (b"a" + b".a" * 300_000 + b" = 1", (Fault.SYNTAX, "is not valid TOML")),
+        (b"a" + b".a" * 29_000 + b" = 1", (Fault.SYNTAX, "is not valid TOML")),
         (b"a = 1\n# \xc3\xa4 caf\xe9", (Fault.ENCODING, "is not encoded in UTF-8 at line 2, column 8")),
         ("a = 1".encode("utf-16"), (Fault.ENCODING, "is not encoded in UTF-8 at line 1, column 1")),
     ],

@@ -246,6 +246,8 @@ RULE = Object(
 
 
 def _check_shared_ring(value: str) -> None:
+    if ":" in value:
+        raise ValueError(f"{quote_value(value)} names a namespace, which only the Helm value rings.shared can do")
     shared_rings(value)
     if not value or "," in value or " " in value:
         raise ValueError(f"{quote_value(value)} is not a single ring")
@@ -294,7 +296,7 @@ DOCUMENT = Object(
                 )
             ),
             "Rings that pods in other namespaces may join. Also add them to the chart's rings.shared, because the "
-            "controller does not read this list.",
+            "controller does not read this list. If the chart limits a ring to some namespaces, that limit applies.",
             "[shared.infra]",
         ),
         "emptyDirSizeLimit": Key(

@@ -12,7 +12,7 @@ from webhook.inject.annotations.globs import Globs
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.decide import EXCLUDED_NAMESPACES, INJECTION_LABEL
 
-_MAX_COMPARED_RULES = 50
+MAX_COMPARED_RULES = 50
 """The maximum number of earlier rules for one option that a rule is compared with. All of them could take seconds."""
 
 OPT_IN = (
@@ -40,7 +40,7 @@ def lint(document: PolicyDocument) -> Iterator[FileProblem]:
         if rule.enforced:
             for kind, name in _keys_set_by(rule):
                 earlier = set_before.setdefault((kind, name), [])
-                if len(earlier) < _MAX_COMPARED_RULES:
+                if len(earlier) < MAX_COMPARED_RULES:
                     earlier.append(rule)
 
 
@@ -116,11 +116,12 @@ def _without_effect(rule: Rule) -> Iterator[str]:
             yield f"require: {name} has no effect: the rule forces it"
     for key, values in (("force", rule.force), ("defaults", rule.defaults)):
         for name, text in values.items():
-            if _refuses(rule, name, text):
+            if refuses(rule, name, text):
                 yield f"{key}.{name}: {text} is not allowed by the rule itself"
 
 
-def _refuses(rule: Rule, name: str, text: str) -> bool:
+def refuses(rule: Rule, name: str, text: str) -> bool:
+    """Return whether `allow` or `deny` of a rule refuses a value, which is written as in an annotation."""
     return any(
         (name in rule.allow and not rule.allow[name].contains(value))
         or (name in rule.deny and rule.deny[name].contains(value))
@@ -135,7 +136,7 @@ def _forced_but_not_allowed(rule: Rule, limits: dict[tuple[RuleMatch, str], list
     """
     for name, text in rule.force.items() if rule.enforced else ():
         for other in limits.pop((rule.match, name), ()):
-            if other is not rule and _refuses(other, name, text):
+            if other is not rule and refuses(other, name, text):
                 yield f"force.{name}: {text} is not allowed by rule {other.name}"
 
 
@@ -151,14 +152,14 @@ def _shadowed(rule: Rule, set_before: dict[tuple[str, str], list[Rule]]) -> Iter
     if not rule.enforced:
         return
     for kind, name in _keys_set_by(rule):
-        winner = next((other for other in set_before.get((kind, name), ()) if _covers(other.match, rule.match)), None)
+        winner = next((other for other in set_before.get((kind, name), ()) if covers(other.match, rule.match)), None)
         if winner:
             what = f"{kind}.{name}" if name else kind
             yield f"{what} has no effect: rule {winner.name} sets it first, for all of these pods"
 
 
-def _covers(general: RuleMatch, specific: RuleMatch) -> bool:
-    """Return whether `general` certainly matches every pod that `special` matches."""
+def covers(general: RuleMatch, specific: RuleMatch) -> bool:
+    """Return whether `general` certainly matches every pod that `specific` matches."""
     criteria = ((match.namespace_selector, match.pod_selector, match.images) for match in (general, specific))
     if any(criterion not in (None, other) for criterion, other in zip(*criteria, strict=True)):
         return False

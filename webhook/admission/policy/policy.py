@@ -16,6 +16,7 @@ from webhook.admission.policy.document import PolicyDocument, Rule
 from webhook.admission.policy.reader import read_bytes, read_policy, source_of
 from webhook.admission.policy.shapes import FileProblem
 from webhook.admission.policy.subject import Criteria, RuleSubject
+from webhook.common.names.rings import combine_shared
 from webhook.inject.annotations.context import EngineSettings, InjectionContext, Layer, Rules
 from webhook.inject.annotations.demands import Action
 
@@ -60,7 +61,7 @@ class Policy:
             combined = replace(
                 installed,
                 sidecars=installed.sidecars | self.document.sidecars,
-                shared_rings=None if shared is None else shared | self.document.shared_rings,
+                shared_rings=None if shared is None else combine_shared(shared | self.document.shared_rings),
                 empty_dir_size_limit=self.document.empty_dir_size_limit or installed.empty_dir_size_limit,
                 inherits_security_context=self.document.inherits_security_context
                 or installed.inherits_security_context,

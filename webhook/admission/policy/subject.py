@@ -8,8 +8,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.admission.policy.document import Rule
-from webhook.common.objects.raw import mapping, running_containers
+from webhook.common.names.keys import PREFIX
+from webhook.common.objects.raw import annotations_of, mapping, running_containers
 from webhook.common.objects.selectors import Selector
+from webhook.inject import record
 
 NAME_LABEL = "kubernetes.io/metadata.name"
 """The label that the API server sets on every namespace. It is known even if the other labels are not."""
@@ -99,9 +101,16 @@ class Criteria:
         if self._images:
             all_images = (container.get("image") for container in running_containers(mapping(pod, "spec")))
             images = tuple(image for image in all_images if isinstance(image, str))
-        return RuleSubject(
-            namespace, labels, _select_labels(mapping(mapping(pod, "metadata"), "labels"), self._pod_keys), images
-        )
+        pod_labels = _select_labels(mapping(mapping(pod, "metadata"), "labels"), self._pod_keys)
+        return RuleSubject(namespace, labels, _without_injected(pod_labels, pod), images)
+
+
+def _without_injected(labels: Labels, pod: Mapping[str, Any]) -> Labels:
+    """Remove the labels that the webhook has added, so that the same rules match when it is called again."""
+    ours = [key for key in labels if key.startswith(PREFIX)]
+    injection = record.read(annotations_of(pod)) if ours else None
+    injected = set(ours).intersection(injection.added.get("labels", ())) if injection else ()
+    return {key: value for key, value in labels.items() if key not in injected} if injected else labels
 
 
 def _select_labels(labels: Mapping[str, Any], keys: tuple[str, ...]) -> Labels:

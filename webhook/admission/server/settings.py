@@ -62,7 +62,9 @@ class ServeSettings:
     own_namespace: str = setting("", "Namespace that the webhook runs in. Its pods are never injected.")
     cluster_domain: str = setting("cluster.local", "DNS domain of the cluster, for the names of Services.")
     shared_rings: str = setting(
-        "", "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace."
+        "",
+        "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace. To admit only some "
+        "namespaces, write name.namespace:guest for each of them.",
     )
     policy: str = setting("", "File with the policy. Changes are loaded automatically. Default: no policy.")
     policy_config_map: str = setting(

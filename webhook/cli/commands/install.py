@@ -22,6 +22,7 @@ from webhook.admission.policy.reader import policy_text, read_bytes, source_of
 from webhook.cli.group import Command
 from webhook.cli.options.common import connection_options, namespace_option, parsed_by
 from webhook.cli.options.manifests import policy_errors
+from webhook.common.commands import Quoted, command
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.manifests.installation import POLICY_CONFIG_MAP, render
 from webhook.common.runtime.build import commit, released_image, version_text
@@ -133,7 +134,7 @@ def install(
     policy_yaml = _read_policy(policy) if policy else None
     existing = None if offline else read_existing(kubeconfig, context, namespace)
     if existing:
-        kubectl = f"kubectl{connection_arguments(kubeconfig, context)}"
+        kubectl = command("kubectl{}", connection_arguments(kubeconfig, context))
         _check_conflicts(existing, kubectl, has_policy=policy_yaml is not None)
         note(*_notes(existing, kubectl, pull_secrets))
     elif namespace != DEFAULT_NAMESPACE:
@@ -148,7 +149,7 @@ def install(
     click.echo((header + manifests).encode(), nl=False)
 
 
-def _check_conflicts(existing: ExistingInstallation, kubectl: str, *, has_policy: bool) -> None:
+def _check_conflicts(existing: ExistingInstallation, kubectl: Quoted, *, has_policy: bool) -> None:
     """Raise CommandError if the manifests would damage the existing installation."""
     if release := existing.helm_release:
         raise CommandError(
@@ -161,21 +162,21 @@ def _check_conflicts(existing: ExistingInstallation, kubectl: str, *, has_policy
             f"add --namespace {other} to upgrade it"
         )
     if existing.has_policy and not has_policy:
+        read = command("{} -n {} get configmap {}", kubectl, existing.namespace_name, POLICY_CONFIG_MAP)
         raise CommandError(
             "the cluster has a policy, which these manifests would remove. To keep it, save it, and add "
             "--policy policy.yaml:\n"
-            f"  {kubectl} -n {existing.namespace_name} get configmap {POLICY_CONFIG_MAP} "
-            "-o jsonpath='{.data.policy\\.yaml}' > policy.yaml\n"
+            f"  {read} -o jsonpath='{{.data.policy\\.yaml}}' > policy.yaml\n"
             "To remove it, add --offline."
         )
 
 
-def _notes(existing: ExistingInstallation, kubectl: str, pull_secrets: Sequence[str]) -> Iterator[str]:
+def _notes(existing: ExistingInstallation, kubectl: Quoted, pull_secrets: Sequence[str]) -> Iterator[str]:
     if not existing.manages_namespace:
+        label = command("{} label namespace {} {}=restricted", kubectl, existing.namespace_name, ENFORCE_LABEL)
         yield (
             f"namespace {existing.namespace_name} exists, and stays as it is. The webhook injects no pods there. If it "
-            f"has no other workloads, restrict it: {kubectl} label namespace {existing.namespace_name} "
-            f"{ENFORCE_LABEL}=restricted"
+            f"has no other workloads, restrict it: {label}"
         )
     if existing.pull_secrets and not pull_secrets:
         yield (

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from contextlib import suppress
 from dataclasses import fields, replace
 from pathlib import Path
@@ -188,7 +187,7 @@ def new(*, defaults: bool, force: bool, offline: bool, **values: Any) -> None:
             "Choose the package of a service, or add --force"
         )
     kubeconfig, context = values.pop("kubeconfig"), values.pop("context")
-    source = escape_controls(shlex.quote(str(package_flags.package))) if isinstance(package_flags.package, Path) else ""
+    source = str(package_flags.package) if isinstance(package_flags.package, Path) else ""
     try:
         workload = workload_options(description, source=source, plan=plan, **values)
     except FlagError as error:

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 import posixpath
 import re
-import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
 from webhook.cli.convert.fields import FieldOutcome, ReportRow
 from webhook.cli.convert.parser import ParsedHabitat, parse_habitat
+from webhook.common.commands import command
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import RING
 from webhook.common.text import escape_controls, quote_value
@@ -242,10 +242,11 @@ class _Converter:
             return
         present_keys = ", ".join(sorted(keys)) or "none"
         namespace = self.values.get("metadata.namespace")
-        namespace_flag = (f"--namespace={namespace}",) if namespace else ()
-        create = ("kubectl", "create", "secret", "generic", secret, *namespace_flag, f"--from-file={key}=FILE")
-        command = shlex.join((*create, "--dry-run=client", "-o", "yaml"))
-        text = f"the Secret {secret} has no key {key} (its keys: {present_keys}); replace it: {command}"
+        create = command("kubectl create secret generic {}", secret)
+        if namespace:
+            create = command("{} --namespace={}", create, str(namespace))
+        create = command("{} --from-file={}=FILE --dry-run=client -o yaml", create, key)
+        text = f"the Secret {secret} has no key {key} (its keys: {present_keys}); replace it: {create}"
         self.parsed.report(path, text, FieldOutcome.BY_HAND)
 
     def _set_ring(self, options: dict[str, str], secret: str) -> None:

@@ -25,13 +25,17 @@ _DECISION_COLORS = {"inject": "green", "skip": "yellow", "deny": "red"}
 
 
 def check_text(results: Sequence[FileResult]) -> str:
-    """Return the errors and warnings of each file as FILE:LINE:COLUMN lines, followed by a summary."""
+    """Return the errors, warnings, and notes of each file as FILE:LINE:COLUMN lines, followed by a summary."""
     return "\n".join(line for result in results for line in _file_lines(result))
 
 
 def _file_lines(result: FileResult) -> Iterator[str]:
-    for severity, color, problems in (("error", "red", result["issues"]), ("warning", "yellow", result["warnings"])):
-        for problem in problems:
+    for severity, color, key in (
+        ("error", "red", "issues"),
+        ("warning", "yellow", "warnings"),
+        ("note", "cyan", "notes"),
+    ):
+        for problem in result[key]:
             position = f"{result['file']}:{problem['line']}:{problem['column']}"
             yield f"{position}: {click.style(severity, fg=color)}: {problem['text']}"
     if result["issues"]:

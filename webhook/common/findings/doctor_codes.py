@@ -42,6 +42,12 @@ class DoctorCode(FindingKind, Enum):
         "The webhook refuses the new pods of a workload, so it cannot start or replace them.",
         "`habitat-webhook explain KIND/NAME` says what is wrong.",
     )
+    REFUSED_AFTER_UPGRADE = (
+        "RefusedAfterUpgrade",
+        Severity.ERROR,
+        "The running webhook admits the pods of a workload, but the version of this command would refuse them.",
+        "Correct the workload or the rule before you upgrade.",
+    )
     POLICY_WOULD_REFUSE = (
         "PolicyWouldRefuse",
         Severity.NOTE,
@@ -59,6 +65,12 @@ class DoctorCode(FindingKind, Enum):
         Severity.ERROR,
         "An annotation is on the workload instead of its pod template, and has no effect there.",
         "Move it to metadata.annotations of the pod template.",
+    )
+    RING_OPEN_TO_ALL = (
+        "RingOpenToAll",
+        Severity.NOTE,
+        "A shared ring has no list of namespaces, so anyone who can create pods in any namespace can get its key.",
+        "List its namespaces in the Helm value rings.shared, as in {ring: shared.infra, namespaces: [shop]}.",
     )
     WEBHOOK_DOWN = (
         "WebhookDown",

@@ -96,7 +96,7 @@ class EventReason(FindingKind, Enum):
     ROLLOUT_NOT_STARTED = (
         "RolloutNotStarted",
         Severity.ERROR,
-        "The API server has refused the rollout for a changed configuration, or the workload is an Argo Rollout.",
+        "The API server has refused the rollout for a changed configuration, or the controller may not start it.",
         f"See {DOCS_URL}/configuration.md#let-the-controller-start-the-rollout",
     )
     RELEASE_ROLLED_OUT = (

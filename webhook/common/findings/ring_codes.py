@@ -491,9 +491,9 @@ class RingCode(FindingKind, Enum):
     NOT_SHARED = (
         "RingNotShared",
         Severity.ERROR,
-        "A pod names a ring of another namespace that is not shared, so it gets no peers.",
+        "A pod names a ring of another namespace that is not shared with its own, so it gets no key and no peers.",
         (
-            "Name a ring of the pod's own namespace, or ask the platform team to add the ring to the Helm value "
+            "Name a ring of the pod's own namespace, or ask the platform team to share the ring in the Helm value "
             "rings.shared."
         ),
     )
@@ -569,6 +569,12 @@ class RingCode(FindingKind, Enum):
         Severity.NOTE,
         "A user.toml has syntax of TOML 1.1, and it is not known that all of its Supervisors have version 2.",
         "Write it as TOML 1.0, which every Supervisor reads. With 1.6, no new pod starts.",
+    )
+    CONFIGURATION_NOT_CHECKED = (
+        "ConfigurationNotChecked",
+        Severity.NOTE,
+        "A user.toml is too large to be checked for mistakes. Its pods still get it.",
+        "Check it with a TOML parser before you apply it, or move its bulk into files.",
     )
     CONFIG_VARIABLE_OVERRIDDEN = (
         "ConfigVariableOverridden",

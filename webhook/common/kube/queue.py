@@ -5,6 +5,8 @@ It follows the rules of client-go's workqueue:
 - A waiting key is not queued twice, so any number of changes causes one reconciliation.
 - Only one worker handles a key at a time. If the key is added in the meantime, it is queued again afterwards.
 - A failed key is retried with exponential backoff, independently of other keys.
+
+Unlike there, the tenants that the keys belong to take turns (`turns.py`).
 """
 
 from __future__ import annotations
@@ -14,22 +16,29 @@ import itertools
 import math
 import threading
 import time
-from collections import deque
 from collections.abc import Callable, Hashable
 from typing import Generic, TypeVar
 
+from webhook.common.kube.turns import Turns
 from webhook.common.runtime.backoff import backoff
 
 K = TypeVar("K", bound=Hashable)
 
 
 class WorkQueue(Generic[K]):
-    """A queue of keys for any number of workers. Only tests replace the clock."""
+    """A queue of keys for any number of workers, of which one tenant gets at most `max_per_tenant`."""
 
-    def __init__(self, *, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        tenant_of: Callable[[K], Hashable] = lambda _: None,
+        max_per_tenant: float = math.inf,
+        *,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
         self._clock = clock
         self._condition = threading.Condition()
-        self._ready: deque[K] = deque()
+        self._ready = Turns(tenant_of, max_per_tenant)
+        self._urgent: set[K] = set()
         self._dirty: set[K] = set()  # These keys are in `_ready`, or will be when their worker is done.
         self._processing: set[K] = set()
         self._due: dict[K, float] = {}
@@ -51,9 +60,18 @@ class WorkQueue(Generic[K]):
             if self._closed or key in self._dirty:
                 return
             self._dirty.add(key)
-            if key not in self._processing:
-                self._ready.append(key)
-                self._condition.notify()
+            self._put_if_waiting(key)
+
+    def expedite(self, key: K) -> None:
+        """Let a key go first, now if it is waiting, and otherwise when it is queued next."""
+        with self._condition:
+            self._urgent.add(key)
+            self._put_if_waiting(key)
+
+    def _put_if_waiting(self, key: K) -> None:
+        if key in self._dirty and key not in self._processing:
+            self._ready.put(key, is_urgent=key in self._urgent)
+            self._condition.notify()
 
     def add_after(self, key: K, seconds: float) -> None:
         """Queue the key after this many seconds, or earlier if it is already due earlier."""
@@ -79,8 +97,8 @@ class WorkQueue(Generic[K]):
     def _next_key(self, deadline: float) -> K | None:
         while not self._closed:
             self._add_due_keys()
-            if self._ready:
-                key = self._ready.popleft()
+            if (key := self._ready.begin()) is not None:
+                self._urgent.discard(key)
                 self._dirty.discard(key)
                 self._processing.add(key)
                 return key
@@ -101,10 +119,11 @@ class WorkQueue(Generic[K]):
     def done(self, key: K) -> None:
         """Release a key that `get` has returned, and queue it again if it was added in the meantime."""
         with self._condition:
-            self._processing.discard(key)
-            if key in self._dirty:
-                self._ready.append(key)
-                self._condition.notify()
+            if key in self._processing:
+                self._processing.remove(key)
+                self._ready.end(key)
+                self._put_if_waiting(key)
+                self._condition.notify()  # The key's tenant may have been at its limit.
 
     def retry(self, key: K) -> float:
         """Queue a failed key with backoff, and return the delay. `done` is still required."""

@@ -7,6 +7,8 @@ controller reads them.
 
 from __future__ import annotations
 
+import re
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Self
 
@@ -20,6 +22,7 @@ RING = pattern_kind(
     " name.namespace for a shared ring in another namespace, at most 63 characters in total",
     max_length=63,
 )
+_NAMESPACE = re.compile(r"[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?")
 _SERVICE = "habitat-ring-{}"
 _KEY_SECRET = "habitat-ring-{}-key"  # noqa: S105 -- the name of a Secret
 _TOKEN_SECRET = "habitat-ring-{}-gateway-token"  # noqa: S105 -- the name of a Secret
@@ -65,15 +68,49 @@ class Ring:
 
 
 def shared_rings(text: str) -> frozenset[str]:
-    """Parse the setting --shared-rings, such as "shared.infra,logs.platform".
+    """Parse the setting --shared-rings, such as "logs.platform,shared.infra:shop,shared.infra:payments".
 
+    Every namespace can join a ring that is listed by itself. A ring that is listed with namespaces admits only these.
     Raises ValueError, whose text says which entry is wrong and what is allowed.
     """
-    words = text.replace(",", " ").split()
-    for word in words:
-        if RING.describe_problem(word) or "." not in word:
+    entries = text.replace(",", " ").split()
+    for entry in entries:
+        ring, colon, namespace = entry.partition(":")
+        if RING.describe_problem(ring) or "." not in ring:
             raise ValueError(
-                f"{quote_value(word)} is not the name of a ring with its namespace; allowed: name.namespace, such as"
+                f"{quote_value(ring)} is not the name of a ring with its namespace; allowed: name.namespace, such as"
                 " shared.infra, at most 63 characters long; separate several with commas"
             )
-    return frozenset(words)
+        if colon and not _NAMESPACE.fullmatch(namespace):
+            raise ValueError(
+                f"{quote_value(namespace)} is not the name of a namespace; write one entry for each namespace that may"
+                f" join, such as {ring}:shop"
+            )
+    return combine_shared(entries)
+
+
+def combine_shared(entries: Iterable[str]) -> frozenset[str]:
+    """Return entries of --shared-rings in which each ring is either open, or lists its own namespace and its guests."""
+    combined = frozenset(entries)
+    limited = {entry.partition(":")[0] for entry in combined if ":" in entry}
+    return combined - limited | {f"{ring}:{ring.partition('.')[2]}" for ring in limited}
+
+
+def may_join(shared: Collection[str], ring: Ring, namespace: str) -> bool:
+    """Return whether pods of a namespace may be in a ring."""
+    return ring.namespace == namespace or str(ring) in shared or f"{ring}:{namespace}" in shared
+
+
+def is_shared(shared: Collection[str], ring: Ring) -> bool:
+    """Return whether a ring is shared, with every namespace or with some."""
+    return str(ring) in shared or f"{ring}:{ring.namespace}" in shared
+
+
+def open_rings(shared: Collection[str]) -> list[Ring]:
+    """Return the rings that every namespace can join."""
+    return sorted(Ring.from_label(entry, "") for entry in shared if ":" not in entry)
+
+
+def rings_shared_with(shared: Collection[str], namespace: str) -> list[str]:
+    """Return the names of the shared rings that pods of a namespace may join."""
+    return sorted(ring for ring, _, guest in (entry.partition(":") for entry in shared) if guest in ("", namespace))

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from webhook.common.commands import command
 from webhook.common.objects.raw import controller_of, mapping, string
 
 ARGO_GROUP = "argoproj.io"
@@ -86,16 +87,16 @@ class Workload(NamedTuple):
         if self.is_argo_rollout:
             return f"release a new revision of {self}, for example by changing an annotation of its pod template"
         if self.is_restartable:
-            return f"run: kubectl rollout restart {self.argument} -n {self.namespace}"
+            return command("run: kubectl rollout restart {} -n {}", self.argument, self.namespace)
         return "replace the pods one at a time"
 
     @property
     def undo_advice(self) -> str:
         """A clause that says how to return to its previous pod template."""
         if self.is_argo_rollout:
-            return f"run: kubectl argo rollouts undo {self.name} -n {self.namespace}"
+            return command("run: kubectl argo rollouts undo {} -n {}", self.name, self.namespace)
         if self.is_restartable:
-            return f"run: kubectl rollout undo {self.argument} -n {self.namespace}"
+            return command("run: kubectl rollout undo {} -n {}", self.argument, self.namespace)
         return "apply the previous manifest"
 
     def may_have_created(self, pod_name: str) -> bool:

@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from enum import Enum
 from zoneinfo import ZoneInfo
 
+from webhook.common.commands import command
 from webhook.common.names.keys import FOLLOWED
 from webhook.common.objects.image_reference import ImageReference
 from webhook.controller.follow.rollout import RolloutStage
@@ -203,5 +204,5 @@ def _roll_out(follower: Follower, tag: str, record: FollowRecord) -> Decision:
 
 def resume_instructions(workload: Workload) -> str:
     """Return a sentence with the command that makes a workload follow its channel again."""
-    command = f"kubectl -n {workload.namespace} label {workload.kind.lower()}/{workload.name}"
-    return f"To follow the channel again: {command} {FOLLOWED}-"
+    name = f"{workload.kind.lower()}/{workload.name}"
+    return "To follow the channel again: " + command("kubectl -n {} label {} {}-", workload.namespace, name, FOLLOWED)

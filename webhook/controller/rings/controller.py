@@ -19,7 +19,7 @@ from webhook.common.kube.election import NotLeadingError
 from webhook.common.kube.events import Recorder
 from webhook.common.kube.informer import Informer
 from webhook.common.kube.queue import WorkQueue
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import Ring, is_shared
 from webhook.common.runtime.log import format_stack
 from webhook.controller.manager import ControllerContext
 from webhook.controller.refusals import Refusals
@@ -35,7 +35,7 @@ from webhook.controller.rings.reconcile.config_sources import ObjectVersion
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.reconciler import Reconciler
 from webhook.controller.rings.reconcile.steps import Steps
-from webhook.controller.rings.reconcile.writes import WORKERS
+from webhook.controller.rings.reconcile.writes import MAX_WORKERS_PER_NAMESPACE, WORKERS
 from webhook.controller.rings.staleness import healing_fields, match_api_server, read_claim
 from webhook.rings import service
 from webhook.rings.bound_services import BoundService, bound_service
@@ -63,12 +63,16 @@ _SYNC_CHECK_SECONDS = 0.5
 _GAUGE_INTERVAL_SECONDS = 5.0
 
 
+def _new_queue() -> WorkQueue[Ring]:
+    return WorkQueue(lambda ring: ring.namespace, MAX_WORKERS_PER_NAMESPACE)
+
+
 @dataclass(frozen=True, slots=True)
 class Runtime:
     """The constructors of the parts that wait for sockets and timers. A simulation replaces them."""
 
     informer: Callable[..., Informer[Any]] = Informer
-    queue: Callable[[], WorkQueue[Ring]] = WorkQueue
+    queue: Callable[[], WorkQueue[Ring]] = _new_queue
     recorder: Callable[[ControllerContext, str], Recorder] = ControllerContext.recorder
     gossip_client: Callable[..., HttpGossipClient] = HttpGossipClient
     healing_workers: Callable[..., HealingWorkers] = HealingWorkers
@@ -118,7 +122,7 @@ class RingController:
                 service_created=self._reconciler.services.created_at,
                 store_record=self._reconciler.records.store,
                 related=self._reconciler.records.related,
-                shared_rings=settings.shared(),
+                is_shared=partial(is_shared, settings.shared()),
             ),
             read_records=self._reconciler.records.stored,
             can_probe=self._reconciler.tokens.are_loaded,
@@ -240,6 +244,9 @@ class RingController:
             rings, min_delay=_TERMINATION_DEBOUNCE if new.terminating_or_finished and not new.leader_label else 0.0
         )
         if old is None or healing_fields(old) != healing_fields(new):
+            if new.leader_label:  # Its group may need another leader.
+                self._queue.expedite(self._index.ring_of(new))
+                self._healing.workers.queue.expedite(self._index.ring_of(new))
             self._enqueue_healing(*rings)
 
     def _on_pods_relisted(self, listed_at: float) -> None:
@@ -272,8 +279,11 @@ class RingController:
         self._reconciler.keys.own.record(ring, pods, result)
         changed = self._reconciler.states.record(ring, pods, result)
         changed |= self._reconciler.waves.record(ring, result.supervisors)
-        changed |= self._reconciler.records.record(ring, result.leadership)
-        if self._reconciler.leaders.record(ring, result.leadership, pods) or changed:
+        concerns_leader = self._reconciler.records.record(ring, result.leadership)
+        concerns_leader |= self._reconciler.leaders.record(ring, result.leadership, pods)
+        if concerns_leader:
+            self._queue.expedite(ring)
+        if concerns_leader or changed:
             self._queue.add(ring)
 
     def _work(self) -> None:

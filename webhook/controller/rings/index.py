@@ -7,7 +7,7 @@ import time
 from collections import defaultdict
 from itertools import islice
 
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import Ring, may_join
 from webhook.rings.config_sources import sources
 from webhook.rings.pods import RingPod
 
@@ -19,9 +19,9 @@ MAX_SEPARATE_PODS = 50
 class PodIndex:
     """Maps rings to their injected pods. Any thread may call it.
 
-    `shared` has the "name.namespace" of each ring that pods of other namespaces may join. Pods that name any other ring
-    of another namespace, and pods without a ring, are filed under the ring "" of their namespace, because their
-    configuration is kept up to date, too.
+    `shared` is the setting --shared-rings. Pods that name a ring which their namespace may not join, and pods without a
+    ring, are filed under the ring "" of their namespace. They get no key, token, or peers, but their configuration is
+    kept up to date.
     """
 
     def __init__(self, shared: frozenset[str]) -> None:
@@ -34,7 +34,7 @@ class PodIndex:
 
     def admits(self, ring: Ring, namespace: str) -> bool:
         """Return whether pods of a namespace may be in a ring."""
-        return ring.namespace == namespace or str(ring) in self._shared
+        return may_join(self._shared, ring, namespace)
 
     def put(self, pod: RingPod) -> set[Ring]:
         """Store a pod from the watch, unless a newer version is known.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from dataclasses import replace
 
+from webhook.common.commands import command
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import Workload
 from webhook.controller.rings.reconcile.reconciler import Reconciler
@@ -50,5 +51,5 @@ class OutageReporter:
             self._reported_at[key] = recent.get(key, now)
             if key not in recent:
                 finding = outage.describe(ring.namespace)
-                note = f"{finding.message}. To see why, run: habitat-webhook status -n {pod.namespace}"
+                note = f"{finding.message}. To see why, run: " + command("habitat-webhook status -n {}", pod.namespace)
                 self._services.event(ring, outage.pods, finding.kind, note)

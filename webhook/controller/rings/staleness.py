@@ -12,6 +12,7 @@ from datetime import datetime
 from webhook.common.kube.client import ApiError, Client
 from webhook.common.kube.paths import path_to
 from webhook.common.names.keys import PREFIX
+from webhook.common.names.rings import is_shared, may_join
 from webhook.common.objects.raw import mapping
 from webhook.common.runtime.log import Log
 from webhook.rings.leadership.data.restores import Claim
@@ -41,15 +42,18 @@ def healing_fields(pod: RingPod) -> tuple[object, ...]:
 def match_api_server(client: Client, log: Log, shared: Collection[str], pods: Sequence[RingPod]) -> bool:
     """Return whether the API server lists exactly these pods for their service group in their ring."""
     ring, group = pods[0].ring, pods[0].service_group
+    if ring is None:
+        return False
     service, _, name = group.partition(".")
     labels = f"{SELECTOR}={service},{PREFIX}group={name}"
-    path = "/api/v1/pods" if str(ring) in shared else f"/api/v1/namespaces/{pods[0].namespace}/pods"
+    path = "/api/v1/pods" if is_shared(shared, ring) else f"/api/v1/namespaces/{pods[0].namespace}/pods"
     try:
         listed = [ring_pod(raw) for page, _ in client.list(path, labels=labels) for raw in page]
     except ApiError as error:
         log("warning", "no leader appointed, because the API server does not answer", group=group, error=str(error))
         return False
-    members = leader_groups([pod for pod in listed if pod.injected and pod.ring == ring]).get(group, ())
+    admitted = [pod for pod in listed if pod.injected and pod.ring == ring and may_join(shared, ring, pod.namespace)]
+    members = leader_groups(admitted).get(group, ())
     return {pod.uid: lifecycle_state(pod) for pod in members} == {pod.uid: lifecycle_state(pod) for pod in pods}
 
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
 import click
 
+from webhook.common.commands import Quoted, command
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_CREDENTIAL, NO_RESPONSE, ApiError, ConfigError
 from webhook.common.runtime.errors import CommandError
@@ -74,7 +74,7 @@ def describe_connection_error(error: ApiError | str) -> str:
     return next((description for marker, description in _CONNECTION_ERRORS.items() if marker in text), text)
 
 
-def connection_arguments(kubeconfig: Path | None, context: str) -> str:
+def connection_arguments(kubeconfig: Path | None, context: str) -> Quoted:
     """Return the connection options that were given, quoted for a shell, to append to a suggested command."""
     options = {"--kubeconfig": str(kubeconfig or ""), "--context": context}
-    return "".join(f" {name} {shlex.quote(value)}" for name, value in options.items() if value)
+    return Quoted("".join(command(f" {name} {{}}", value) for name, value in options.items() if value))

@@ -15,13 +15,13 @@ from typing import Any
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import Ring, is_shared
 from webhook.common.objects.raw import annotations_of, mapping
 from webhook.common.objects.secrets import secret_names
 from webhook.common.text import join_names
 from webhook.diagnosis.queries import collection_path, list_objects
 from webhook.diagnosis.status.report import Scope
-from webhook.inject.membership import JOINS_LABEL
+from webhook.inject.membership import JOINS_LABEL, RING_LABEL
 from webhook.rings import service
 from webhook.rings.leadership import record
 
@@ -91,7 +91,7 @@ def _ring_of_secret(metadata: dict[str, Any]) -> Ring | None:
     """Return the ring whose key or token a Secret has, or None for any other Secret, such as the master key."""
     namespace = metadata["namespace"]
     with suppress(ValueError):
-        ring = Ring.from_label(mapping(metadata, "labels").get(service.RING_LABEL, ""), namespace)
+        ring = Ring.from_label(mapping(metadata, "labels").get(RING_LABEL, ""), namespace)
         if metadata["name"] in (ring.key_secret_in(namespace), ring.token_secret_in(namespace)):
             return ring
     return None
@@ -101,7 +101,7 @@ def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Sco
     """Yield the reasons to keep a ring. Raise ApiError, because anything that cannot be read may be a reason."""
     if _has_pods(client, ring.namespace, ring.name):
         yield "it has pods"
-    if (scope.shared_rings is None or str(ring) in scope.shared_rings) and _has_pods(client, "", str(ring)):
+    if (scope.shared_rings is None or is_shared(scope.shared_rings, ring)) and _has_pods(client, "", str(ring)):
         yield "it has pods in other namespaces"
     yield from _users_of_secrets(client, objects)
     path = path_to("/api/v1/namespaces", ring.namespace, "services", ring.service)
@@ -117,7 +117,7 @@ def _obstacles(client: Client, ring: Ring, objects: list[RingObject], scope: Sco
 
 def _has_pods(client: Client, namespace: str, label: str) -> bool:
     """Return whether a pod that has not finished names this ring, with any discovery. A terminating pod counts."""
-    path, selectors = collection_path("/api/v1", "pods", namespace), (service.RING_LABEL, JOINS_LABEL)
+    path, selectors = collection_path("/api/v1", "pods", namespace), (RING_LABEL, JOINS_LABEL)
     pages = (client.list(path, labels=f"{name}={label}", fields=_UNFINISHED, metadata_only=True) for name in selectors)
     return any(page for listed in pages for page, _ in listed)
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from webhook.admission.policy.subject import NAME_LABEL
+from webhook.common.commands import command
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import none_on_status
 from webhook.common.manifests.documents import parse
@@ -39,11 +40,11 @@ def preflight_warnings(manifest: str, namespace: str, kubeconfig: Path | None, c
     workload = parse(manifest, "the manifest", [])[0].value
     with connect(kubeconfig, context, "; or use --offline") as client:
         name = namespace or client.namespace
-        kubectl = f"kubectl{connection_arguments(kubeconfig, context)}"
+        kubectl = command("kubectl{}", connection_arguments(kubeconfig, context))
         with api_errors(client, f"get namespace {name}", "; or use --offline"):
             raw = none_on_status(lambda: read_namespace(client, name), 404)
         if raw is None:
-            yield f"there is no namespace {name}: {kubectl} create namespace {name}"
+            yield f"there is no namespace {name}: " + command("{} create namespace {}", kubectl, name)
         target = Namespace(name, {NAME_LABEL: name}, {}) if raw is None else Namespace.from_object(raw)
         installation = read_installation(client, name, assume_defaults=True)
         template = workload["spec"]["template"]
@@ -52,8 +53,8 @@ def preflight_warnings(manifest: str, namespace: str, kubeconfig: Path | None, c
         subject = Subject.from_object(source, resource, name)
         explanation = explain(subject, installation.entries, installation.context, target)
         if explanation.code in _NOT_ENABLED:
-            command = f"{kubectl} label namespace {name} {INJECTION_LABEL}=enabled --overwrite"
-            yield f"namespace {name} is not enabled for injection, so the annotations have no effect: {command}"
+            label = command("{} label namespace {} {}=enabled --overwrite", kubectl, name, INJECTION_LABEL)
+            yield f"namespace {name} is not enabled for injection, so the annotations have no effect: {label}"
             enabled = replace(target, labels={**target.labels, INJECTION_LABEL: "enabled"})
             explanation = explain(subject, installation.entries, installation.context, enabled)
         if explanation.result is not Result.INJECTED:

@@ -44,13 +44,14 @@ from webhook.diagnosis.status.services import BindTarget, Budgets, Evidence
 from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, unready_container
 from webhook.diagnosis.status.update_strategy import Strategies, UpdateStrategy, has_strategy, successors
 from webhook.diagnosis.variables import ABSENT, Values, read_values
+from webhook.inject.membership import RING_LABEL
 from webhook.rings import service
 from webhook.rings.bound_services import bound_service
 from webhook.rings.config_sources import Source, SourceVersion, Versions, sources
 from webhook.rings.pod_parser import ring_pod
 from webhook.rings.pods import SELECTOR, RingPod, full_name
 
-SELECTORS = (SELECTOR, f"{service.RING_LABEL},!{SELECTOR}")
+SELECTORS = (SELECTOR, f"{RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""
 
 CACHE_SECONDS = 5.0
@@ -353,7 +354,7 @@ class RingReader:
 
     def _has_members_elsewhere(self, ring: Ring) -> bool:
         """Return whether the ring has, or may have, pods in other namespaces."""
-        labels = f"{service.RING_LABEL}={ring}"
+        labels = f"{RING_LABEL}={ring}"
         return self._cached(ring, lambda: bool(next(self.client.list("/api/v1/pods", labels=labels, limit=1))[0]), True)
 
     def _cached(self, key: object, fetch: Callable[[], T], default: T, on_status: dict[int, T] | None = None) -> T:

@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from webhook import __version__
 from webhook.admission.policy.policy import Policy
 from webhook.common.findings.doctor_codes import FIXED_BY_RESTART, DoctorCode
 from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX, WRITTEN
+from webhook.common.names.rings import open_rings
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, controller_of, mapping, sequence
 from webhook.common.runtime.build import is_same_build, version_text
 from webhook.common.text import closest_match, join_names, quote_value
 from webhook.controller.detection.slipped_through import has_slipped_through, is_live, requests_injection
 from webhook.diagnosis.check.dry_run import DryRunResult
-from webhook.diagnosis.doctor.policy_preview import PolicyPreview
+from webhook.diagnosis.doctor.policy_preview import PolicyPreview, find_problems, is_unknown_to
 from webhook.diagnosis.explain.entries import WebhookEntry
 from webhook.diagnosis.explain.explanation import Explanation, Result, Subject, compare_with_new_injection, explain
 from webhook.diagnosis.explain.installation_context import InstallationContext
@@ -28,6 +30,7 @@ from webhook.diagnosis.status.replication import replication_risk
 from webhook.inject import record
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME
+from webhook.inject.annotations.problems import Problem
 from webhook.inject.namespaces import Namespace
 from webhook.inject.record import Record
 from webhook.inject.workloads import KubeObject
@@ -45,7 +48,7 @@ class Examiner:
 
     `namespaces` has the namespaces that could be read, by name. `injects_like_webhook` says whether this program
     injects what the running webhook injects, and is None if that is unknown. `candidate` is a policy to try instead of
-    the installed one.
+    the installed one. `version` is that of the running webhook, or "" if it is unknown.
     """
 
     def __init__(
@@ -57,7 +60,9 @@ class Examiner:
         *,
         injects_like_webhook: bool | None,
         candidate: Policy | None = None,
+        version: str = "",
     ) -> None:
+        self._version = version
         self._entries = [entry for entry in entries if entry.mutating]
         self._installation = installation
         self._namespaces = namespaces
@@ -123,6 +128,13 @@ class Examiner:
         for message in namespace.describe_ignored_defaults():
             self._add(DoctorCode.UNKNOWN_ANNOTATION, message, f"Namespace/{namespace.name}")
 
+    def examine_shared_rings(self, namespace: str) -> None:
+        """Examine the shared rings of a namespace, or of all namespaces for ""."""
+        for ring in open_rings(self._installation.settings.shared_rings or ()):
+            if namespace in ("", ring.namespace):
+                message = "every namespace can join it"
+                self._add(DoctorCode.RING_OPEN_TO_ALL, message, f"Ring/{ring.name}", ring.namespace)
+
     def report_webhook_down(self, entry: WebhookEntry, *, service_exists: bool) -> None:
         """Report a webhook entry whose Service has no ready endpoint, or does not exist."""
         message = f"Service {entry.service} has no ready endpoint" if service_exists else f"no Service {entry.service}"
@@ -145,6 +157,15 @@ class Examiner:
     def _preview_policy(self, subject: Subject) -> None:
         for problem in self._preview.new_problems(subject) if self._preview else ():
             self._add(DoctorCode.POLICY_WOULD_REFUSE, str(problem), subject.label, subject.namespace)
+        if self._installation.policy and self._version != __version__:
+            namespace = self._namespaces.get(subject.namespace)
+            for problem in find_problems(subject, self._entries, self._installation, namespace):
+                if is_unknown_to(self._version, problem):
+                    self._add(DoctorCode.REFUSED_AFTER_UPGRADE, str(problem), subject.label, subject.namespace)
+
+    def _is_refused(self, problems: Iterable[Problem]) -> bool:
+        """Return whether the running webhook refuses a pod in which this program has found these problems."""
+        return not all(is_unknown_to(self._version, problem) for problem in problems)
 
     def _find_unknown_annotations(self, pod: Object, label: str, namespace: str) -> None:
         for key in annotations_of(pod):
@@ -171,7 +192,7 @@ class Examiner:
             self.uncompared_pods += 1
             return None
         comparison = compare_with_new_injection(pod, self._context(pod, namespace))
-        if comparison.refused:
+        if self._is_refused(comparison.problems):
             return DoctorCode.REFUSED_TODAY, "the webhook would refuse the pod today"
         if not comparison.differences:
             return None
@@ -188,7 +209,7 @@ class Examiner:
         explanation = self._explain(Subject("", POD, pod, pod, namespace, stored=True))
         if all(verdict.match is Match.NOT_SENT for verdict in explanation.verdicts):
             return None
-        if explanation.outcome.problems:
+        if self._is_refused(explanation.outcome.problems):
             return DoctorCode.REFUSED_TODAY, "not injected, and the webhook would refuse such a pod today"
         if has_slipped_through(explanation.outcome):
             return DoctorCode.SLIPPED_THROUGH, "not injected"
@@ -198,7 +219,8 @@ class Examiner:
         """Return whether a workload may still create pods, and the webhook would refuse them."""
         if not workload.pod or _is_idle(workload.value) or self._is_skipped(workload.pod, namespace):
             return False
-        return self._explain(Subject.from_object(workload, resource, namespace)).result is Result.REFUSED
+        explanation = self._explain(Subject.from_object(workload, resource, namespace))
+        return explanation.result is Result.REFUSED and self._is_refused(explanation.outcome.problems)
 
     def _has_refused_pods(self, label: str, namespace: str) -> bool:
         return any(

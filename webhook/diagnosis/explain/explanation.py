@@ -26,6 +26,7 @@ from webhook.diagnosis.restarts import replacement_advice
 from webhook.inject import Outcome, Pod, apply, inject, record
 from webhook.inject.annotations.context import BUILT_IN, InjectionContext
 from webhook.inject.annotations.options import REGISTRY
+from webhook.inject.annotations.problems import Problem
 from webhook.inject.annotations.shape import type_problems
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.decide import decide, has_habitat_annotations
@@ -130,8 +131,8 @@ class PodComparison:
     differences: tuple[str, ...] | None
     """JSON Pointers to what a new injection would change, or None if a new pod would not be injected."""
 
-    refused: bool = False
-    """Whether a new pod would be refused."""
+    problems: tuple[Problem, ...] = ()
+    """Why a new pod would be refused."""
 
     has_same_settings: bool = False
     """Whether a new pod would get the settings that the record names, whichever version has written it."""
@@ -242,7 +243,7 @@ def _format_value(value: object) -> str:
 def _compare(pod: Pod, outcome: Outcome) -> PodComparison:
     injection = record.read(annotations_of(pod))
     if outcome.record is None or outcome.spec is None:
-        return PodComparison(injection, "", None, refused=bool(outcome.problems))
+        return PodComparison(injection, "", None, problems=outcome.problems)
     differences = tuple(str(operation["path"]) for operation in outcome.operations)
     has_same_settings = injection is not None and injection.digest in outcome.spec.digests()
     return PodComparison(injection, outcome.record.digest, differences, has_same_settings=has_same_settings)

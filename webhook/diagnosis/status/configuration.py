@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
+from webhook.common.commands import command
 from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
@@ -106,17 +107,17 @@ def _describe(sources: Sequence[Source]) -> str:
 def _renewal_advice(pods: Sequence[RingPod], strategies: Strategies, *, has_begun: bool) -> str:
     """Say how to replace these pods of one workload. `has_begun` says that all of them have an older template."""
     first = min(pods, key=lambda pod: (pod.ready, bool(pod.leader_label), -pod.created))
-    kubectl, workload = f"kubectl -n {first.namespace}", first.workload
+    kubectl, workload = command("kubectl -n {}", first.namespace), first.workload
     if workload.is_argo_rollout:
         step = f"promote the new revision of {workload}" if has_begun else workload.restart_advice
         return f"To use the current version, {step}."
     strategy = strategies.get(workload)
     rolls_out = strategy and strategy.replaces_pods if has_strategy(workload) else workload.is_restartable
     if rolls_out and (first.ready or workload.kind != "StatefulSet"):  # That may wait for a pod that is not Ready.
-        if has_begun:
-            return f"A rollout is replacing them. To follow it, run: {kubectl} rollout status {workload.argument}"
-        return f"To use the current version, run: {kubectl} rollout restart {workload.argument}"
-    command = f"{kubectl} delete pod {first.name}"
+        rollout = command("{} rollout {} {}", kubectl, "status" if has_begun else "restart", workload.argument)
+        purpose = "A rollout is replacing them. To follow it" if has_begun else "To use the current version"
+        return f"{purpose}, run: {rollout}"
+    delete = command("{} delete pod {}", kubectl, first.name)
     if len(pods) > 1:
-        return f"Delete them one at a time, and wait until each replacement is Ready. Next, run: {command}"
-    return f"To use the current version, run: {command}" + (", and create it again" * (first.owner.kind == "Pod"))
+        return f"Delete them one at a time, and wait until each replacement is Ready. Next, run: {delete}"
+    return f"To use the current version, run: {delete}" + (", and create it again" * (first.owner.kind == "Pod"))

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from webhook.common.commands import command
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.objects.owners import Workload, template_label
@@ -157,8 +158,11 @@ def _describe(failure: FailedCreate) -> Finding:
     event, owner = failure.event, controller_of(failure.creator)
     subject = f"{owner.get('kind')}/{owner.get('name')}" if owner else f"{event.kind}/{event.name}"
     reason = event.message.removeprefix("(combined from similar events): ").removeprefix("Error creating: ")
-    retry = f'kubectl -n {event.namespace} annotate --overwrite {event.kind.lower()}/{event.name} retried="$(date +%s)"'
-    advice = f"{RingCode.PODS_REFUSED.advice.replace('KIND/NAME', subject)} To retry at once, run: {retry}"
+    creator = f"{event.kind.lower()}/{event.name}"
+    retry = command('kubectl -n {} annotate --overwrite {} retried="$(date +%s)"', event.namespace, creator)
+    advice = (
+        f"{RingCode.PODS_REFUSED.advice.replace('KIND/NAME', command('{}', subject))} To retry at once, run: {retry}"
+    )
     message = f"the API server refuses its pods: {reason}"
     return Finding(RingCode.PODS_REFUSED, message, subject=subject, namespace=event.namespace, advice=advice)
 

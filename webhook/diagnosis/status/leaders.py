@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from webhook.admission.protection import ReplicationCheck
+from webhook.common.commands import command
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
@@ -228,10 +229,10 @@ def check_placement(facts: RingFacts) -> Iterator[Finding]:
         if has_nodes:
             crowded = sorted((pod for pod in group.active if pod.node == node), key=lambda pod: bool(pod.leader_label))
             message = f"{len(crowded)} of the {len(group.active)} pods of {group.name} are on node {node}"
+            delete = command("kubectl delete pod {} -n {}", crowded[0].name, crowded[0].namespace)
             advice = (
                 f"The group needs {needed} nodes to survive the failure of one. While all of its pods are Ready, move "
-                f"a follower: kubectl delete pod {crowded[0].name} -n {crowded[0].namespace}. "
-                + RingCode.MAJORITY_ON_ONE_NODE.advice
+                f"a follower: {delete}. " + RingCode.MAJORITY_ON_ONE_NODE.advice
             )
             yield Finding(RingCode.MAJORITY_ON_ONE_NODE, message, tuple(map(full_name, crowded)), advice=advice)
 

@@ -11,7 +11,7 @@ from enum import Enum
 
 from webhook.admission.protection import ReplicationCheck
 from webhook.common.findings.model import Finding
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import Ring, is_shared, may_join
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.graph import PeerGraph
 from webhook.rings.leadership.effects.follower_label import FOLLOWS
@@ -85,18 +85,13 @@ class Scope:
         """Return whether a ring may have pods that were not read."""
         if not self.namespace:
             return False
-        is_shared = str(ring) in (self.shared_rings or ())
-        return ring.namespace != self.namespace or ring in self.rings_with_pods_elsewhere or is_shared
+        has_guests = ring in self.rings_with_pods_elsewhere or is_shared(self.shared_rings or (), ring)
+        return ring.namespace != self.namespace or has_guests
 
     def names_unshared_ring(self, pod: RingPod) -> bool:
         """Return whether a pod names a ring of another namespace that is known not to be shared."""
-        ring = pod.ring
-        return (
-            ring is not None
-            and self.shared_rings is not None
-            and ring.namespace != pod.namespace
-            and str(ring) not in self.shared_rings
-        )
+        shared = self.shared_rings
+        return pod.ring is not None and shared is not None and not may_join(shared, pod.ring, pod.namespace)
 
 
 @dataclass(frozen=True, slots=True)

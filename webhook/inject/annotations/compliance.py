@@ -8,7 +8,7 @@ variables that could bypass the rule to an empty value.
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
@@ -40,6 +40,9 @@ _CONFIG_FILE_OPTIONS = frozenset(
 See testbed/supervisor.md#command-line.
 """
 
+CONTAINER_OPTIONS = _CONFIG_FILE_OPTIONS | {*_VARIABLES, "config", "entrypoint", "service", "package", "gateway-auth"}
+"""The options that have a value in any container that runs a Supervisor, even without the webhook."""
+
 _FILE_MAY_SET = "the Supervisor's configuration file may set"
 
 _HIDDEN_SETTINGS = Violation("config-from-env", "it adds values to config that the rule cannot check", "remove it")
@@ -51,22 +54,31 @@ _NEVER_EMPTY = STRICT_ENV | {"HAB_LICENSE"}
 """Variables that make the Supervisor exit if they are empty."""
 
 
+class StatedValues(NamedTuple):
+    """What the annotations, the defaults, and the flags of a pod state. Both mappings are keyed by field name."""
+
+    values: Mapping[str, Any]
+    sources: Mapping[str, str]
+    service: str | None
+
+
 class ComplianceChecker:
     """Checks the effective settings of one pod against the policy.
 
-    `values` and `sources` are the resolved settings, by field name. `options` are the settings that are injected.
+    `options` are the settings that are injected. `can_mask` says whether variables can be added to the container.
     """
 
     def __init__(
         self,
-        values: Mapping[str, Any],
-        sources: Mapping[str, str],
-        service: str | None,
+        stated: StatedValues,
         options: Options,
         container: ContainerSettings,
         collector: ProblemCollector,
+        *,
+        can_mask: bool = True,
     ) -> None:
-        self.sources = sources
+        values, self.sources, service = stated
+        self.can_mask = can_mask
         self.options = options
         self.possibly_unset = possibly_unset_variables(container.env_entries)
         self.container = container
@@ -133,6 +145,12 @@ class ComplianceChecker:
     def _is_injected(self, option: str) -> bool:
         """Return whether the webhook sets the option's variable in `env`, which takes precedence over `envFrom`."""
         return getattr(self.options, BY_NAME[option].field) not in (None, "none")
+
+    def is_set_by_container(self, field: str) -> bool:
+        """Return whether the container's own args, variables, or files set an option, or may set it."""
+        name = _option_name(field)
+        is_in_file = bool(self.config_file_field) and name in _CONFIG_FILE_OPTIONS
+        return is_in_file or name in self.container_sources or self.sources.get(field) in (ARGS, ENV)
 
     def check(
         self, forced: Mapping[str, tuple[str, Any]], demands: Iterable[Demand], namespace: str
@@ -209,7 +227,7 @@ class ComplianceChecker:
             return []  # the token has no effect without a stream
         if name == "ring-key" and self.options.discovery == "none":
             return []  # a Supervisor without peers encrypts nothing
-        if _NEVER_EMPTY.isdisjoint(variables):
+        if self.can_mask and _NEVER_EMPTY.isdisjoint(variables):
             if demand.action is not Action.ENFORCE:
                 return []
             self.collector.warn(f"{demand.source}: set {variables[0]} in env: its value from envFrom is ignored")

@@ -13,6 +13,8 @@ Mounts = Mapping[str, Mapping[str, Any]]
 OWN_KEY_FLAGS = ("--ring", "--ring-key")
 OWN_KEY_VARIABLES = ("HAB_RING_KEY", "HAB_RING")
 
+DISCOVERY_BY_FLAG = {"--local-gossip-mode": "none", "--peer-watch-file": "external", "--peer": "external"}
+
 _CONFIG_FLAG = "--config-files"
 _CONFIG_PATHS = frozenset({"/hab/sup/default/config", "/hab/sup/default/config/sup.toml"})
 

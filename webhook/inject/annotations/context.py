@@ -35,7 +35,7 @@ class EngineSettings:
     """Additional names of containers that never run the Supervisor."""
 
     shared_rings: frozenset[str] | None = frozenset()
-    """The rings that pods in other namespaces may join, each as "name.namespace".
+    """The rings that pods in other namespaces may join, as `shared_rings` returns them.
 
     None means that the list is unknown. Every ring is then allowed, with a warning.
     """
@@ -95,6 +95,11 @@ class Rules:
 
     notes: tuple[str, ...] = ()
     """Warnings about the rules themselves."""
+
+    @property
+    def has_conditions(self) -> bool:
+        """Whether a pod can violate these rules."""
+        return bool(self.forced or self.demands)
 
     def with_defaults(self, layer: Layer) -> Rules:
         """Return the rules with one more layer of defaults, which takes precedence over the other defaults."""

@@ -71,6 +71,9 @@ class Option:
     off_value: str | None
     """The value that turns the feature off. It does not satisfy a policy that requires the option."""
 
+    unset: tuple[Any, ...]
+    """The values that may take effect if the option has no default and is not set. None stands for an unknown one."""
+
     group: str
     """The heading under which the documentation lists the option."""
 
@@ -91,6 +94,7 @@ def option(
     flag: Flag | None = None,
     secret: SecretEnv | None = None,
     off_value: str | None = None,
+    unset: tuple[Any, ...] = (),
     heading: str = "",
 ) -> Any:
     """Declare an annotation as a field of `Options`.
@@ -104,5 +108,5 @@ def option(
     elif secret and not becomes:
         becomes = f"env {secret.name}"
     metadata = {"kind": kind, "doc": doc, "becomes": becomes, "example": example, "default": default, "scope": scope}
-    metadata |= {"since": since, "flag": flag, "secret": secret, "off_value": off_value, "group": heading}
-    return field(default=default, metadata=metadata)
+    metadata |= {"since": since, "flag": flag, "secret": secret, "off_value": off_value, "unset": unset}
+    return field(default=default, metadata=metadata | {"group": heading})

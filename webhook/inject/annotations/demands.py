@@ -71,6 +71,9 @@ class Violation:
     value: str = ""
     """The rejected value. It appears only in a refusal, because logs and warnings must not contain values."""
 
+    since: str = ""
+    """The first version that reports this violation, if earlier ones did not."""
+
 
 @dataclass(frozen=True, slots=True)
 class Demand:
@@ -149,17 +152,18 @@ class Demand:
         advice = "; ".join(filter(None, (violation.allowed, self.message)))
         if self.action is Action.ENFORCE:
             what = " ".join(filter(None, (f"{self.source}:", violation.value, violation.what)))
-            collector.add_problem(
-                where, _strip_end_punctuation(what), advice or "ask your platform team", rule=self.source
-            )
+            advice = advice or "ask your platform team"
+            collector.add_problem(where, _strip_end_punctuation(what), advice, rule=self.source, since=violation.since)
             return
         subject = "its value " if violation.value else ""
         text = f"{where}: {self.source}: {subject}{violation.what}"
         text = f"{_strip_end_punctuation(text)}; {advice}" if advice else text
-        if self.action is Action.WARN:
-            collector.warn(text)
-        else:
+        if self.action is Action.AUDIT:
             collector.audit.append(text)
+        elif violation.since:
+            collector.advise(text)
+        else:
+            collector.warn(text)
 
     def refuses(self, name: str, value: Any) -> bool:
         """Return whether a value of an option violates the rule."""

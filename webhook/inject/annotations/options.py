@@ -58,6 +58,7 @@ class Options:
         "The package to run, if it is not the one that the image was exported for.",
         becomes="args: run <identifier>",
         example="core/redis",
+        unset=(None,),
         scope=POD_OR_POLICY,
     )
     group: str = option(
@@ -142,12 +143,14 @@ class Options:
         "strict or unset: the service starts when every bind is available. relaxed: it starts at once.",
         example="relaxed",
         flag=Flag("--binding-mode"),
+        unset=("strict",),
     )
     update_strategy: str | None = option(
         kinds.choice("none", "at-once", "rolling"),
         "at-once and rolling install new releases from Builder in running pods. none or unset: nothing is installed.",
         example="none",
         flag=Flag("--strategy"),
+        unset=("none",),
         heading="Updates",
     )
     update_condition: str | None = option(
@@ -156,18 +159,21 @@ class Options:
         "release. Needs Supervisor 1.5.56 or newer; older ones exit.",
         example="track-channel",
         flag=Flag("--update-condition"),
+        unset=("latest",),
     )
     channel: str | None = option(
         kinds.CHANNEL,
         "The Builder channel to get packages from. Unset: stable with Supervisor 1.6, and base with 2.",
         example="stable",
         flag=Flag("--channel"),
+        unset=("stable", "base"),
     )
     builder_url: str | None = option(
         kinds.URL,
         "The address of Builder.",
         example="https://bldr.example.com",
         flag=Flag("--url"),
+        unset=(None,),
     )
     builder_auth_secret: str | None = option(
         kinds.OBJECT,
@@ -180,6 +186,7 @@ class Options:
         "Seconds between two checks for a new release. Unset: 60. Needs Supervisor 1.6.48 or newer; older ones exit.",
         example="300",
         flag=Flag("--service-update-period"),
+        unset=(60,),
     )
     config: str | None = option(
         kinds.CONFIG,
@@ -320,6 +327,7 @@ class Options:
         "Seconds that the service keeps running after its pod is deleted, so that the pod can leave its Services. "
         "Unset: 2, or 4 in a leader group, or 0 in a Job. A `preStop` hook that the container has stays as it is.",
         becomes="lifecycle.preStop",
+        unset=(2, 4, 0),
         example="10",
         since="0.2",
     )
@@ -345,6 +353,7 @@ class Options:
         "How often the service's health-check hook runs, in seconds. The Supervisor's default is 30.",
         example="5",
         flag=Flag("--health-check-interval"),
+        unset=(30,),
     )
     shutdown_timeout: int | None = option(
         kinds.SECONDS,
@@ -353,6 +362,7 @@ class Options:
         "pod has a grace period above 30.",
         example="8",
         flag=Flag("--shutdown-timeout"),
+        unset=(8,),
     )
     restart_delay: int | None = option(
         kinds.SLEEP_SECONDS,
@@ -362,6 +372,7 @@ class Options:
         scope=POD_OR_POLICY,
         since="0.2",
         flag=Flag("--service-min-backoff-period", maximum="--service-max-backoff-period"),
+        unset=(0,),
     )
     log_format: str = option(
         kinds.choice("text", "json"),
@@ -454,6 +465,7 @@ FOLLOW = Option(
     flag=None,
     secret=None,
     off_value=None,
+    unset=(),
     group="On the workload itself",
 )
 FOLLOW_WINDOW = replace(

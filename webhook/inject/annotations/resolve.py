@@ -10,11 +10,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from webhook.common.names.keys import PREFIX, set_by_user
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import Ring, is_shared, may_join, rings_shared_with
 from webhook.common.text import quote_value
-from webhook.inject.annotations.compliance import ComplianceChecker
+from webhook.inject.annotations.compliance import ComplianceChecker, StatedValues
 from webhook.inject.annotations.consistency import check_consistency
-from webhook.inject.annotations.container import ContainerSettings
+from webhook.inject.annotations.container import DISCOVERY_BY_FLAG, ContainerSettings
 from webhook.inject.annotations.context import ARGS, BUILT_IN, POD, InjectionContext
 from webhook.inject.annotations.demands import MAYBE_MISSING, NOT_IN_POD, Action
 from webhook.inject.annotations.flags import PEERS_FILE
@@ -27,7 +27,8 @@ from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import KEY_CACHE, RING_DISCOVERY, SupervisorSpec
 from webhook.inject.annotations.variables import is_unresolved
 
-_DISCOVERY_BY_FLAG = {"--local-gossip-mode": "none", "--peer-watch-file": "external", "--peer": "external"}
+Forced = dict[str, tuple[str, Any]]
+"""The rule and the value of each forced field."""
 
 _MAX_LISTED_RINGS = 5
 
@@ -40,6 +41,13 @@ def resolve(
 ) -> SupervisorSpec | None:
     """Return the Supervisor's settings, or None if there are problems. All problems are added to `collector`."""
     return _Resolver(context, container, collector).run(annotations)
+
+
+def resolve_uninjected(
+    annotations: Mapping[str, Any], context: InjectionContext, container: ContainerSettings
+) -> tuple[StatedValues, Forced]:
+    """Return the values that a container has if nothing is injected, and the values that the policy would force."""
+    return _Resolver(context, container, ProblemCollector([], [])).run_uninjected(annotations)
 
 
 class _Resolver:
@@ -65,15 +73,32 @@ class _Resolver:
         values = self.values if self._keeps_ring_key() else self.values | {"ring_key": "none"}
         options = Options.from_values(values)
         check_consistency(options, service, self.sources, self.container, self.collector)
-        has_policy = forced or self.context.rules.demands
-        masked_variables = self._check_policy(values, options, service, forced) if has_policy else ()
+        masked_variables: tuple[str, ...] = ()
+        if self.context.rules.has_conditions:
+            checker = ComplianceChecker(self._stated_values(values, service), options, self.container, self.collector)
+            masked_variables = checker.check(forced, self.context.rules.demands, self.context.namespace)
         if self.collector.problems or service is None:
             return None
         http_host, command, ipv6 = self.overrides.http_host, self.container.command, self.context.settings.ipv6
         return SupervisorSpec(options, self.sources, service, http_host, command, masked_variables, ipv6)
 
-    def _apply_layers(self, annotations: Mapping[str, Any]) -> dict[str, tuple[str, Any]]:
-        """Apply forced values, annotations and defaults. Return the rule and the value of each forced field."""
+    def run_uninjected(self, annotations: Mapping[str, Any]) -> tuple[StatedValues, Forced]:
+        forced = self._apply_layers(annotations)
+        service = self.values.get("service") or _package_name(self.values.get("package"))  # It describes the image.
+        self.values.clear()
+        self.sources.clear()
+        self.values |= {"service": service, "entrypoint": "custom", "discovery": "external"}
+        self.sources["entrypoint"] = ARGS
+        self.overrides.apply_flags()
+        self.overrides.apply_listen_addresses()
+        service = self._resolve_service()
+        for flag in sorted(self.container.command.wrapper_flags.intersection(DISCOVERY_BY_FLAG)):
+            self.values["discovery"], self.sources["discovery"] = DISCOVERY_BY_FLAG[flag], ARGS
+        self._resolve_discovery()
+        return self._stated_values(self.values | {"ring_key": "none"}, service), forced
+
+    def _apply_layers(self, annotations: Mapping[str, Any]) -> Forced:
+        """Apply forced values, annotations and defaults."""
         rules = self.context.rules
         for layer in rules.forced:
             apply_layer(layer.source, layer.values.items(), self.values, self.sources, self.collector)
@@ -92,13 +117,11 @@ class _Resolver:
             texts = {name: text for name, text in texts.items() if name not in cleared}
         apply_layer(source, texts.items(), self.values, self.sources, self.collector)
 
-    def _check_policy(
-        self, values: dict[str, Any], options: Options, service: str | None, forced: Mapping[str, tuple[str, Any]]
-    ) -> tuple[str, ...]:
-        """Check the settings against the policy, and return the variables that must be masked."""
+    def _stated_values(self, values: dict[str, Any], service: str | None) -> StatedValues:
+        """Return the values for the policy, in which those that are not known at admission are marked."""
         may_have, unknown_values = self.container.command.may_have, self.overrides.unknown_values
         possible_flags = {field: ARGS for flag, field in FIELD_BY_FLAG.items() if may_have(flag)}
-        if options.discovery == "none":  # A Supervisor without peers needs no key, so its lack violates no rule.
+        if values.get("discovery") == "none":  # A Supervisor without peers needs no key, so its lack violates no rule.
             values = self.values
         values = values | {field: NOT_IN_POD if field in values else MAYBE_MISSING for field in possible_flags}
         if service is not None:
@@ -107,8 +130,7 @@ class _Resolver:
         sources = self.sources | unknown_values | possible_flags
         if self.container.command.has_added_wrapper:  # A tenant can forge the record that makes a command look added.
             values["entrypoint"], sources["entrypoint"] = "custom", ARGS
-        checker = ComplianceChecker(values, sources, service, options, self.container, self.collector)
-        return checker.check(forced, self.context.rules.demands, self.context.namespace)
+        return StatedValues(values, sources, service)
 
     def _resolve_service(self) -> str | None:
         """Return the package name from the args, or else from the annotations."""
@@ -154,11 +176,11 @@ class _Resolver:
         flags = self.container.command.flags
         source = self.sources.get("discovery", BUILT_IN)
         requested = self.values.get("discovery")
-        flag = next((flag for flag in _DISCOVERY_BY_FLAG if flag in flags), None) if flags else None
+        flag = next((flag for flag in DISCOVERY_BY_FLAG if flag in flags), None) if flags else None
         if flag == "--peer-watch-file" and self.container.command.value(flag) == PEERS_FILE:
             flag = None  # The flag was injected, and the pod is a copy that has lost its record.
         if flag:
-            mode = _DISCOVERY_BY_FLAG[flag]
+            mode = DISCOVERY_BY_FLAG[flag]
             if source == POD and requested != mode:
                 self.collector.warn(f"{flag} in args overrides the annotation {PREFIX}discovery")
             elif (requested or "managed") in RING_DISCOVERY and self.sources.get("peer") in (None, ARGS):
@@ -236,20 +258,24 @@ class _Resolver:
         namespace, shared = self.context.namespace, self.context.settings.shared_rings
         ring = Ring.from_label(name, namespace)
         self.values["ring"] = ring.label_in(namespace)
-        if ring.namespace == namespace or (shared is not None and name in shared):
+        if may_join(shared or (), ring, namespace):
             return
         if shared is None:
             self.collector.warn(f"{PREFIX}ring: the webhook refuses {name} unless the Helm value rings.shared lists it")
             return
         source = self.sources["ring"]
         what = f"{quote_value(name)} is a ring in namespace {ring.namespace} that is not shared"
-        listed = sorted(shared)[:_MAX_LISTED_RINGS] + ["…"] * (len(shared) > _MAX_LISTED_RINGS)
+        addition = f"{name} to"
+        if is_shared(shared, ring):
+            what, addition = f"{what} with namespace {namespace}", f"{namespace} to its namespaces in"
+        allowed = rings_shared_with(shared, namespace)
+        listed = allowed[:_MAX_LISTED_RINGS] + ["…"] * (len(allowed) > _MAX_LISTED_RINGS)
         self.collector.add_problem(
             PREFIX + "ring",
             what if source == POD else f"{what} (from {source})",
             f"allowed: a ring in this namespace, such as {ring.name}"
-            + (f", or a shared one: {', '.join(listed)}" if shared else "")
-            + f"; to share it, ask the platform team to add {name} to the Helm value rings.shared",
+            + (f", or a shared one: {', '.join(listed)}" if listed else "")
+            + f"; to share it, ask the platform team to add {addition} the Helm value rings.shared",
         )
 
 

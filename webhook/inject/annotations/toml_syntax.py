@@ -10,10 +10,19 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import orjson
 import rtoml
+
+MAX_CHARACTERS = 512 * 1024
+"""The length of the longest text that is parsed. The parser needs 40 bytes for each word and line break."""
+
+MAX_SEPARATORS = 30_000
+"""The most dots, equal signs, commas, and opening brackets in a text that is parsed.
+
+Each can begin a table, for which the parser needs up to 1 KB. A file of 10,000 ordinary settings stays below the limit.
+"""
 
 _INTEGERS = range(-(2**63), 2**63)
 _LARGE_INTEGER = "an integer outside the signed 64-bit range"
@@ -37,7 +46,7 @@ _MAY_DIFFER = re.compile(r"[{:]|\\[ex]|[0-9A-Fa-f_]{16}")
 
 
 class Fault(Enum):
-    """How a Supervisor fails to read a configuration."""
+    """How a Supervisor fails to read a configuration, or why that is unknown."""
 
     ENCODING = auto()
     """Every Supervisor ignores the file, and uses the package's defaults."""
@@ -45,6 +54,8 @@ class Fault(Enum):
     """No Supervisor loads the service. A running service keeps its values."""
     TOML_1_1 = auto()
     """Supervisor 2 reads the text. For Supervisor 1.6, it is the same as `SYNTAX`."""
+    UNCHECKED = auto()
+    """The text is too large to parse. It is treated as valid."""
 
 
 class TomlProblem(NamedTuple):
@@ -54,6 +65,19 @@ class TomlProblem(NamedTuple):
     message: str
 
 
+class TooLargeError(ValueError):
+    """Raised for a text that exceeds MAX_CHARACTERS or MAX_SEPARATORS."""
+
+
+def parse_toml(text: str) -> dict[str, Any]:
+    """Parse TOML that a team has written. Raises TooLargeError, or rtoml.TomlParsingError, which is a ValueError."""
+    if len(text) > MAX_CHARACTERS:
+        raise TooLargeError(f"is larger than {MAX_CHARACTERS // 1024} KiB")
+    if sum(map(text.count, ".=,[{")) > MAX_SEPARATORS:
+        raise TooLargeError(f"has more than {MAX_SEPARATORS:,} dots, equal signs, commas, and opening brackets")
+    return rtoml.loads(text)
+
+
 def check_user_toml(content: bytes) -> TomlProblem | None:
     """Return why a Supervisor cannot read a user.toml, or None if both generations can.
 
@@ -61,7 +85,9 @@ def check_user_toml(content: bytes) -> TomlProblem | None:
     """
     try:
         text = content.decode()
-        rtoml.loads(_BEYOND_PYTHON.sub("4", text))
+        parse_toml(_BEYOND_PYTHON.sub("4", text))
+    except TooLargeError as error:
+        return TomlProblem(Fault.UNCHECKED, f"was not checked, because it {error}")
     except UnicodeDecodeError as error:
         valid = content[: error.start].decode()
         return TomlProblem(Fault.ENCODING, f"is not encoded in UTF-8 {_describe_position(valid, len(valid))}")
@@ -78,7 +104,7 @@ def check_inline(text: str) -> TomlProblem | None:
     The message is a complete clause. It may quote the text, which is part of the pod.
     """
     try:
-        rtoml.loads(text)
+        rtoml.loads(text)  # Linux limits a variable to 128 KiB.
     except rtoml.TomlParsingError as error:
         if (values := _read_json_object(text)) is None:
             return TomlProblem(Fault.SYNTAX, f"the TOML is invalid: {error}")

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 
 import rtoml
 
+from webhook.common.commands import command
 from webhook.common.manifests.scalars import render_scalar
 from webhook.common.manifests.write import entry_lines
 from webhook.common.objects.image_reference import ImageReference, release_number
@@ -115,7 +116,7 @@ def _config(description: Description, workload: WorkloadOptions) -> Iterator[str
     The defaults are indented below the commented-out annotation. They are YAML comments at first, and become TOML
     comments when the user uncomments the annotation.
     """
-    defaults_command = f"{PROGRAM} new {workload.source or description.package} --defaults"
+    defaults_command: str = command("{} new {} --defaults", PROGRAM, workload.source or str(description.package))
     if workload.setup.hooks:
         defaults_command += " --topology leader"
     for name, source in (("config-secret", workload.config_secret), ("config-map", workload.config_map)):

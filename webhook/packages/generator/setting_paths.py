@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 import re
-import shlex
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
-import rtoml
+from webhook.common.commands import command
+from webhook.inject.annotations.toml_syntax import parse_toml
 
 SettingPath = tuple[str, ...]
 """The names of the tables that contain a setting, and then its own name."""
@@ -33,7 +33,7 @@ def toml_line(path: SettingPath, value: object) -> str:
 
 def config_flag(path: str, value: object) -> str:
     """Return the --config flag that sets a value, quoted for a shell."""
-    return f"--config {shlex.quote(toml_line(split_path(path), value))}"
+    return command("--config {}", toml_line(split_path(path), value))
 
 
 def parse_settings(text: str) -> Settings:
@@ -48,7 +48,7 @@ def is_valid(text: str) -> bool:
 
 def _parse(text: str) -> Mapping[str, Any] | None:
     with suppress(ValueError):
-        return dict(json.loads(text)) if text.lstrip().startswith("{") else rtoml.loads(text)
+        return dict(json.loads(text)) if text.lstrip().startswith("{") else parse_toml(text)
     return None
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from webhook.common.names.rings import Ring
@@ -47,7 +47,7 @@ class Cluster:
     """This writes the record of a group at once, and returns False if that is worth another attempt."""
     related: Callable[[Sequence[RingPod]], tuple[Sequence[RingPod], edits.Records]] = lambda _: ((), {})
     """This returns the other pods of the same workloads, and the records of the groups that may have their data."""
-    shared_rings: Collection[str] = ()
+    is_shared: Callable[[Ring], bool] = lambda _: False
 
 
 @dataclass(eq=False)
@@ -110,7 +110,7 @@ class LeaderTracker:
     def _take_over(self, text: str, pods: Sequence[RingPod], now: float) -> GroupState:
         """Return the first state of a group, from its stored record."""
         record = self._stored_record(text, pods[0].service_group)
-        if str(pods[0].ring) not in self.cluster.shared_rings:
+        if not (pods[0].ring and self.cluster.is_shared(pods[0].ring)):
             record = restores.in_namespace(record, pods[0].namespace, now, self.cluster.read_claim)
         self.registry.doubt_roles((pod.uid for pod in pods), now)
         if record.leader:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Iterator, Sequence
 
 import orjson
 
+from webhook.common.commands import command
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX
@@ -40,7 +40,7 @@ def age_findings(health: RingHealth, pods: Sequence[RingPod]) -> Iterator[Findin
         else:
             curable += members
     commands = [
-        f"kubectl -n {workload.namespace} patch {shlex.quote(workload.argument)} -p '{_PATCH}'"
+        command("kubectl -n {} patch {} -p {}", workload.namespace, workload.argument, _PATCH)
         for workload in _workloads(curable)
         if workload.is_restartable  # The template of a Rollout may be in another object.
     ]

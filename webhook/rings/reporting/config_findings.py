@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from webhook.common.findings.model import Finding
+from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.inject.annotations.toml_syntax import Fault, TomlProblem
 from webhook.rings.config_sources import (
@@ -64,7 +64,7 @@ def source_findings(
 def can_start(pod: RingPod, versions: Versions) -> bool:
     """Return whether a replacement of a pod would get its configuration and its files, as far as that is known."""
     found = (*_missing_sources(pod, versions), *_unreadable_file(pod, versions))
-    return all(finding.kind is RingCode.CONFIGURATION_NEEDS_SUPERVISOR_2 for finding in found)
+    return all(finding.kind.severity is not Severity.ERROR for finding in found)
 
 
 def _missing_sources(pod: RingPod, versions: Versions) -> Iterator[Finding]:
@@ -84,6 +84,8 @@ def _unreadable_file(pod: RingPod, versions: Versions) -> Iterator[Finding]:
         message = f"{USER_TOML} in {_describe(source)} {problem.message}"
         if problem.fault is Fault.TOML_1_1:
             yield Finding(RingCode.CONFIGURATION_NEEDS_SUPERVISOR_2, f"{message}, which Supervisor 1.6 cannot read")
+        elif problem.fault is Fault.UNCHECKED:
+            yield Finding(RingCode.CONFIGURATION_NOT_CHECKED, f"{message}. Its pods get it as it is")
         else:
             is_ignored = problem.fault is Fault.ENCODING and not pod.config.by_rollout
             yield Finding(RingCode.INVALID_CONFIGURATION, f"{message}. {_DEFAULTS if is_ignored else _NO_NEW_POD}")

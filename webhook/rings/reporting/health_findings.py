@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from webhook.common.commands import command
 from webhook.common.findings.model import Finding, FindingKind
 from webhook.common.findings.ring_codes import WITHOUT_KEY, RingCode
 from webhook.common.names.rings import Ring
@@ -101,12 +102,10 @@ def _explain_unknown_key(key: UnknownKey) -> tuple[str, str]:
 def _grant_commands(key: UnknownKey) -> str:
     """Return the commands that let the controller read one Secret."""
     account = key.user.removeprefix("system:serviceaccount:")
-    subject = f"--user={key.user}" if account == key.user else f"--serviceaccount={account}"
-    create, role = f"kubectl -n {key.namespace} create", f"habitat-webhook-{key.secret}"
-    return (
-        f"{create} role {role} --verb=get --resource=secrets --resource-name={key.secret} && "
-        f"{create} rolebinding {role} --role={role} {subject}"
-    )
+    subject = command("--user={}", key.user) if account == key.user else command("--serviceaccount={}", account)
+    create, role = command("kubectl -n {} create", key.namespace), f"habitat-webhook-{key.secret}"
+    grant = command("{} role {} --verb=get --resource=secrets --resource-name={}", create, role, key.secret)
+    return f"{grant} && " + command("{} rolebinding {} --role={} {}", create, role, role, subject)
 
 
 def crash_loops(ring: Ring, state: ServiceState) -> Iterator[Finding]:

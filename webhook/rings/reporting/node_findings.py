@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime
 
+from webhook.common.commands import command
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
@@ -33,7 +34,8 @@ def describe_node(node: str, pods: Sequence[RingPod], namespace: str | None, los
             first.append("A leader hands over within seconds, if a member on another node has the data.")
     else:
         message = f"node {node} does not answer. Pods on it: {names}"
-        first = [*list(_failovers(node, pods, lost))[:_MAX_GROUPS], f"Check the node: kubectl describe node {node}."]
+        describe = command("kubectl describe node {}", node)
+        first = [*list(_failovers(node, pods, lost))[:_MAX_GROUPS], f"Check the node: {describe}."]
     return Finding(
         kind, message, full_names, advice=" ".join([*first, *_evictions(affected, still_run=node not in lost)])
     )
@@ -86,10 +88,11 @@ def _evictions(pods: Sequence[RingPod], *, still_run: bool) -> Iterator[str]:
         yield "A StatefulSet does not replace its pod until the node reports again."
     elif stuck:
         namespace = stuck[0].namespace
-        names = " ".join(pod.name for pod in stuck if pod.namespace == namespace)
+        names = [pod.name for pod in stuck if pod.namespace == namespace]
+        delete = command("kubectl delete pod {} -n {} --force", names, namespace)
         yield (
             "An evicted pod of a StatefulSet stays Terminating, and is not replaced, until the node is back or you "
             "delete the pod by force. Do that only if the node is powered off: otherwise the pod may run twice and "
             f"corrupt its volume. Its data is lost unless it is on a volume or on another member. "
-            f"To delete by force, run: kubectl delete pod {names} -n {namespace} --force"
+            f"To delete by force, run: {delete}"
         )

@@ -18,7 +18,7 @@ from testbed.rings.model.client import ScriptedClient, pod, reported
 from testbed.rings.model.pods import RING, numbered_pod
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.log import Log
-from webhook.controller.rings.gossip import loop
+from webhook.controller.rings.gossip import loop, workers
 from webhook.controller.rings.gossip.client import NamespaceLimiter
 from webhook.controller.rings.gossip.loop import HealingLoop
 from webhook.controller.rings.gossip.workers import WORKERS
@@ -76,7 +76,7 @@ def test_ring_is_healed_while_the_probes_of_other_namespaces_hang(
 
 def test_rings_of_a_busy_namespace_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each ring wants its next round at once, as after the failure of a node with many groups."""
-    monkeypatch.setattr(loop, "_MAX_WORKERS_PER_NAMESPACE", 1)
+    monkeypatch.setattr(workers, "_MAX_WORKERS_PER_NAMESPACE", 1)
     rings = [Ring(RING.namespace, f"ring-{n}") for n in range(10)]
     rounds, all_queued = queue.Queue[Ring](), threading.Event()
 

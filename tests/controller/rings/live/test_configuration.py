@@ -100,3 +100,19 @@ def test_controller_starts_rollouts_that_applying_the_manifests_again_does_not_u
         template = rings.cluster.get(name, name, "-n", namespace)["spec"]["template"]
         assert CONFIG_CHECKSUM in template["metadata"]["annotations"]
         assert len(requests(rings, namespace, "patch", f"{name}s")) == 1
+
+
+def test_pod_that_names_a_foreign_deployment_as_its_owner_does_not_restart_it(rings, namespace, leader):
+    leader.restart("--start-rollouts")
+    generation = write(rings, namespace, "settings", "a = 1")
+    rings.deploy(namespace, "victim", 0)
+    owner = rings.cluster.get("deployment", "victim", "-n", namespace)
+    pod = deployment(namespace, "victim", 1, config_map="settings", config_update="rollout")["spec"]["template"]
+    reference = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "victim", "uid": owner["metadata"]["uid"]}
+    pod["metadata"] |= {"name": "forged", "namespace": namespace, "ownerReferences": [reference | {"controller": True}]}
+    rings.cluster.apply(json.dumps(pod | {"apiVersion": "v1", "kind": "Pod"}))
+    wait_for_generation(rings, namespace, generation, 1, "victim")
+    write(rings, namespace, "settings", "a = 2")
+    [attempt] = rings.wait("the attempt", lambda: requests(rings, namespace, "patch", "deployments"))
+    assert attempt.code == 422
+    assert rings.cluster.get("deployment", "victim", "-n", namespace)["spec"] == owner["spec"]

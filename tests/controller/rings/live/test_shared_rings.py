@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from testbed.rings.installation import ENABLED, SHARED, Installation, bare_pod, healthy
+from itertools import product
+
+from testbed.rings.installation import ENABLED, SHARED, Installation, bare_pod, healthy, peers
 from testbed.rings.observing import (
     Leader,
     Object,
@@ -13,6 +15,8 @@ from testbed.rings.observing import (
     wait_for_event,
 )
 from testbed.samples import ring_keys
+from testbed.samples.pods import patched
+from webhook.inject import EngineSettings, InjectionContext
 
 HOME = "infra"
 FLAGS = ("--key-check=1",)
@@ -47,3 +51,25 @@ def test_ring_that_is_not_shared_is_refused_at_admission(rings: Installation, na
     pod = bare_pod("stranger", ring="hidden.infra")
     response = admin_request(rings, "POST", f"/api/v1/namespaces/{namespace}/pods", pod, expected=422)
     assert '"hidden.infra" is a ring in namespace infra that is not shared' in response["message"]
+
+
+def test_namespace_that_is_not_listed_gets_no_key_token_or_peers(rings, namespace, leader):
+    """The pods are injected beforehand, so the webhook has no say."""
+
+    def create(pod_namespace, name):
+        pod = bare_pod(name, ring=f"limited.{HOME}", gateway_auth="managed")
+        pod = patched(pod, InjectionContext(pod_namespace, settings=EngineSettings(shared_rings=None)))
+        pod["metadata"]["annotations"]["habitat.sh/inject"] = "false"
+        admin_request(rings, "POST", f"/api/v1/namespaces/{pod_namespace}/pods", pod, expected=201)
+
+    def secrets(secret_namespace):
+        return rings.cluster.get("secrets", "-n", secret_namespace)["items"]
+
+    leader.restart(f"--shared-rings=limited.{HOME}:{namespace}")
+    with rings.namespace() as outsider:
+        for pod_namespace, name in product((outsider, namespace), "ab"):
+            create(pod_namespace, name)
+        rings.wait_for_ring(namespace, 2)
+        rings.wait("the key and the token", lambda: len(secrets(namespace)) == 2)
+        wait_for_event(rings, outsider, "RingNotShared", "Pod")
+        assert (secrets(outsider), [peers(pod) for pod in rings.pods(outsider)]) == ([], [[], []])

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 import click
 
+from webhook.admission.policy.gaps import find_gaps
 from webhook.admission.policy.policy import Policy
 from webhook.admission.policy.reader import PolicyError, source_of
 from webhook.admission.policy.shapes import FileProblem
@@ -38,7 +40,8 @@ def check(files: tuple[Path, ...], output: str, *, strict: bool) -> None:
     """Validate a policy, and report errors with their line and column.
 
     The command reads the policy as the webhook does. FILE can also be the policy's ConfigMap, or - for standard input.
-    Warnings point out rules that have no effect, or less effect than you might expect.
+    Warnings point out rules that have no effect, or less effect than you might expect. Notes say how a pod can get
+    around a rule, and which rule prevents that. They never change the exit status.
     """
     checked = [_check_file(path) for path in files]
     results = [result for result, _ in checked]
@@ -55,10 +58,11 @@ def _check_file(path: Path) -> tuple[FileResult, tuple[FileProblem, ...]]:
     except OSError as error:
         raise CommandError(f"{path}: {error.strerror}") from error
     except PolicyError as error:
-        return {"file": source, "issues": _as_json(error.issues), "left_out": error.left_out, "warnings": []}, ()
-    rules = len(policy.document.rules)
-    return {"file": source, "issues": [], "warnings": _as_json(policy.warnings), "rules": rules}, policy.warnings
+        issues = _as_json(error.issues)
+        return {"file": source, "issues": issues, "left_out": error.left_out, "warnings": [], "notes": []}, ()
+    remarks = {"warnings": _as_json(policy.warnings), "notes": _as_json(find_gaps(policy.document))}
+    return {"file": source, "issues": [], **remarks, "rules": len(policy.document.rules)}, policy.warnings
 
 
-def _as_json(problems: tuple[FileProblem, ...]) -> list[dict[str, Any]]:
+def _as_json(problems: Iterable[FileProblem]) -> list[dict[str, Any]]:
     return [{"line": problem.line, "column": problem.column, "text": problem.text} for problem in problems]

@@ -15,7 +15,6 @@ from functools import partial
 
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.log import Log, format_stack
-from webhook.controller.rings.gossip.turns import Turns
 from webhook.controller.rings.gossip.workers import HealingWorkers
 from webhook.rings.bound_services import FindService
 from webhook.rings.healing.healer import Healer, HealResult
@@ -24,9 +23,6 @@ from webhook.rings.leadership.tracker import Cluster
 from webhook.rings.observation.client import SupervisorClient
 from webhook.rings.pods import RingPod
 from webhook.rings.repairs import RepairKind
-
-_MAX_WORKERS_PER_NAMESPACE = 16
-"""A namespace with many slow rings must not delay the others."""
 
 _SWEEP_SECONDS = 15.0
 _QUICK_SWEEP_SECONDS = 5.0
@@ -68,7 +64,6 @@ class HealingLoop:
         self._sizes: dict[Ring, int] = {}
         self._quiet: set[Ring] = set()  # Nothing has happened to these since a round found nothing to do.
         self._outdated: set[Ring] = set()  # The Lease has moved since the last round of these.
-        self._turns = Turns(_MAX_WORKERS_PER_NAMESPACE)
 
     def forget_leaders(self) -> None:
         """Make each ring start again from its stored records, because this controller has got or lost the Lease."""
@@ -84,10 +79,7 @@ class HealingLoop:
         return _DEBOUNCE_SECONDS + self._sizes.get(ring, 0) / _DEBOUNCE_MEMBERS_PER_SECOND
 
     def _process(self, ring: Ring) -> None:
-        """Heal a ring that a worker has taken from the queue, if it is the ring's turn."""
-        if not self._turns.begin(ring):
-            self._queue.done(ring)
-            return
+        """Heal a ring that a worker has taken from the queue."""
         try:
             self._heal(ring)
             self._queue.forget(ring)
@@ -99,8 +91,6 @@ class HealingLoop:
                 "error", "ring not healed", ring=str(ring), again_in=round(delay, 2), exception=format_stack(error)
             )
         finally:
-            if following := self._turns.end(ring):
-                self._queue.add(following)
             self._queue.done(ring)
 
     def _heal(self, ring: Ring) -> None:

@@ -20,6 +20,9 @@ from webhook.rings.pods import RingPod
 WORKERS = 64
 """This many rings are healed at the same time. Most of them may wait for Supervisors that a NetworkPolicy blocks."""
 
+_MAX_WORKERS_PER_NAMESPACE = 16
+"""A namespace with many slow rings must not delay the others."""
+
 _PROBE_THREADS = 256
 _MAX_PROBES_PER_NAMESPACE = 64
 """A thousand pods behind NetworkPolicies take a second each, every minute. Other rings must not wait for them."""
@@ -29,7 +32,7 @@ class HealingWorkers:
     """Calls `process` with each ring of the `queue`, and `on_closed` when one of the `connections` is closed."""
 
     def __init__(self, process: Callable[[Ring], None], on_closed: Callable[[Ring], None]) -> None:
-        self.queue: WorkQueue[Ring] = WorkQueue()
+        self.queue: WorkQueue[Ring] = WorkQueue(lambda ring: ring.namespace, _MAX_WORKERS_PER_NAMESPACE)
         self.connections = IdleConnections(on_closed)
         self._process = process
         self._stopping = threading.Event()

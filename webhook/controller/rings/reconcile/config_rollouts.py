@@ -4,6 +4,8 @@ With --start-rollouts, the controller sets one annotation of the pod template to
 watch of workloads, because the pods show whether one is outdated, and the same patch twice changes nothing. The
 checksum includes the template of those pods, so it differs from the one that they were created with.
 
+A pod can name any workload as its owner, so the patch tests that the template names the changed sources.
+
 Argo CD and Flux leave a field alone that their manifests do not have. A tool that removes the annotation gets it back
 only for the next change, so the two never take turns.
 """
@@ -15,13 +17,14 @@ import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from http import HTTPStatus
 from typing import Any
 
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.writes import Write
 from webhook.common.kube.client import ApiError
 from webhook.common.kube.paths import path_to
-from webhook.common.names.keys import CONFIG_CHECKSUM
+from webhook.common.names.keys import CONFIG_CHECKSUM, PREFIX
 from webhook.common.names.rings import Ring
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping
@@ -30,7 +33,15 @@ from webhook.controller.rings.reconcile.context import owners_of, patch_result
 from webhook.controller.rings.reconcile.steps import Steps
 from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER, AnnotationChange, PodWriter
 from webhook.rings import outdated_config
-from webhook.rings.config_sources import GENERATION_LENGTH, Versions, by_workload, pods_of_current_template, sources
+from webhook.rings.config_sources import (
+    GENERATION_LENGTH,
+    Source,
+    Versions,
+    by_workload,
+    config_source,
+    pods_of_current_template,
+    sources,
+)
 from webhook.rings.pods import Owner, RingPod
 from webhook.rings.reporting.config_findings import can_start
 
@@ -112,15 +123,15 @@ class RolloutReconciler:
         """Patch the workload of an outdated pod, or return the seconds until that is due."""
         if (wait := change.due - time.monotonic()) > 0:
             return wait
-        changed = join_names([f"the {source}" for source in outdated_config.outdated_sources(pod, versions)])
+        outdated = outdated_config.outdated_sources(pod, versions)
+        changed = join_names([f"the {source}" for source in outdated])
         namespace, _, kind, name = pod.workload
         if not pod.workload.is_restartable:
-            change.is_started = True
-            note = f"The controller may not change a {kind}. To use {changed}, {pod.workload.restart_advice}."
-            self.context.events.event(pod.owner.reference(namespace), EventReason.ROLLOUT_NOT_STARTED, note)
+            self._decline(pod, change, f"The controller may not change a {kind}. To use {changed}")
             return None
         path = path_to("/apis/apps/v1/namespaces", namespace, f"{kind.lower()}s", name)
-        patch = {"spec": {"template": {"metadata": {"annotations": {CONFIG_CHECKSUM: change.checksum(pod)}}}}}
+        patch = [_operation("test", _annotation_naming(source, pod), source.name) for source in outdated]
+        patch.append(_operation("add", CONFIG_CHECKSUM, change.checksum(pod)))
         ring, refusals = self.context.index.ring_of(pod), self.context.refusals
         try:
             raw = self.context.write(
@@ -130,6 +141,9 @@ class RolloutReconciler:
             if error.not_found:  # The workload is being deleted, or the ReplicaSet belongs to something else.
                 change.is_started = True
                 return None
+            if error.status == HTTPStatus.UNPROCESSABLE_ENTITY and error.conflict:
+                self._decline(pod, change, f"The pod template does not name {changed}. If a policy adds that")
+                return None
             note = f"The controller cannot start a rollout for {changed}, and tries again: {error.message}"
             refusals.report(ring, Write.ROLLOUT, path, owners_of([pod]), note)
             raise
@@ -138,6 +152,21 @@ class RolloutReconciler:
         workload = Owner("apps/v1", kind, name, raw["metadata"]["uid"]).reference(namespace)
         self.context.events.event(workload, EventReason.CONFIGURATION_CHANGED, _describe_rollout(raw, changed))
         return None
+
+    def _decline(self, pod: RingPod, change: _Change, reason: str) -> None:
+        change.is_started = True
+        note = f"{reason}, {pod.workload.restart_advice}."
+        self.context.events.event(pod.owner.reference(pod.namespace), EventReason.ROLLOUT_NOT_STARTED, note)
+
+
+def _annotation_naming(source: Source, pod: RingPod) -> str:
+    if source != config_source(pod):
+        return PREFIX + "files-secret"
+    return PREFIX + ("config-map" if source.kind == "ConfigMap" else "config-secret")
+
+
+def _operation(operation: str, key: str, value: str) -> dict[str, Any]:
+    return {"op": operation, "path": f"/spec/template/metadata/annotations/{key.replace('/', '~1')}", "value": value}
 
 
 def _with_generation(pod: RingPod, generation: str) -> RingPod:

@@ -160,8 +160,8 @@ class Reconciler:
         ]
         for label in sorted({pod.ring_label for pod in guests}):
             note = (
-                f"These pods get no peers, because the ring {label} belongs to another namespace and is not shared. "
-                "Name a ring of this namespace, or ask the platform team to add the ring to rings.shared in the Helm "
-                "values."
+                f"These pods get no peers, because the ring {label} belongs to another namespace and is not shared "
+                "with this one. Name a ring of this namespace, or ask the platform team to share the ring in the Helm "
+                "value rings.shared."
             )
             self.context.event_on_owners([pod for pod in guests if pod.ring_label == label], RingCode.NOT_SHARED, note)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from webhook.common.findings.writes import Write
-from webhook.common.names.rings import Ring
+from webhook.common.names.rings import Ring, is_shared
 from webhook.controller.rings.reconcile import secrets
 from webhook.controller.rings.reconcile.context import RingContext
 from webhook.controller.rings.reconcile.keys import KeyReconciler
@@ -72,7 +72,7 @@ class TokenReconciler:
         if known and (set(known.by_namespace), known.revision) == (namespaces, revision) and now < known.expires:
             return
         master, key = self.keys.master_key(), self.keys.managed_key(ring)
-        shared = str(ring) in self.context.settings.shared()
+        shared = is_shared(self.context.settings.shared(), ring)
         derived = {namespace: tokens.derive(master, key, ring, namespace, shared=shared) for namespace in namespaces}
         self._rings[ring] = _RingTokens(derived, revision, now + self.context.settings.key_check)
         if known is None or known.by_namespace != derived:

@@ -19,8 +19,11 @@ from webhook.rings.pods import PEERS_MANAGER, UNKNOWN, RingPod, full_name
 
 CONFIG_MANAGER = "habitat-webhook-config"
 
-WORKERS = 4
+WORKERS = 6
 """This many rings are reconciled at the same time."""
+
+MAX_WORKERS_PER_NAMESPACE = 4
+"""The writes of a namespace can be slow, for example because of its own admission webhook. Others keep some workers."""
 
 WRITE_SECONDS = 0.5
 """One plan is executed for this long. Some have thousands of writes and pods change meanwhile, so the rest is

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import shlex
 from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
+from webhook.common.commands import Quoted, command
 from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import BY_CONTROLLER
 from webhook.diagnosis.status.report import PodState, PodStatus
@@ -71,19 +71,21 @@ def next_command(
     """Return the command that shows more about a pod. `container` is None if the pod is Ready."""
     pod = status.pod
     if status.state is PodState.NODE_LOST:
-        return shlex.join(("kubectl", "describe", "node", pod.node))
+        return command("kubectl describe node {}", pod.node)
     if any(finding.advice.startswith(BY_CONTROLLER) for finding in findings):
         return f"{program} check"
     if status.state is PodState.NOT_INJECTED:
-        return f"{program} {shlex.join(('explain', f'pod/{pod.name}', '-n', pod.namespace))}"
+        return command("{} explain {} -n {}", Quoted(program), f"pod/{pod.name}", pod.namespace)
     if status.state is PodState.WAITS_FOR_KEY and pod.ring:
-        return shlex.join(("kubectl", "describe", "service", pod.ring.service, "-n", pod.ring.namespace))
+        return command("kubectl describe service {} -n {}", pod.ring.service, pod.ring.namespace)
     started = pod.running_since is not None or pod.has_started
     if status.state is PodState.TERMINATING or not started or (container and container.blocked):
-        return shlex.join(("kubectl", "describe", "pod", pod.name, "-n", pod.namespace))
-    container_flag = ("-c", container.name) if container else ()
-    previous = ("--previous",) if container and status.state is PodState.RESTARTING and container.restarts else ()
-    return shlex.join(("kubectl", "logs", pod.name, "-n", pod.namespace, *container_flag, "--tail=50", *previous))
+        return command("kubectl describe pod {} -n {}", pod.name, pod.namespace)
+    logs = command("kubectl logs {} -n {}", pod.name, pod.namespace)
+    if container is None:
+        return f"{logs} --tail=50"
+    previous = " --previous" if status.state is PodState.RESTARTING and container.restarts else ""
+    return command("{} -c {} --tail=50", logs, container.name) + previous
 
 
 def short_labels(pods: Sequence[RingPod]) -> list[str]:

@@ -7,6 +7,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from webhook.common.commands import command
 from webhook.common.text import list_names
 from webhook.packages.images.habitat.builder_client import BuilderError, NoReleaseError
 from webhook.packages.images.habitat.builder_depot import Depot
@@ -112,7 +113,8 @@ class Sources:
                 return self.depot.key(name)
             except (NotFoundError, BuilderError) as error:
                 cause = f", and Builder did not send it ({error})"
+        export = command("hab origin key export {} --type public", parse_key_name(name)[0])
         raise NotFoundError(
             f"{self._local_store_name} lacks {name}.pub, the key that signed a package{cause}; save the output of "
-            f"`hab origin key export {parse_key_name(name)[0]} --type public` under that name next to the package"
+            f"`{export}` under that name next to the package"
         )

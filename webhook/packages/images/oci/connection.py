@@ -7,6 +7,7 @@ import threading
 from functools import partial
 from ipaddress import ip_address
 
+from webhook.common.commands import command
 from webhook.common.objects.image_reference import ImageReference
 from webhook.packages.images.http import HttpClient, HttpRequestError
 from webhook.packages.images.oci.errors import RegistryError
@@ -33,7 +34,7 @@ def connect(
     host = name.registry
     http = _http_client_for(host)
     url = _detect_api_url(host, http, plain_http=plain_http)
-    login = f"`docker login {host}` or `podman login {host}`"
+    login = command("`docker login {}` or `podman login {}`", host, host)
     session = RegistrySession(
         http,
         url,

@@ -17,6 +17,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from webhook.common.commands import command
 from webhook.common.objects.image_reference import DOCKER_HUB
 from webhook.common.text import escape_controls
 from webhook.packages.images.oci.errors import RegistryError
@@ -107,8 +108,9 @@ def _run_helper(name: str, host: str, file: Path) -> str:
             [program, "get"], input=server, capture_output=True, text=True, timeout=_HELPER_TIMEOUT_SECONDS, check=False
         )
     except FileNotFoundError:
+        login = command("podman login {}", host)
         raise RegistryError(
-            f"{program}, which {file} names for {host}, is not installed; install it, or run `podman login {host}`"
+            f"{program}, which {file} names for {host}, is not installed; install it, or run `{login}`"
         ) from None
     except (OSError, ValueError, subprocess.TimeoutExpired) as error:
         raise RegistryError(f"{program} does not work: {type(error).__name__}; log in to {host} again") from None

@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
+from webhook.common.commands import command
 from webhook.common.objects.image_reference import TAG, ImageReference
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.runtime.log import Log
@@ -153,9 +154,10 @@ class ImageBuildWorker:
     def _check_supervisor(self, request: ImageRequest, selection: SupervisorSelection) -> None:
         """Log the selected Supervisor. Raises PackageError if it cannot start the package."""
         if fatal := next((concern for concern in selection.concerns if concern.effect is Effect.FAILS), None):
+            push = command("habitat-webhook image --supervisor {}", str(fatal.written_for))
             raise PackageError(
                 f"{request.package} does not work with {selection.summary}. {fatal}. Change the package, or push the "
-                f"image with `habitat-webhook image --supervisor {fatal.written_for}`"
+                f"image with `{push}`"
             )
         self._log("info", "Supervisor chosen", image=request.image, supervisor=selection.summary)
         for warning in selection.warnings:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from webhook.common.commands import command
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
@@ -93,7 +94,7 @@ def _describe_edit(name: str, record: Record, origin: Origin, pod: RingPod, affe
         edits.append(f"the ring from {origin.ring or 'none'} to {pod.ring}")
     if origin.group != name:
         edits.append(f"the service group from {origin.group} to {name}")
-    workload, namespace = pod.workload.argument, f"-n {pod.namespace}"
+    workload, namespace = pod.workload.argument, pod.namespace
     message = (
         f"the rollout of {workload} is stalled, because an edit has changed {join_names(edits)}. "
         f"The data is still in {join_names(list(origin.pods))}"
@@ -101,15 +102,17 @@ def _describe_edit(name: str, record: Record, origin: Origin, pod: RingPod, affe
     ways = [f"To undo the edit, {pod.workload.undo_advice}"]
     ways.append("If it was in a default or a policy, revert that, and delete the waiting pods")
     if record.has_claims and pod.owner.kind == "StatefulSet":
-        ways.append(f"To move the data with a short pause, run: kubectl delete pod {' '.join(origin.pods)} {namespace}")
+        delete = command("kubectl delete pod {} -n {}", origin.pods, namespace)
+        ways.append(f"To move the data with a short pause, run: {delete}")
     elif record.has_claims:
-        ways.append(
-            f"To move the data, scale back up after you have run: kubectl scale {workload} {namespace} --replicas=0"
-        )
+        scale = command("kubectl scale {} -n {} --replicas=0", workload, namespace)
+        ways.append(f"To move the data, scale back up after you have run: {scale}")
     ways.append(f"To give the data up, run: {force_command(pod)}")
     return Finding(RingCode.DATA_IN_ANOTHER_GROUP, message, affected, advice=". ".join(ways))
 
 
 def force_command(pod: RingPod, name: str = "") -> str:
     """Return the command that makes a pod, or another `name` of its workload, the leader, whatever data it has."""
-    return f"habitat-webhook switchover {pod.workload.argument} -n {pod.namespace} --to {name or pod.name} --force"
+    return command(
+        "habitat-webhook switchover {} -n {} --to {} --force", pod.workload.argument, pod.namespace, name or pod.name
+    )
