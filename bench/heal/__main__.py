@@ -9,13 +9,18 @@ import sys
 from pathlib import Path
 
 from bench.__main__ import FAILURES
-from bench.heal import cost, neighbors, trials
+from bench.heal import cost, neighbors, trials, watches
 from bench.machine import describe_machine
 from bench.report import Section, document, table
 from bench.rings.scale import Scale
 from testbed.controlplane.rundir import RunDirectory
 
-PARTS = {"f": "how fast rings heal", "g": "what idle rings cost", "h": "what a busy namespace costs another"}
+PARTS = {
+    "f": "how fast rings heal",
+    "g": "what idle rings cost",
+    "h": "what a busy namespace costs another",
+    "i": "what the controller reads",
+}
 SCALES = (Scale(5000, 500), Scale(1000, 25), Scale(1000), Scale(3000, 1000))
 _PACKAGES = ("kubernetes", "urllib3", "orjson", "PyNaCl")
 
@@ -50,6 +55,9 @@ def _run(arguments: argparse.Namespace, directory: Path) -> list[Section]:
             sections.append(trials.measure(1 if arguments.quick else 2, part_directory, arguments.former_members))
         elif part == "h":
             sections.append(neighbors.measure(1 if arguments.quick else 3, part_directory))
+        elif part == "i":
+            sizes = (100,) if arguments.quick else (5000, 20_000)
+            sections.append(watches.measure(sizes, arguments.compare or watches.LAST_RELEASE, part_directory))
         else:
             scales = arguments.scale or ((Scale(60, 6),) if arguments.quick else SCALES)
             variant = cost.Variant(arguments.former_members, arguments.consumers, arguments.compare)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -13,7 +14,7 @@ from uuid import uuid4
 from bench.errors import BenchError
 from bench.report import Section, at_most
 from testbed.controlplane.progress import Progress
-from testbed.rings.installation import Installation, bare_pod
+from testbed.rings.installation import Installation, bare_pod, deployment
 from testbed.rings.observing import admin_request, get_object, leading
 from testbed.rings.simulated import simulated
 from testbed.rings.trials import Ring, wait
@@ -37,10 +38,11 @@ def measure(rounds: int, directory: Path) -> Section:
     with contextlib.ExitStack() as stack:
         rings, nodes = stack.enter_context(simulated(directory))
         progress = stack.enter_context(Progress("a busy neighbor"))
-        stack.enter_context(leading(rings))
+        stack.enter_context(leading(rings, "--gossip=managed"))
         group = Ring(rings, nodes, stack.enter_context(rings.namespace()), "redis")
-        group.start(_MEMBERS, topology="leader")
-        rings.patch_template(group.namespace, group.name, {"spec": {"terminationGracePeriodSeconds": 30}})
+        manifest = deployment(group.namespace, group.name, _MEMBERS, ring=group.name, topology="leader")
+        manifest["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 30  # A leader needs it to hand over.
+        rings.cluster.apply(json.dumps(manifest))
         for count in (0, RINGS) * rounds:
             progress.tick()
             _settle(group)
@@ -52,15 +54,10 @@ def measure(rounds: int, directory: Path) -> Section:
 
 
 def _settle(group: Ring) -> None:
-    outcome = group.settle(_MEMBERS, new=lambda pod: pod.name in _pods_with_grace_period(group))
+    outcome = group.settle(_MEMBERS)
     if not outcome.healed:
         raise BenchError(f"the group did not come up: {'; '.join(outcome.problems)}")
     time.sleep(10)  # The controller finishes with the last round, and sees that every member has the data.
-
-
-def _pods_with_grace_period(group: Ring) -> set[str]:
-    pods = group.rings.pods(group.namespace, f"app={group.name}")
-    return {pod["metadata"]["name"] for pod in pods if pod["spec"]["terminationGracePeriodSeconds"] > 1}
 
 
 @contextlib.contextmanager

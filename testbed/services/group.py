@@ -47,6 +47,8 @@ class Setup:
     """The number of web servers that share the ring."""
     read_only: bool = False
     """Whether the root file system is read-only, which makes /hab/sup a volume."""
+    has_launch_script: bool = True
+    """Without it, a read-only leader resumes its role after a restart."""
     requests_cpu: bool = False
     """Pods without a CPU request starve for seconds while a controller starts on the same cores."""
 
@@ -76,6 +78,8 @@ class Group:
             workload.spec["template"]["spec"]["schedulerName"] = SCHEDULER
         if setup.read_only:
             workload.container.setdefault("securityContext", {})["readOnlyRootFilesystem"] = True
+        if not setup.has_launch_script:  # `hab` ignores an empty variable, and the webhook leaves it alone.
+            workload.container.setdefault("env", []).append({"name": "HAB_LAUNCH_BINARY", "value": ""})
         if setup.requests_cpu:
             workload.container["resources"] = {"requests": {"cpu": "500m"}}
         if setup.volumes:

@@ -18,6 +18,7 @@ from testbed.services.results import Result
 from testbed.services.scenario import Batch, Run, Scenario
 from testbed.services.workload import Pod, until
 
+CONTROL = "data/restart/no-controller/control"
 FROZEN_SECONDS = 18
 """The liveness probe would end a container that is frozen for much longer."""
 NO_CONTROLLER_SECONDS = 60
@@ -82,15 +83,25 @@ def _kill(run: Run, group: Group, result: Result, *, case: str, controllers: boo
             containers.kill(killed)
         until("the next container", has_restarted, START_SECONDS, POLL_SECONDS)
         group.judge_recovery(result)
-    is_reported = "DataLost" in group.workload.kubectl("get", "events")
+    events = group.workload.kubectl("get", "events")
+    reported = [code for code in ("DataLost", "DataNotVerified") if code in events]
     if result.lost and any(result.lost):
-        result.require(is_reported, "no Event reports the loss")
-    result.note = "DataLost was reported" if is_reported else ""
-    group.reusable = not (result.misses or is_reported)
+        result.require(reported, "no Event reports the loss")
+    elif result.lost:
+        result.require("DataLost" not in reported, "an Event reports a loss, although there was none")
+    result.note = f"{reported[0]} was reported" if reported else ""
+    group.reusable = not (result.misses or "DataLost" in reported)
     # The kubelet would delay the next start of these containers, which hides the fault.
     for restarted in (pod for pod in group.pods() if pod.restarts and group.reusable):
         group.delete_pod(restarted)
         group.settle()
+
+
+def _control(run: Run, group: Group, result: Result) -> None:
+    """Let a leader erase data, which must be reported. The control shows that the other tries can fail."""
+    _kill(run, group, result, case="followers-up", controllers=False)
+    result.misses = [miss for miss in result.misses if miss != "old entries were lost"]
+    result.require(result.lost and result.lost[0], "the control has lost nothing")
 
 
 def _scenarios(kind: str, setup: Setup) -> Iterator[Scenario]:
@@ -106,4 +117,10 @@ SCENARIOS = [
     *_scenarios("redis", Setup(REDIS, read_only=True)),
     *_scenarios("writable-redis", Setup(REDIS)),
     *_scenarios("postgresql", Setup(POSTGRESQL, volumes=True, read_only=True)),
+    Scenario(
+        CONTROL,
+        [CONTROL],
+        lambda run: repeat(run, CONTROL, Setup(REDIS, read_only=True, has_launch_script=False), _control),
+        batch=Batch("no-controller/restarts of leaders"),
+    ),
 ]

@@ -10,7 +10,7 @@ from testbed.samples.pods import a_pod, patched
 from testbed.samples.reviews import SERVICE, pod
 from tests.admission.policy.helpers import policy
 from tests.support.allocations import allocated
-from webhook.controller.detection.slipped_through import WebhookScope, find_uninjected
+from webhook.controller.detection.slipped_through import WebhookScope, find_uninjected, suspect
 
 ENABLED = {"habitat.sh/injection": "enabled"}
 COSTLY = {"habitat.sh/config": ".".join("a" * 4000) + "=1"}
@@ -19,9 +19,11 @@ COSTLY = {"habitat.sh/config": ".".join("a" * 4000) + "=1"}
 
 def is_reported(obj: Any, labels: dict[str, str] | None = None, webhook: WebhookScope | None = None) -> bool:
     obj["metadata"]["namespace"] = "shop"
-    return bool(
-        list(find_uninjected([obj], {"shop": ENABLED if labels is None else labels}, webhook or WebhookScope()))
-    )
+    namespaces, scope = {"shop": ENABLED if labels is None else labels}, webhook or WebhookScope()
+    is_found = bool(list(find_uninjected([obj], namespaces, scope)))
+    if is_found:  # The controller must not have ruled it out by its metadata.
+        assert suspect({"kind": "PartialObjectMetadata", "metadata": obj["metadata"]}).is_in_scope(namespaces, scope)
+    return is_found
 
 
 def test_uninjected_pod_is_reported_with_its_owner() -> None:
@@ -43,6 +45,11 @@ def test_uninjected_pod_is_reported_with_its_owner() -> None:
 )
 def test_pod_that_needs_no_injection_is_not_reported(obj: Any) -> None:
     assert not is_reported(obj)
+
+
+def test_pod_that_does_not_use_the_webhook_is_neither_kept_nor_read() -> None:
+    assert [suspect(obj) for obj in (pod({}), patched(pod()))] == [None, None]
+    assert not suspect(pod(SERVICE, namespace="shop")).is_in_scope({"shop": {}}, WebhookScope())
 
 
 def test_namespace_labels_and_exclusions_are_respected() -> None:

@@ -51,7 +51,7 @@ class Container:
         self.labels, self.memory = root / "labels", root / "shm"
         for folder in (self.bin, self.memory):
             folder.mkdir()
-        for name in ("sh", "rm", "date", "mkdir", "ln", "grep", "sed", "wc", "basename"):
+        for name in ("sh", "rm", "date", "mkdir", "ln", "grep", "mv"):
             program = shutil.which(shell if name == "sh" or shell == "busybox" else name)
             (self.bin / name).symlink_to(program)
         (self.bin / "hab").write_text('#!/bin/sh\necho "$@" "$random$now$HAB_LAUNCH_BINARY" "$PWD"\n')
@@ -119,13 +119,13 @@ def test_restarted_member_of_a_leader_group_loses_elections(container):
 
 @pytest.mark.parametrize(("role", "fields"), [("leader", READ_ONLY), ("follower", {})])
 @needs_proc
-def test_member_that_keeps_its_label_inherits_the_rumors_but_not_the_leadership(container, role, fields):
+def test_member_that_keeps_its_label_inherits_the_rumors_but_not_the_id(container, role, fields):
     container.run_member(role, fields)
     if not fields:
         shutil.rmtree(container.root / "hab")
     container.start(fields, topology="leader")
     found = {file.name: file.read_bytes() for file in (container.state / "data").iterdir()}
-    assert found == {f"{container.member_id}.rst": rumors(container.member_id), "INCARNATION": OLD_ID.encode()}
+    assert found == {f"{container.member_id}.rst": rumors(OLD_ID), "INCARNATION": OLD_ID.encode()}
 
 
 def test_rumors_are_discarded_if_a_controller_removes_the_label_during_the_wait(container):
@@ -138,12 +138,6 @@ def test_rumors_are_discarded_after_a_reboot(container):
     container.run_member()
     (container.memory / "habitat-sup").rmdir()
     assert container.start(topology="leader") == {"MEMBER_ID", "specs/other.spec"}
-
-
-def test_rumors_are_discarded_if_sed_damages_them(container):
-    container.run_member()
-    container.start(functions="sed() { echo; }", topology="leader")
-    assert not list(container.state.glob("data/*.rst"))
 
 
 def test_supervisor_keeps_its_own_folder_without_shared_memory(container):

@@ -96,6 +96,14 @@ def test_service_gets_its_signal_once_and_its_time(shell: list[str], hab: str, s
     wait_for("the end of a Supervisor that ignores SIGTERM", lambda: not Path(f"/proc/{supervisor}").exists())
 
 
+@pytest.mark.usefixtures("supervisor")
+@needs_proc
+def test_other_service_of_a_hung_supervisor_gets_the_signal_of_its_own_package(tmp_path: Path) -> None:
+    write(tmp_path / "svc/agent/PID", (tmp_path / "service-pid").read_text().strip())
+    run_hook(SHELLS[-1], tmp_path, "exit 1")
+    assert (tmp_path / "journal").read_text().split() == ["TERM", "finished"]
+
+
 @pytest.mark.parametrize("run_script", ["sh service; exit", "sh service | cat"], ids=["parent shell", "pipe"])
 @pytest.mark.usefixtures("supervisor")
 @needs_proc

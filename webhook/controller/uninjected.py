@@ -1,25 +1,32 @@
 """Find annotated pods that the webhook did not inject, count them, and write Events on their owners.
 
-The same pass over all pods also reports those that `missing_shell` finds.
+No selector finds annotations, and a pod can opt in from any namespace. So a watch of the metadata of all pods without
+our labels notes where such pods are, and each check reads only those namespaces, and the pods that have our labels. The
+same pass also reports the pods that `missing_shell` finds.
 """
 
 from __future__ import annotations
 
 import math
 import threading
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from webhook.admission.policy.loaded import LoadedPolicy
 from webhook.common.findings.doctor_codes import DoctorCode
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.kube.errors import ApiError
+from webhook.common.kube.informer import Informer
+from webhook.common.kube.paths import path_to
 from webhook.common.objects.raw import mapping
 from webhook.common.runtime.log import format_stack
 from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.controller.detection import missing_shell
-from webhook.controller.detection.slipped_through import WebhookScope, find_uninjected
+from webhook.controller.detection.slipped_through import Suspect, WebhookScope, find_uninjected, suspect
 from webhook.controller.manager import ControllerContext
+from webhook.rings.pods import SELECTOR
 
 NOTE = (
     "Annotated pods were not injected, because the webhook was not available when they were created. "
@@ -27,6 +34,9 @@ NOTE = (
 )
 
 _STOP_SECONDS = 5.0
+_SYNC_CHECK_SECONDS = 0.5
+_UNLABELED = f"!{SELECTOR}"
+_UNFINISHED = "status.phase!=Succeeded,status.phase!=Failed"
 
 
 class UninjectedMetrics:
@@ -43,7 +53,7 @@ class UninjectedMetrics:
 
 
 class UninjectedPodChecker:
-    """A `Runnable` that periodically lists all pods to find those that were not injected."""
+    """A `Runnable` that periodically looks for pods that were not injected."""
 
     def __init__(self, context: ControllerContext) -> None:
         settings, log = context.settings, context.log
@@ -63,6 +73,7 @@ class UninjectedPodChecker:
         self._events = context.recorder("habitat.sh/injection-controller")
         self._active = threading.Event()
         self._stopping = threading.Event()
+        self._wake = threading.Event()
         self._thread = threading.Thread(target=self._run, name="uninjected", daemon=True)
 
     def start(self) -> None:
@@ -78,25 +89,46 @@ class UninjectedPodChecker:
     def on_stopped_leading(self) -> None:
         """Stop checking. An Event that is still being written does no harm."""
         self._active.clear()
+        self._wake.set()
         self._metrics.reset()
 
     def stop(self) -> None:
         self._stopping.set()
         self._active.set()
+        self._wake.set()
         self._thread.join(_STOP_SECONDS)
         self._events.stop()
 
     def _run(self) -> None:
         while self._active.wait() and not self._stopping.is_set():
-            try:
-                self._check()
-            except ApiError as error:
-                self._log("warning", "uninjected pods not counted", error=str(error))
-            except Exception as error:  # noqa: BLE001 -- this thread must continue
-                self._log("error", "uninjected pods not counted", exception=format_stack(error))
-            self._stopping.wait(self._interval)
+            self._wake.clear()
+            options: dict[str, Any] = {"labels": _UNLABELED, "fields": _UNFINISHED, "metadata_only": True}
+            informer = Informer(
+                self._client, "/api/v1/pods", suspect, lambda *_: None, name="other pods", log=self._log, **options
+            )
+            informer.start()  # A standby does not watch, so it costs the API server nothing.
+            while self._active.is_set() and not self._stopping.is_set():
+                if informer.wait_synced(_SYNC_CHECK_SECONDS):
+                    self._try_check(informer.store)
+                    self._wake.wait(self._interval)
+                    self._wake.clear()
+            informer.stop()
 
-    def _check(self) -> None:
+    def _try_check(self, suspects: Mapping[str, Suspect]) -> None:
+        try:
+            self._check(suspects)
+        except ApiError as error:
+            self._log("warning", "uninjected pods not counted", error=str(error))
+        except Exception as error:  # noqa: BLE001 -- this thread must continue
+            self._log("error", "uninjected pods not counted", exception=format_stack(error))
+
+    def _pages(self, namespaces: set[str]) -> Iterator[list[dict[str, Any]]]:
+        """Yield the pods that have our labels, and all other pods of some namespaces."""
+        queries = [(path_to("/api/v1/namespaces", name, "pods"), _UNLABELED) for name in sorted(namespaces)]
+        for path, labels in (("/api/v1/pods", SELECTOR), *queries):
+            yield from (page for page, _ in self._client.list(path, labels=labels))
+
+    def _check(self, suspects: Mapping[str, Suspect]) -> None:
         scope = self._scope
         if self._policy is not None:
             self._policy.read()
@@ -110,7 +142,7 @@ class UninjectedPodChecker:
             for raw in page
         }
         count, waiting = 0, missing_shell.WaitingPods()
-        for page, _ in self._client.list("/api/v1/pods"):
+        for page in self._pages({pod.namespace for pod in suspects.values() if pod.is_in_scope(labels, scope)}):
             if self._stopping.is_set() or not self._is_leader():
                 return
             owners = list(find_uninjected(page, labels, scope))

@@ -46,7 +46,8 @@ def check_status(cluster: Cluster, facts: Facts, verdict: Verdict) -> None:
         return
     if not cluster.workload.replicas or facts.during(now - OUTAGE_SECONDS, now, {"scale"}):
         return
-    pods, services = [ring_pod(pod.json()) for pod in server.pods.values()], [*server.objects["services"].values()]
+    pods = [event.projection(ring_pod) for event in server.snapshot("pods", now) if event.body is not None]
+    services = [*server.objects["services"].values()]
     findings = build_report(pods, services, {}, Scope(), Evidence(now=epoch(now))).all_findings
     if all(finding.kind.severity is not Severity.ERROR for finding in findings):
         shown = ", ".join(finding.kind.code for finding in findings) or "nothing"

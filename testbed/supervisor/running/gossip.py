@@ -269,7 +269,7 @@ class Gossip:
     def push(self) -> None:
         if not self.listening:
             return
-        if self._idle_version != self.heat.news:
+        if self._to_push or self._idle_version != self.heat.news:
             self._push()
         self._after(PUSH_SECONDS, self.push)
 

@@ -23,7 +23,7 @@ class SavedState:
     """The ids about which it has received a Departure message."""
 
     def inherit(self, last: SavedState) -> None:
-        """Take the rumors of the last container, and its entry in the member list, as launch-rejoin.sh does."""
-        self.members = {self.identity if i == last.identity else i: known for i, known in last.members.items()}
+        """Take the rumors of the last container, as launch-rejoin.sh does."""
+        self.members = last.members
         self.incarnation, self.departures = last.incarnation, last.departures
         self.rumors, self.elections = last.rumors, last.elections

@@ -1,6 +1,8 @@
 from __future__ import annotations
 
 import contextlib
+import math
+import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -65,18 +67,23 @@ def running(
         yield informer, changes
     finally:
         informer.stop()
-        assert not informer._thread.is_alive()
+        assert not any(thread.is_alive() for thread in informer._threads)
 
 
 def run(
     log: CapturedLog, lists: list[Any], watches: list[Any], **options: Any
 ) -> tuple[Informer[Projection], list[Change]]:
     """Run an informer until the script has ended."""
-    client, last = FakeClient(lists=lists, watches=watches), len(watches) + 1
+    client = FakeClient(lists=lists, watches=watches)
     with running(client, log, **options) as (informer, changes):
-        wait_for("the watch after the script", lambda: len(client.watch_versions) == last)
-    assert not client.lists
+        wait_for("the watch after the script", lambda: is_idle(client, informer))
     return informer, changes
+
+
+def is_idle(client: FakeClient, informer: Informer[Projection]) -> bool:
+    with informer._changed:
+        is_unscripted = informer._watch is not None and informer._watch._events is None
+        return is_unscripted and not client.lists and informer._listing is None
 
 
 def values(changes: list[Change]) -> list[str]:
@@ -152,32 +159,67 @@ def test_lost_server_causes_a_relist_because_etcd_may_have_been_restored(log: Ca
     assert len(relists) == len(log.with_message("informer recovered")) == 1
 
 
-def test_balancer_that_cuts_idle_watches_causes_a_list_every_five_minutes(
-    log: CapturedLog, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    clock = Mock(monotonic=Mock(return_value=0))
-    monkeypatch.setattr("webhook.common.kube.informer.time", clock)
-
-    def idle_watch() -> Iterator[ApiError]:
-        clock.monotonic.return_value += 30
-        yield BROKEN
-
-    relists: list[float] = []
-    run(log, [[[]]] * 4, [idle_watch() for _ in range(25)], on_relist=relists.append)
-    assert relists == [30, 330, 630]
+def test_balancer_that_cuts_idle_watches_causes_a_list_every_five_minutes(log: CapturedLog) -> None:
+    client, relists = FakeClient(lists=[[[]]] * 3, watches=[[BROKEN]]), []
+    with running(client, log, on_relist=relists.append) as (informer, _):
+        wait_for("the first relist", lambda: relists and informer._watch)
+        client.watches += [[("BOOKMARK", raw("a", version=101)), BROKEN]] * 25
+        informer._watch.stop()
+        wait_for("the watches", lambda: not client.watches and informer._watch)
+        assert informer._list_due == relists[0] + 300
 
 
 @pytest.mark.parametrize(
-    ("failures", "version"),
-    [([BROKEN], "101"), ([BUSY] * 4, "101"), ([BUSY] * 5, "100"), ([REFUSED] * 5, "100"), ([SILENT], "100")],
+    ("failures", "relists"), [([BUSY] * 4, 0), ([BUSY] * 5, 1), ([REFUSED] * 4, 0), ([REFUSED] * 5, 1), ([SILENT], 1)]
 )
-def test_watch_resumes_soon_after_a_relist_unless_there_was_an_outage(
-    log: CapturedLog, failures: list[ApiError], version: str
+def test_outage_causes_a_list_even_soon_after_the_last(
+    log: CapturedLog, failures: list[ApiError], relists: int
 ) -> None:
-    client = FakeClient(lists=[[[]]] * 3, watches=[[BROKEN], [("ADDED", raw("a", version=101))], *failures])
-    with running(client, log):
-        wait_for("the last watch", lambda: len(client.watch_versions) == len(failures) + 3)
-    assert client.watch_versions[-1] == version
+    client = FakeClient(lists=[[[]]] * (1 + relists), watches=failures)
+    informer = Informer(client, "/api/v1/pods", project, print, name="x", log=log)
+    informer._next_relist_at = math.inf
+    informer.start()
+    wait_for("the watch after the script", lambda: is_idle(client, informer))
+    informer.stop()
+    assert (informer.relists, informer._list_due) == (relists, math.inf)
+
+
+def after(gate: threading.Event, *entries: Any) -> Iterator[Any]:
+    assert gate.wait(SECONDS)
+    yield from entries
+
+
+@pytest.mark.parametrize("error", [BUSY, SILENT, ApiError(503, "ServiceUnavailable", "")])
+def test_watch_continues_while_lists_fail_and_these_back_off(log: CapturedLog, error: ApiError) -> None:
+    failed = threading.Event()
+    watches = [[BROKEN], after(failed, ("DELETED", raw("a", version=101)))]
+    client = FakeClient(lists=[[[raw("a")]], *[[error]] * 100], watches=watches)
+    with running(client, log) as (informer, changes):
+        wait_for("failed lists", lambda: len(log.with_message("list failed, but the watch continues")) >= 5)
+        assert not informer._list_retries.server_is_down, "then lists would be retried every two seconds"
+        failed.set()
+        wait_for("the deletion", lambda: values(changes) == ["+a=", "-a="])
+    assert informer.relists == 0
+
+
+def test_slow_list_does_not_undo_what_the_watch_has_reported_meanwhile(log: CapturedLog) -> None:
+    """The list is also of a restored etcd, which has passed the version of the watch."""
+    client, has_begun, is_watched = FakeClient(), threading.Event(), threading.Event()
+    first = [raw(name, "1") for name in ("deleted", "changed", "restored")]
+
+    def slow_list() -> Iterator[Any]:
+        has_begun.set()
+        yield from after(is_watched, [raw("deleted", "1"), raw("changed", "1"), raw("restored", "0")])
+
+    events = ("DELETED", raw("deleted", version=101)), ("MODIFIED", raw("changed", "2", version=102))
+    client.lists = [[first], slow_list()]
+    client.watches = [[BROKEN], after(has_begun, *events, ("ADDED", raw("new", version=1000)))]
+    with running(client, log) as (informer, changes):
+        wait_for("the events", lambda: len(changes) == 6)
+        is_watched.set()
+        wait_for("the watch after the list", lambda: is_idle(client, informer))
+    assert values(changes[3:]) == ["-deleted=1", "-changed=1 +changed=2", "+new=", "-restored=1 +restored=0"]
+    assert client.watch_versions[-1] == "1000"
 
 
 @pytest.mark.parametrize(

@@ -2,11 +2,13 @@ from __future__ import annotations
 
 import socket
 from typing import Any
+from unittest.mock import Mock
 
 import orjson
 import pytest
 
 from tests.common.kube.conftest import SECRET, Connect, assert_api_error
+from webhook.common.kube import transport
 
 
 def event(kind: str, /, **content: Any) -> bytes:
@@ -45,7 +47,7 @@ def test_watch_yields_earlier_events_before_it_fails(connect: Connect, line: byt
 
 
 def test_watch_notices_a_dead_server(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("webhook.common.kube.client.WATCH_GRACE_SECONDS", 0.2)
+    monkeypatch.setattr("webhook.common.kube.client.WATCH_GRACE_SECONDS", 0.5)
     client, _ = connect(lambda request: request.stream([]))
     with client.watch("/api/v1/pods", "1", seconds=0) as watch:
         read = watch._response.connection.sock.getsockopt
@@ -61,9 +63,17 @@ def test_watch_notices_a_dead_server(connect: Connect, monkeypatch: pytest.Monke
     assert (error.status, error.reason) == (0, "ReadTimeoutError")
 
 
+def test_watch_waits_for_headers_that_a_proxy_holds_back_until_its_end(connect: Connect, monkeypatch) -> None:
+    monkeypatch.setattr("webhook.common.kube.client.transport.send", send := Mock(wraps=transport.send))
+    client, _ = connect(lambda request: request.stream([b""]))
+    with client.watch("/api/v1/pods", "1", seconds=45) as watch:
+        assert list(watch) == []
+    assert send.call_args.args[-1] > 45
+
+
 def test_timeout_of_a_watch_discards_the_idle_connections(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
     """Behind a load balancer, each of them would cost another timeout."""
-    monkeypatch.setattr("webhook.common.kube.client.WATCH_GRACE_SECONDS", 0.01)
+    monkeypatch.setattr("webhook.common.kube.client.WATCH_GRACE_SECONDS", 0.5)
     client, server = connect(lambda request: request.stream([]) if "watch" in request.path else request.send(200, {}))
     with client.watch("/api/v1/pods", "1", seconds=0) as watch:
         client.get("/version")

@@ -62,7 +62,6 @@ spec:
             [ -L data ] || echo "habitat.sh: a member that restarts while no controller runs can erase the data: /dev/shm is full, or not writable"
             set -- data/*.rst
             [ -e "$1" ] || exit
-            old=$(basename "$1" .rst)
             IFS=- read -r _ _ _ _ random </proc/sys/kernel/random/uuid && now=$(date +%s)
             new=$(printf %020x%s $((0xffffffff - now)) "$random")
             unnoticed() { [ ! "$rebooted" ] && grep -qE '^habitat.sh/(leader|follower)="true"' /habitat-launch-script/labels; }
@@ -70,9 +69,7 @@ spec:
             while unnoticed && [ $((tries -= 1)) -ge 0 ] && sleep 0.25; do :; done
             if unnoticed; then
               echo "habitat.sh: no controller has noticed this restart, so the Supervisor starts with its saved rumors"
-              after=$(printf '\020')
-              LC_ALL=C sed "s/^ $old$after/ $new$after/" "$1" >"data/$new.rst"
-              [ "$(wc -c <"$1")" -eq "$(wc -c <"data/$new.rst")" ] || rm "data/$new.rst"
+              mv "$1" "data/$new.rst"
             else
               rm -f data/INCARNATION
             fi
@@ -81,7 +78,7 @@ spec:
           ) 2>/dev/null
           command -v hab >/dev/null && exec hab sup "$@"
           for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"6c1ff3f9fa392e27","added":{"args":["--group=blue","--org=acme","--topology=leader","--bind=db:postgresql.default@acme","--bind=cache:redis.blue","--binding-mode=relaxed","--strategy=rolling","--update-condition=track-channel","--channel=stable","--url=https://bldr.example.com","--service-update-period=300","--health-check-interval=15","--shutdown-timeout=20","--json-logging","--event-stream-application=shop","--event-stream-environment=production","--event-stream-site=frankfurt","--event-stream-url=automate.example.com:4222","--event-meta=team=payments","--event-meta=tier=1","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_AUTH_TOKEN","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_AUTOMATE_AUTH_TOKEN"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,3017655056,155659127,866495483,2507484197,3274608466,2387667308,1909580199,953502341,2966709468,3198649610,3775128237,3764892203],"ports":[689753926,4150541527,1944278206],"readinessProbe":[3850966113,821479608],"startupProbe":[986938903,4174605796],"lifecycle":[739526885],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[2180743751,1199329878,4134804917,1547530184],"annotations":[1961562988]},"ports":{"gossip_port":19638,"http_port":19631}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"6c1ff3f9fa392e27","added":{"args":["--group=blue","--org=acme","--topology=leader","--bind=db:postgresql.default@acme","--bind=cache:redis.blue","--binding-mode=relaxed","--strategy=rolling","--update-condition=track-channel","--channel=stable","--url=https://bldr.example.com","--service-update-period=300","--health-check-interval=15","--shutdown-timeout=20","--json-logging","--event-stream-application=shop","--event-stream-environment=production","--event-stream-site=frankfurt","--event-stream-url=automate.example.com:4222","--event-meta=team=payments","--event-meta=tier=1","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_RING_KEY","HAB_AUTH_TOKEN","HAB_SUP_GATEWAY_AUTH_TOKEN","HAB_AUTOMATE_AUTH_TOKEN"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","ports","readinessProbe","startupProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,3017655056,155659127,866495483,2507484197,3274608466,2387667308,1909580199,953502341,2966709468,3198649610,3775128237,3764892203],"ports":[689753926,4150541527,1944278206],"readinessProbe":[3850966113,821479608],"startupProbe":[986938903,4174605796],"lifecycle":[4197371331],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[2180743751,1199329878,4134804917,1547530184],"annotations":[2140459344]},"ports":{"gossip_port":19638,"http_port":19631}}'
     spec:
       containers:
         - name: web
@@ -235,7 +232,7 @@ spec:
                     any() { for each; do kill -0 $each && return; done; false; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
-                    clock; began=$now supervisor= signal=TERM stuck=
+                    clock; began=$now supervisor= stuck=
                     scan; before=$services
                     for spec in *.spec; do
                       if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 25; restore; } & fi
@@ -244,8 +241,12 @@ spec:
                       [ -e $spec ] && stuck=1
                     done
                     scan
-                    for file in /hab/pkgs/*/web/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
-                    [ $stuck ] && kill -$signal $services
+                    for group in ${stuck:+$services}; do
+                      name=web signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
                     wait_while 20 any $before $services
                     scan
                     for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done

@@ -64,7 +64,6 @@ spec:
             [ -L data ] || echo "habitat.sh: a member that restarts while no controller runs can erase the data: /dev/shm is full, or not writable"
             set -- data/*.rst
             [ -e "$1" ] || exit
-            old=$(basename "$1" .rst)
             IFS=- read -r _ _ _ _ random </proc/sys/kernel/random/uuid && now=$(date +%s)
             new=$(printf %020x%s $((0xffffffff - now)) "$random")
             unnoticed() { [ ! "$rebooted" ] && grep -qE '^habitat.sh/(leader|follower)="true"' /habitat-launch-script/labels; }
@@ -72,9 +71,7 @@ spec:
             while unnoticed && [ $((tries -= 1)) -ge 0 ] && sleep 0.25; do :; done
             if unnoticed; then
               echo "habitat.sh: no controller has noticed this restart, so the Supervisor starts with its saved rumors"
-              after=$(printf '\020')
-              LC_ALL=C sed "s/^ $old$after/ $new$after/" "$1" >"data/$new.rst"
-              [ "$(wc -c <"$1")" -eq "$(wc -c <"data/$new.rst")" ] || rm "data/$new.rst"
+              mv "$1" "data/$new.rst"
             else
               rm -f data/INCARNATION
             fi
@@ -83,7 +80,7 @@ spec:
           ) 2>/dev/null
           command -v hab >/dev/null && exec hab sup "$@"
           for hab in /hab/pkgs/*/hab/*/*/bin/hab; do exec "$hab" sup "$@"; done
-        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ce22c67a90f94f0c","added":{"args":["--group=platform","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_REDIS","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,1620418297,2225209023,953502341,4282999021,3227615570],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"lifecycle":[2348407332],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[417279397,4031141910,1170622644,1547530184],"annotations":[1961562988]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"redis","digest":"ce22c67a90f94f0c","added":{"args":["--group=platform","--topology=leader","--shutdown-timeout=60","--service-min-backoff-period=10","--service-max-backoff-period=10","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_LICENSE","HAB_LAUNCH_BINARY","HAB_REDIS","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers","habitat-launch-script"],"volumeMounts":["/habitat","/habitat-launch-script"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"],"annotations":["habitat.sh/launch-script"]},"created":["args","env","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,1995098989,1620418297,2225209023,953502341,4282999021,3227615570],"ports":[3045645298,1810901091,3535920438],"startupProbe":[3784901709,333798839],"livenessProbe":[3784901709,1012835923],"lifecycle":[2255433479],"volumes":[3846790771,769165639],"volumeMounts":[550353942,4259250637],"labels":[417279397,4031141910,1170622644,1547530184],"annotations":[2140459344]}}'
     spec:
       containers:
         - name: redis
@@ -201,7 +198,7 @@ spec:
                     any() { for each; do kill -0 $each && return; done; false; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
-                    clock; began=$now supervisor= signal=TERM stuck=
+                    clock; began=$now supervisor= stuck=
                     scan; before=$services
                     for spec in *.spec; do
                       if [ $spec != redis.spec ] && cp -p $spec $spec.kept; then { sleep 25; restore; } & fi
@@ -210,8 +207,12 @@ spec:
                       [ -e $spec ] && stuck=1
                     done
                     scan
-                    for file in /hab/pkgs/*/redis/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
-                    [ $stuck ] && kill -$signal $services
+                    for group in ${stuck:+$services}; do
+                      name=redis signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
                     wait_while 30 any $before $services
                     scan
                     for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done

@@ -22,7 +22,7 @@ spec:
         habitat.sh/topologie: leader
         habitat.sh/ring-kee: x
         habitat.sh/shutdown-timeout: "60"
-        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"6f2ed4a17790094c","added":{"args":["--shutdown-timeout=60","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[2051030344],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,1199329878,1052860110,2511422538]}}'
+        habitat.sh/injected: '{"version":"0.1.0","container":"web","digest":"6f2ed4a17790094c","added":{"args":["--shutdown-timeout=60","--peer-watch-file=/habitat/peers","--sys-ip-address=$(POD_IP)"],"env":["POD_IP","POD_NAME","HAB_LISTEN_GOSSIP","HAB_LISTEN_HTTP","HAB_LISTEN_CTL","HAB_LAUNCH_SUP_CONNECT_TIMEOUT_SECS","HABITAT_RING","HABITAT_RING_SERVICE","HAB_RING_KEY"],"ports":["hab-gossip-udp","hab-gossip-tcp","hab-http"],"lifecycle":["preStop"],"volumes":["habitat-peers"],"volumeMounts":["/habitat"],"labels":["habitat.sh/ring","habitat.sh/service","habitat.sh/group","habitat.sh/topology"]},"created":["args","env","ports","readinessProbe","startupProbe","livenessProbe","lifecycle","volumes","volumeMounts"],"sums":{"env":[798631208,2645908018,2862805618,1047466048,1087750075,2507484197,751095044,652065297,1675332324],"ports":[3045645298,1810901091,3535920438],"readinessProbe":[2630291305,1563110872],"startupProbe":[986938903,4174605796],"livenessProbe":[3784901709,1012835923],"lifecycle":[2203268978],"volumes":[3846790771],"volumeMounts":[550353942],"labels":[1052860110,1199329878,1052860110,2511422538]}}'
     spec:
       containers:
         - name: web
@@ -129,7 +129,7 @@ spec:
                     any() { for each; do kill -0 $each && return; done; false; }
                     restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
                     cd /hab/sup/default/specs || exit 0
-                    clock; began=$now supervisor= signal=TERM stuck=
+                    clock; began=$now supervisor= stuck=
                     scan; before=$services
                     for spec in *.spec; do
                       if [ $spec != web.spec ] && cp -p $spec $spec.kept; then { sleep 27; restore; } & fi
@@ -138,8 +138,12 @@ spec:
                       [ -e $spec ] && stuck=1
                     done
                     scan
-                    for file in /hab/pkgs/*/web/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
-                    [ $stuck ] && kill -$signal $services
+                    for group in ${stuck:+$services}; do
+                      name=web signal=TERM
+                      for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+                      for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+                      kill -$signal $group
+                    done
                     wait_while 30 any $before $services
                     scan
                     for hook in $hooks; do wait_while 30 [ -e /proc/$hook ]; done

@@ -321,6 +321,12 @@ def test_loss_says_with_which_data_the_group_continues_and_where_the_latest_was(
     assert "Its latest data was in pod web-1 " in note
 
 
+def test_doubt_is_reported_only_once() -> None:
+    doubted = replace(RECORD, unverified_at=NOW)
+    assert rules.data_loss_notice(group(member(2)), RECORD, doubted).kind.code == "DataNotVerified"
+    assert rules.data_loss_notice(group(member(2)), doubted, doubted) is None
+
+
 def test_loss_names_no_places_if_there_are_none() -> None:
     assert loss_note(Record()).startswith("web.default starts empty. ")
     assert "Its latest data" not in loss_note(Record())

@@ -52,6 +52,13 @@ OUTAGES = {
     "a first start of a leader group": (NO_RECORD, [STARTING | LEADS, STARTING], 300, "NoReadyPod"),
     "a power failure": (REPLICAS, [RESTARTED | LEADS, RESTARTED], 40, "NoReadyPod"),
     "all members are replaced": (REPLICAS, [STARTING, PENDING], 60, "NoReadyPod"),
+    "a new leader does not hide it": (
+        replace(REPLICAS, changing_since=NOW - 50),
+        [STARTING | LEADS, READY],
+        10,
+        "LeaderNotReady",
+    ),
+    "nor does an empty start": (Record(changing_since=NOW - 50, data_lost_at=NOW), [STARTING], 10, "NoReadyPod"),
     "the leader hangs": (REPLICAS, [FAILED | LEADS, READY], 40, "LeaderNotReady"),
     "followers fail later": (REPLICAS, [FAILED | LEADS, FAILED | {"unready_since": NOW + 30}], 40, "LeaderNotReady"),
     "evicted, not replaced": (None, [FAILED | TERMINATING | LOST | owned_by("StatefulSet")], 40, "NoReadyPod"),

@@ -192,6 +192,16 @@ class RingCode(FindingKind, Enum):
         "Check the data, and restore a backup if necessary.",
         Trait.WARNING_EVENT,
     )
+    DATA_NOT_VERIFIED = (
+        "DataNotVerified",
+        Severity.NOTE,
+        (
+            "The leader's container restarted while no controller could act, and another member has taken over. The "
+            "controller cannot tell whether data was lost."
+        ),
+        "Check that the service has its recent writes. If it does, no action is needed.",
+        Trait.WARNING_EVENT,
+    )
     MAJORITY_ON_ONE_NODE = (
         "MajorityOnOneNode",
         Severity.NOTE,

@@ -20,7 +20,6 @@ from typing import Any
 from urllib.parse import urlencode
 
 from urllib3 import BaseHTTPResponse, HTTPHeaderDict
-from urllib3.connection import HTTPConnection
 from urllib3.exceptions import HTTPError
 
 from webhook.common.kube import config, transport
@@ -174,10 +173,9 @@ class Client:
             "timeoutSeconds": str(seconds),
         }
         accept = _METADATA if metadata_only else _JSON
-        response = self._send("watch", "GET", path, query, accept=accept, stream=True)
-        # The headers arrive within the usual timeout. After that, the server is silent until something changes.
-        if isinstance(response.connection, HTTPConnection) and response.connection.sock is not None:
-            response.connection.sock.settimeout(seconds + WATCH_GRACE_SECONDS)
+        # The server is silent until something changes, and some proxies hold back the headers until then.
+        timeout = seconds + WATCH_GRACE_SECONDS
+        response = self._send("watch", "GET", path, query, accept=accept, seconds=timeout, stream=True)
         return Watch(response, f"WATCH {path}", self._connection_failed)
 
     def log(

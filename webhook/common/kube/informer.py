@@ -7,17 +7,23 @@
 - It retries a failed watch without a delay, and has the problems of `kubernetes.watch` (see watch.py).
 - Its handlers do not get the previous version of an object.
 
-Unlike client-go, an informer lists again after it has lost the API server. etcd may have been restored meanwhile, and
-the server accepts a watch from a version that it has not reached yet. It then silently skips all changes up to that
-version. Comparing versions would not be enough, because the restored etcd may have passed ours by then.
+Like client-go's reflector (tools/cache/reflector.go), an informer resumes a broken watch from its last version, and
+lists with backoff if that version has expired. Unlike the reflector, it also lists after it has lost the API server.
+etcd may have been restored meanwhile, and the server accepts a watch from a version that it has not reached yet. It
+then silently skips all changes up to that version. Comparing versions would not be enough, because the restored etcd
+may have passed ours by then.
+
+Lists are slow just when an API server is in trouble, so they have their own thread, and the watch goes on meanwhile.
 """
 
 from __future__ import annotations
 
+import math
 import random
 import threading
 import time
 from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Generic, TypeVar
 
@@ -30,6 +36,9 @@ from webhook.common.runtime.log import Log, format_stack
 T = TypeVar("T")
 
 _INITIAL_RETRY_SECONDS, _MAX_RETRY_SECONDS = 0.2, 10.0
+_MAX_RELIST_RETRY_SECONDS = 30.0
+"""The longest delay of a list while the watch works. It is that of the reflector."""
+
 _MAX_RETRY_AFTER_SECONDS = 60.0
 _MAX_RECONNECT_SECONDS = 2.0
 """The longest delay while the server is down. A controller gets its Lease back about as fast."""
@@ -80,6 +89,33 @@ class Store(Mapping[str, T]):
         return self._objects.copy().items()
 
 
+@dataclass(slots=True)
+class _Retries:
+    """The failures of the lists, or of the watches, since one has worked."""
+
+    failures: int = 0
+    server_is_down: bool = False
+
+    def set_server_down(self, *, is_down: bool) -> None:
+        if self.server_is_down and not is_down:
+            self.failures = 0  # A starting server refuses requests for a moment, which must not cause a long delay.
+        self.server_is_down = is_down
+
+
+@dataclass(slots=True)
+class _Listing(Generic[T]):
+    """A list in progress."""
+
+    started_at: float
+    watched_version: str
+    """The version that the watch had reached when the list began."""
+    objects: dict[str, tuple[str, T]] = field(default_factory=dict)
+    """The uid and the projection of each object."""
+    version: str = ""
+    watched_meanwhile: dict[str, str] = field(default_factory=dict)
+    """The version of the last event of each object that the watch has reported since."""
+
+
 class Informer(Generic[T]):
     """Lists and watches the collection at `path`, and lists again if the watch may have missed changes.
 
@@ -89,13 +125,13 @@ class Informer(Generic[T]):
     object. If two projections of an object are equal, the object counts as unchanged.
 
     `on_change` is called with the old and the new projection after the store was updated. None means that the object
-    does not exist, so an object that was deleted and recreated causes two calls. The callback runs on the informer's
-    thread, so it should only add a key to a queue.
+    does not exist, so an object that was deleted and recreated causes two calls. The callbacks run on the informer's
+    threads, one at a time, so they should only add a key to a queue.
 
-    `on_error` is called on the informer's thread with a description of each failure that interrupts the informer, and
-    with "" when it has recovered.
+    `on_error` is called with a description of each failure that interrupts the informer, and with "" when it has
+    recovered.
 
-    `on_relist` is called on that thread after each list but the first, with the `time.monotonic()` of its start.
+    `on_relist` is called after each list but the first, with the `time.monotonic()` of its start.
 
     Every `resync` seconds, `on_change(x, x)` is called for every object, in case a handler has missed something. This
     sends no requests to the API server. 0 disables it.
@@ -136,19 +172,20 @@ class Informer(Generic[T]):
         self._resync = resync
         self._log = partial(log, informer=name)
         self._uids: dict[str, str] = {}
-        self._resource_version = ""  # The version to watch from, or "" if a list is needed.
+        self._changed = threading.Condition()  # It guards the store and the following fields.
+        self._resource_version = ""  # The version to watch from, or "" until the next list.
+        self._list_due = -math.inf
+        self._listing: _Listing[T] | None = None
+        self._next_relist_at = -math.inf
         self._resynced_at = 0.0
-        self._failures = 0
+        self._list_retries, self._watch_retries = _Retries(), _Retries()
         self._failed_watches = 0
         self._just_listed = False  # Whether no watch has worked since the last list.
-        self._server_is_down = False
-        self._may_be_stale = False  # Whether a watch has lost the server since the last list.
-        self._next_relist_at = float("-inf")
         self._interrupted = False
+        self._watch: Watch | None = None  # The watch that is open.
         self._stop = threading.Event()
         self._synced = threading.Event()
-        self._watch: Watch | None = None  # The most recent watch.
-        self._thread: threading.Thread | None = None
+        self._threads: list[threading.Thread] = []
 
     @property
     def synced(self) -> bool:
@@ -160,73 +197,96 @@ class Informer(Generic[T]):
         return self._synced.wait(seconds)
 
     def start(self) -> None:
-        """Start the informer's thread. Call this only once."""
+        """Start the informer's threads. Call this only once."""
         # Created here for the same reason as in webhook.common.kube.events.Recorder.start.
-        self._thread = threading.Thread(target=self._run, name=f"informer-{self.name}", daemon=True)
-        self._thread.start()
+        for kind, target in (("list", self._run_lists), ("watch", self._run_watches)):
+            self._threads.append(threading.Thread(target=target, name=f"{kind}-{self.name}", daemon=True))
+            self._threads[-1].start()
 
     def stop(self) -> None:
         """Stop calling `on_change`. A watch ends immediately, a list after its current page."""
         self._stop.set()
-        if watch := self._watch:  # A watch that starts later sees `_stop`.
-            watch.stop()
-        if self._thread is not None and threading.current_thread() is not self._thread:
-            self._thread.join(_STOP_SECONDS)
+        with self._changed:
+            self._end_watch()
+        for thread in self._threads:
+            if thread is not threading.current_thread():
+                thread.join(_STOP_SECONDS)
 
-    def _run(self) -> None:
-        while not self._stop.is_set():
-            started_at = time.monotonic()
-            if self._may_be_stale and started_at >= self._next_relist_at:
-                self._resource_version, self._next_relist_at = "", started_at + _RELIST_INTERVAL_SECONDS
-            try:
-                if not self._resource_version:
-                    self._list()
-                if self._stop.is_set():
-                    return
-                if self._resync and time.monotonic() - self._resynced_at >= self._resync:
-                    self._resync_all()
-                self._watch_once()
-            except ApiError as error:
-                if self._stop.is_set():
-                    return
-                if self._resource_version:
-                    self._watch_failed(error)
-                else:
-                    self._list_failed(error, has_pages=self.last_contact > started_at)
-            except Exception as error:  # noqa: BLE001 - this thread must continue, whatever the response looks like
-                self._resource_version = ""
-                self._back_off("error", "informer failed", exception=format_stack(error))
+    def _end_watch(self) -> None:
+        """Ignore the further events of the open watch, and wake both threads."""
+        if self._watch:
+            self._watch.stop()
+        self._watch = None
+        self._changed.notify_all()
 
     # Listing
 
-    def _list(self) -> None:
-        listed: dict[str, tuple[str, T]] = {}
-        version, started_at = "", time.monotonic()
-        for objects, page_version in self._client.list(self._path, **self._list_options):
+    def _run_lists(self) -> None:
+        while listing := self._begin_list():
+            try:
+                self._list(listing)
+            except ApiError as error:
+                self._list_failed(error, has_pages=bool(listing.version))
+            except Exception as error:  # noqa: BLE001 - this thread must continue, whatever the response looks like
+                self._request_list()
+                self._stop.wait(self._delay(self._list_retries, "error", exception=format_stack(error)))
+            finally:
+                self._listing = None
+                del listing  # Free its memory before the wait.
+
+    def _request_list(self, at: float = -math.inf) -> None:
+        with self._changed:
+            self._list_due = min(self._list_due, at)
+            self._changed.notify_all()
+
+    def _begin_list(self) -> _Listing[T] | None:
+        """Wait until a list is due. Return None when the informer stops."""
+        with self._changed:
+            while not self._stop.is_set():
+                now = time.monotonic()
+                if now >= self._list_due:
+                    self._list_due, self._listing = math.inf, _Listing(now, self._resource_version)
+                    return self._listing
+                self._changed.wait(min(self._list_due - now, _RELIST_INTERVAL_SECONDS))
+        return None
+
+    def _list(self, listing: _Listing[T]) -> None:
+        for objects, listing.version in self._client.list(self._path, **self._list_options):
             self.last_contact = time.monotonic()
-            version = page_version
             for raw in objects:
-                self._add_listed(raw, listed)
+                self._add_listed(raw, listing.objects)
                 del raw
             objects.clear()
             if self._stop.is_set():
                 return
+        with self._changed:
+            self._apply(listing)
+            if self._synced.is_set():
+                self.relists += 1
+                self._next_relist_at = listing.started_at + _RELIST_INTERVAL_SECONDS
+                self._on_relist(listing.started_at)
+            elif not self._stop.is_set():
+                self._synced.set()
+                self._log("debug", "informer synced", objects=len(self._objects))
+            self._list_retries, self._just_listed, self._failed_watches = _Retries(), True, 0
+            self._resynced_at, self._listing = time.monotonic(), None
+            self._end_watch()
+
+    def _apply(self, listing: _Listing[T]) -> None:
+        """Replace the store by a list, except for the objects of which the watch has reported a later version."""
+        is_restored = _is_later(listing.watched_version, listing.version)
+        watch_is_ahead = not is_restored and _is_later(self._resource_version, listing.version)
+        watched, listed = listing.watched_meanwhile if watch_is_ahead else {}, listing.objects
+        later = {key for key, version in watched.items() if _is_later(version, listing.version)}
         # Remove deleted objects first, so that an address is never assigned to two of them.
-        deleted_or_recreated = [key for key in self._objects if key not in listed or listed[key][0] != self._uids[key]]
-        for key in deleted_or_recreated:
-            self._update_store(key, "", None)
+        for key in [key for key in self._objects if key not in listed or listed[key][0] != self._uids[key]]:
+            if key not in later:
+                self._update_store(key, "", None)
         for key, (uid, new) in listed.items():
-            self._update_store(key, uid, new)
-        if self._synced.is_set():
-            self.relists += 1
-            self._on_relist(started_at)
-        self._set_server_down(is_down=False)
-        self._may_be_stale, self._just_listed, self._failed_watches = False, True, 0
-        self._resource_version = version
-        self._resynced_at = time.monotonic()
-        if not self._synced.is_set() and not self._stop.is_set():
-            self._synced.set()
-            self._log("debug", "informer synced", objects=len(self._objects))
+            if key not in later:
+                self._update_store(key, uid, new)
+        if not watch_is_ahead:
+            self._resource_version = listing.version
 
     def _add_listed(self, raw: dict[str, Any], listed: dict[str, tuple[str, T]]) -> None:
         key, uid = _key_and_uid(raw)
@@ -246,43 +306,73 @@ class Informer(Generic[T]):
 
     # Watching
 
-    def _watch_once(self) -> None:
-        """Watch until the server ends it."""
+    def _run_watches(self) -> None:
+        while True:
+            with self._changed:
+                self._changed.wait_for(lambda: self._resource_version or self._stop.is_set())
+                if self._stop.is_set():
+                    return
+                if self._resync and time.monotonic() - self._resynced_at >= self._resync:
+                    self._resync_all()
+                version, lists = self._resource_version, self.relists
+            try:
+                self._watch_once(version, lists)
+            except ApiError as error:
+                self._watch_failed(error, lists)
+            except Exception as error:  # noqa: BLE001 - this thread must continue, whatever the response looks like
+                self._resource_version = ""
+                self._stop.wait(self._delay(self._watch_retries, "error", exception=format_stack(error)))
+                self._request_list()
+
+    def _watch_once(self, version: str, lists: int) -> None:
+        """Watch until the server ends it, or until a list has succeeded. `lists` is the value of `relists`."""
         seconds = random.uniform(0.8, 1.0) * _WATCH_SECONDS  # noqa: S311 - jitter
         if self._resync:
             seconds = min(seconds, self._resynced_at + self._resync - time.monotonic())
         started_at, events = time.monotonic(), 0
-        with self._client.watch(
-            self._path, self._resource_version, seconds=max(1, round(seconds)), **self._list_options
-        ) as watch:
-            self._watch = watch
-            if self._stop.is_set():
-                return
-            self._watch_started()
+        with self._client.watch(self._path, version, seconds=max(1, round(seconds)), **self._list_options) as watch:
+            with self._changed:
+                if self._stop.is_set() or lists != self.relists:
+                    return
+                self._watch_started(watch)
+            opened_at = self.last_contact
             try:
                 for event_type, raw in watch:
-                    self._handle_event(event_type, raw)
+                    with self._changed:
+                        if self._watch is not watch:
+                            return
+                        self._handle_event(event_type, raw)
                     del raw  # Free its memory before the next event.
                     events += 1
             finally:
-                if events or time.monotonic() - self.last_contact >= _WORKING_WATCH_SECONDS:
+                with self._changed:
+                    was_ended, self._watch = self._watch is not watch, None
+                if not was_ended and (events or time.monotonic() - opened_at >= _WORKING_WATCH_SECONDS):
                     self._watch_worked()
+        if was_ended:
+            return
         self.last_contact = time.monotonic()
-        if (
-            events == 0
-            and self.last_contact - started_at < min(_MIN_WATCH_SECONDS, seconds)
-            and not self._stop.is_set()
-        ):
+        if events == 0 and self.last_contact - started_at < min(_MIN_WATCH_SECONDS, seconds):
             raise ApiError(NO_RESPONSE, "WatchEnded", "the watch ended immediately", call=f"WATCH {self._path}")
         self._watch_worked()
 
+    def _watch_started(self, watch: Watch) -> None:
+        """Record that a watch has started. The backoff is reset only when it has worked."""
+        self._watch, self.last_contact = watch, time.monotonic()
+        if self._interrupted:
+            self._interrupted = False
+            self._log("info", "informer recovered")
+            self._on_error("")
+
     def _watch_worked(self) -> None:
-        self._failures, self._failed_watches, self._just_listed = 0, 0, False
+        self._watch_retries, self._failed_watches, self._just_listed = _Retries(), 0, False
 
     def _handle_event(self, event_type: str, raw: dict[str, Any]) -> None:
         self.last_contact = time.monotonic()
         if event_type != "BOOKMARK":
             key, uid = _key_and_uid(raw)
+            if listing := self._listing:
+                listing.watched_meanwhile[key] = raw["metadata"]["resourceVersion"]
             if self._uids.get(key, uid) != uid:
                 self._update_store(key, "", None)
             new = None if event_type == "DELETED" else self._safe_project(key, raw, self._objects.get(key))
@@ -319,50 +409,64 @@ class Informer(Generic[T]):
 
     # Handling failures
 
-    def _watch_failed(self, error: ApiError) -> None:
-        has_expired = error.status == 410
-        self._failed_watches += 1
-        self._may_be_stale |= error.status in _UNREACHABLE
-        # A timeout takes long enough to hide an outage, and too long to cause many lists.
-        if has_expired or error.timed_out or self._failed_watches >= _MAX_FAILED_WATCHES:
-            self._resource_version = ""
-        if has_expired and not self._just_listed:
-            self._failures = 0  # The server is back, and the cache is known to be stale.
-        level = "debug" if has_expired and self._failures == 0 else "warning"
-        self._back_off(level, "informer interrupted", min_delay=error.retry_after, error=str(error))
+    def _watch_failed(self, error: ApiError, lists: int) -> None:
+        """Back off, and request a list if the watch may miss changes."""
+        retries, has_expired = self._watch_retries, error.status == 410
+        with self._changed:
+            if self._stop.is_set() or (has_expired and lists != self.relists):
+                return
+            self._failed_watches += 1
+            if has_expired:
+                self._resource_version = ""
+                if not self._just_listed:
+                    retries.failures = 0  # The server is back, and the cache is known to be stale.
+            # A timeout takes long enough to hide an outage, and too long to cause many lists.
+            elif error.timed_out or self._failed_watches >= _MAX_FAILED_WATCHES:
+                self._request_list()
+            elif error.status in _UNREACHABLE:
+                self._request_list(self._next_relist_at)
+        is_routine = has_expired and retries.failures == 0
+        self._stop.wait(self._delay_after(error, retries, is_down=_is_unreachable(error), is_routine=is_routine))
+        if not self._resource_version and self._listing is None:
+            self._request_list()
 
     def _list_failed(self, error: ApiError, *, has_pages: bool) -> None:
-        is_down = error.status in _UNREACHABLE and error.reason != NO_CREDENTIAL and not has_pages
-        is_known = is_down and self._server_is_down and self._failures % _WARNING_INTERVAL != 0
-        self._set_server_down(is_down=is_down)
-        level = "debug" if is_known else "warning"
-        self._back_off(level, "informer interrupted", min_delay=error.retry_after, error=str(error))
+        self._request_list()
+        is_down = _is_unreachable(error) and not has_pages and self._watch is None
+        self._stop.wait(self._delay_after(error, self._list_retries, is_down=is_down))
 
-    def _set_server_down(self, *, is_down: bool) -> None:
-        if self._server_is_down and not is_down:
-            self._failures = 0  # A starting server refuses requests for a moment, which must not cause a long delay.
-        self._server_is_down = is_down
+    def _delay_after(self, error: ApiError, retries: _Retries, *, is_down: bool, is_routine: bool = False) -> float:
+        is_known = is_down and retries.server_is_down and retries.failures % _WARNING_INTERVAL != 0
+        retries.set_server_down(is_down=is_down)
+        level = "debug" if is_known or is_routine else "warning"
+        return self._delay(retries, level, min_delay=error.retry_after, error=str(error))
 
-    def _back_off(self, level: str, message: str, *, min_delay: float = 0.0, **fields: Any) -> None:
-        maximum = _MAX_RECONNECT_SECONDS if self._server_is_down else _MAX_RETRY_SECONDS
-        delay = max(
-            min(min_delay, _MAX_RETRY_AFTER_SECONDS),
-            backoff(self._failures, _INITIAL_RETRY_SECONDS, maximum, jitter=0.5),
-        )
-        self._failures += 1
-        self._interrupted = True
-        self._log(level, message, failures=self._failures, retry_in=round(delay, 2), **fields)
-        if level != "debug":  # Other failures are routine, or have been reported.
-            self._on_error(fields.get("error", message))
-        self._stop.wait(delay)
+    def _delay(self, retries: _Retries, level: str, *, min_delay: float = 0.0, **fields: Any) -> float:
+        """Report a failure, and return the seconds until the next attempt."""
+        with self._changed:
+            is_watching = self._watch is not None
+            maximum = _MAX_RELIST_RETRY_SECONDS if is_watching else _MAX_RETRY_SECONDS
+            maximum = _MAX_RECONNECT_SECONDS if retries.server_is_down else maximum
+            delay = backoff(retries.failures, _INITIAL_RETRY_SECONDS, maximum, jitter=0.5)
+            delay = max(delay, min(min_delay, _MAX_RETRY_AFTER_SECONDS))
+            retries.failures += 1
+            message = "informer failed" if level == "error" else "informer interrupted"
+            self._interrupted |= not is_watching
+            if not self._stop.is_set():
+                message = "list failed, but the watch continues" if is_watching else message
+                self._log(level, message, failures=retries.failures, retry_in=round(delay, 2), **fields)
+                if level != "debug" and not is_watching:  # Other failures are routine, or have been reported.
+                    self._on_error(fields.get("error", message))
+        return delay
 
-    def _watch_started(self) -> None:
-        """Record that a watch has started. The backoff is reset only when it has worked."""
-        self.last_contact = time.monotonic()
-        if self._interrupted:
-            self._interrupted = False
-            self._log("info", "informer recovered")
-            self._on_error("")
+
+def _is_unreachable(error: ApiError) -> bool:
+    return error.status in _UNREACHABLE and error.reason not in (NO_CREDENTIAL, "WatchEnded")
+
+
+def _is_later(version: str, other: str) -> bool:
+    """Compare two versions of one resource, as `CompareResourceVersion` of k8s.io/apimachinery does."""
+    return (len(version), version) > (len(other), other)
 
 
 def _key_and_uid(raw: dict[str, Any]) -> tuple[str, str]:

@@ -1,6 +1,6 @@
 """Detect SlippedThrough: a live pod requests injection, but was created without it.
 
-The controller looks at every pod of the cluster, so `find_uninjected` rules out exempt pods by cheap checks. `doctor`
+The controller sees every pod of the cluster, so `suspect` and `find_uninjected` rule out pods by cheap checks. `doctor`
 can afford a whole injection, whose outcome also tells these pods from those that the webhook would refuse today.
 """
 
@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from typing import Any
 
 from webhook.admission.policy.policy import Policy
-from webhook.common.names.keys import INJECTED
+from webhook.common.names.keys import INJECTED, PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject import Outcome, Reason
 from webhook.inject.annotations.context import EngineSettings, InjectionContext, Rules
-from webhook.inject.decide import decide
+from webhook.inject.decide import INJECTION_LABEL, decide
 from webhook.inject.signs import runs_supervisor
 from webhook.rings.pod_parser import pod_owner
 from webhook.rings.pods import Owner
@@ -32,6 +32,29 @@ class WebhookScope:
     """Additional namespaces whose pods the API server never sends to the webhook."""
 
     policy: Policy | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Suspect:
+    """A pod whose annotations request injection, and that has no record of one."""
+
+    namespace: str
+    opts_in: bool
+    """Whether it needs no label on its namespace."""
+
+    def is_in_scope(self, namespace_labels: Mapping[str, Mapping[str, str]], scope: WebhookScope) -> bool:
+        """Return whether the API server may send such a pod to the webhook."""
+        is_enabled = namespace_labels.get(self.namespace, {}).get(INJECTION_LABEL) == "enabled"
+        return (self.opts_in or is_enabled) and self.namespace not in scope.excluded
+
+
+def suspect(pod: Mapping[str, Any]) -> Suspect | None:
+    """Return what is kept of a pod's metadata, or None if the pod cannot have slipped through."""
+    metadata = mapping(pod, "metadata")
+    annotations, context = mapping(metadata, "annotations"), InjectionContext(str(metadata.get("namespace")))
+    if INJECTED in annotations or not is_live(pod) or not requests_injection({"metadata": metadata}, context):
+        return None
+    return Suspect(context.namespace, annotations.get(PREFIX + "inject") == "true")
 
 
 def is_live(pod: Mapping[str, Any]) -> bool:

@@ -177,6 +177,9 @@ def check_leaders(facts: RingFacts) -> Iterator[Finding]:
             yield Finding(
                 RingCode.DATA_LOST, f"{group.name} continued without its latest data at {format_epoch(lost_at)}"
             )
+        elif facts.cluster.is_recent(found_at := group.record.unverified_at, DATA_LOST_SECONDS):
+            message = f"at {format_epoch(found_at)}, the controller could not tell whether {group.name} had lost data"
+            yield Finding(RingCode.DATA_NOT_VERIFIED, message)
 
 
 def _check_room_for_records(facts: RingFacts) -> Iterator[Finding]:

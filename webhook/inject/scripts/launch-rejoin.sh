@@ -23,7 +23,6 @@ __LINK__
   # The file with the rumors is named after the member id.
   set -- data/*.rst
   [ -e "$1" ] || exit
-  old=$(basename "$1" .rst)
 
   # Among equals, the highest id wins (components/butterfly/src/rumor/election.rs, `merge`). So the later the restart,
   # the lower the id. It is still above the id that the controller uses for `first` in binds.
@@ -37,11 +36,8 @@ __LINK__
 
   if unnoticed; then
     echo "habitat.sh: no controller has noticed this restart, so the Supervisor starts with its saved rumors"
-    # Rename only the entry in the member list, where Protobuf puts the bytes 0A 20 before the id, and 10 after it.
-    # A former leader then finds no leader, and starts its service after an election instead of following itself.
-    after=$(printf '\020')
-    LC_ALL=C sed "s/^ $old$after/ $new$after/" "$1" >"data/$new.rst"
-    [ "$(wc -c <"$1")" -eq "$(wc -c <"data/$new.rst")" ] || rm "data/$new.rst"
+    # A former leader follows its own address until the members have confirmed that its last id is dead.
+    mv "$1" "data/$new.rst"
   else
     rm -f data/INCARNATION
   fi

@@ -41,7 +41,7 @@ restore() { for kept in *.spec.kept; do mv $kept ${kept%.kept}; done; }
 
 # The Supervisor has one spec file for each loaded service.
 cd /hab/sup/default/specs || exit 0
-clock; began=$now supervisor= signal=TERM stuck=
+clock; began=$now supervisor= stuck=
 
 # The shell of a `run` hook without `exec` dies of the signal while its group still works, so scan before the request.
 scan; before=$services
@@ -55,10 +55,14 @@ for spec in *.spec; do
   [ -e $spec ] && stuck=1
 done
 
-# Find a service that has started meanwhile. If the Supervisor has not reacted, send the package's signal in its place.
+# Find a service that has started meanwhile. If the Supervisor has not reacted, send each package's signal in its place.
 scan
-for file in /hab/pkgs/*/__SERVICE__/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
-[ $stuck ] && kill -$signal $services
+for group in ${stuck:+$services}; do
+  name=__SERVICE__ signal=TERM
+  for file in /hab/svc/*/PID; do pid=; read -r pid <$file; [ "-$pid" = $group ] && name=${file#/hab/svc/}; done
+  for file in /hab/pkgs/*/"${name%/PID}"/*/*/SHUTDOWN_SIGNAL; do read -r signal <$file; done
+  kill -$signal $group
+done
 wait_while __TIMEOUT__ any $before $services
 scan
 for hook in $hooks; do wait_while __GRACE__ [ -e /proc/$hook ]; done

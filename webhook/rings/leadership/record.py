@@ -177,9 +177,11 @@ class Record:
     phase: Phase = Phase.STARTING
     obstacle: Obstacle = Obstacle.NONE
     changing_since: float = 0.0
-    """Since when the group has been handing over, or has had no leader in its Service. Only `status` reads it."""
+    """Since when the group has been handing over, or has had no leader in its Service. Only reports read it."""
     data_lost_at: float = 0.0
     """When the group last continued without its latest data, or 0 if it never has."""
+    unverified_at: float = 0.0
+    """When the controller last could not tell whether the group had lost data, or 0 if that has never happened."""
     synchronous: bool = False
     """Whether the leader acknowledges a write only when a follower has it."""
     min_position: int = 0
@@ -247,6 +249,7 @@ def to_text(records: Mapping[str, Record]) -> str:
             obstacle=record.obstacle,
             changingSince=int(record.changing_since),
             dataLostAt=int(record.data_lost_at),
+            unverifiedAt=int(record.unverified_at),
             epoch=record.epoch,
             synchronous=record.synchronous,
             minPosition=str(record.min_position) if record.min_position else "",  # It can exceed 64 bits.
@@ -316,6 +319,7 @@ def _read_record(fields: Mapping[str, Any]) -> Record:
         obstacle=_read_choice(fields.get("obstacle"), Obstacle.NONE),
         changing_since=_read_number(fields.get("changingSince")),
         data_lost_at=_read_number(fields.get("dataLostAt")),
+        unverified_at=_read_number(fields.get("unverifiedAt")),
         epoch=_read_number(fields.get("epoch")),
         synchronous=fields.get("synchronous") is True,
         min_position=int(_read_text(fields.get("minPosition"), _POSITION) or 0),

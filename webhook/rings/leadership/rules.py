@@ -189,7 +189,7 @@ def is_handover_overdue(group: Group, handover: Handover, leader: Member) -> boo
 def data_loss_notice(group: Group, before: Record, after: Record) -> Notice | None:
     """Rule 5. Return the Warning for a group that continues without the copies that were in sync."""
     if after.data_lost_at in (0, before.data_lost_at):  # An inherited record has none.
-        return None
+        return _doubt_notice(group, before, after)
     places = [copy.describe() for copy in before.in_sync]
     lost = f" Its latest data was in {join_names(places)}." if places else ""
     if kept := [copy.describe() for copy in after.in_sync]:
@@ -198,6 +198,14 @@ def data_loss_notice(group: Group, before: Record, after: Record) -> Notice | No
         outcome = "starts empty"
     note = f"{group.name} {outcome}.{lost} {RingCode.DATA_LOST.advice}"
     return Notice(RingCode.DATA_LOST, f"{note} See {FAILURES_URL}")
+
+
+def _doubt_notice(group: Group, before: Record, after: Record) -> Notice | None:
+    """Rule 5, without evidence. Return the Warning that the controller cannot tell whether data was lost."""
+    if after.unverified_at <= before.unverified_at:
+        return None
+    kind = RingCode.DATA_NOT_VERIFIED
+    return Notice(kind, f"{group.name}: {kind.meaning} {kind.advice} See {FAILURES_URL}")
 
 
 def has_data_in_old_pods(group: Group) -> bool:

@@ -99,6 +99,8 @@ def find_outages(
                 deadline = _deadline_alone(active[0], record)
             else:
                 continue
+            if record.changing_since and (record.in_sync or record.data_lost_at):  # New pods must not hide it either.
+                deadline = min(deadline, record.changing_since + REPLACEMENT_SECONDS)
             if now >= deadline:
                 active.sort(key=lambda p: (not p.leader_label, not p.running_since, p.name))
                 yield Outage(symptom, active, record.synchronous)

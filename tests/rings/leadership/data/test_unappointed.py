@@ -1,4 +1,7 @@
-"""Members that have copied a leader which the controller has not appointed cause the Warning DataLost."""
+"""Members that have copied a leader which the controller has not appointed cause the Warning DataLost.
+
+If there is no evidence either way, the Warning is DataNotVerified.
+"""
 
 from __future__ import annotations
 
@@ -14,11 +17,13 @@ RESTARTED = {"running_since": NOW - 40}
 FOR_2 = view(1, 2, 3, leader=2, term=11)
 
 
-def warns(*members, before, leader):
+def warns(*members, before, leader, code="DataLost"):
     decision = decide(group(*members), before)
     assert leader_of(decision) == leader
     assert decide(group(*members, after=1), decision.state).notices == ()
-    return [notice.kind.code for notice in decision.notices] == ["DataLost"]
+    assert {notice.kind.code for notice in decision.notices} <= {code}
+    assert all(("restore" in notice.note) == (code == "DataLost") for notice in decision.notices)
+    return bool(decision.notices)
 
 
 def on_claims(report, *fields):
@@ -43,7 +48,7 @@ def test_resumed_leader_is_reported_although_its_followers_were_held():
 @pytest.mark.parametrize("ready", [False, True])
 def test_leader_that_is_back_as_a_new_member_is_reported_only_if_its_service_has_started(ready):
     members = on_claims(HELD, RESTARTED | {"member_id": "id9", "ready": ready}, {}, {})
-    assert warns(*members, before=state(claims=True), leader=2) is ready
+    assert warns(*members, before=state(claims=True), leader=2, code="DataNotVerified") is ready
 
 
 @pytest.mark.parametrize(
@@ -76,4 +81,9 @@ def test_leader_that_an_earlier_version_has_labeled_is_not_reported():
 def test_restarted_leader_is_reported_although_its_supervisor_does_not_answer():
     """It may have led for a moment, before the members elected another one."""
     restarted = Member(pod(1, ready_since=NOW - 30, **RESTARTED), unreachable_since=NOW - 1)
-    assert warns(restarted, member(2, FOR_2), member(3, FOR_2), before=state(), leader=2)
+    assert warns(restarted, member(2, FOR_2), member(3, FOR_2), before=state(), leader=2, code="DataNotVerified")
+
+
+def test_restarted_leader_that_follows_its_successor_is_no_evidence_of_a_loss():
+    members = member(1, FOR_2, member_id="id9", **RESTARTED), member(2, FOR_2), member(3, FOR_2)
+    assert warns(*members, before=state(), leader=2, code="DataNotVerified")

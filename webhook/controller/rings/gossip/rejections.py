@@ -1,8 +1,9 @@
 """Tell a closed port from a firewall that rejects the connection with ICMP, as kube-router does for a NetworkPolicy.
 
 `connect` fails with ECONNREFUSED in both cases. With IP_RECVERR, Linux also puts the ICMP message into the error queue
-of the socket (ip(7)). A firewall that sends a TCP reset still looks like a closed port, so no refusal proves that a
-process has ended. See `rings/observation/container_state.py` for the other evidence.
+of the socket (ip(7)). A firewall that sends a TCP reset still looks like a closed port, and so does any rejection
+before Linux 5.8, which added that for TCP (`tcp_v4_err` in net/ipv4/tcp_ipv4.c). So no refusal proves that a process
+has ended. See `rings/observation/container_state.py` for the other evidence.
 """
 
 from __future__ import annotations

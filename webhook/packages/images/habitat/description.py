@@ -7,9 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-import rtoml
-
 from webhook.common.objects.raw import sequence, string
+from webhook.inject.annotations.toml_syntax import parse_toml
 from webhook.packages.images.habitat.plan import Plan
 from webhook.packages.images.habitat.ports import Port, find_ports, port_number
 from webhook.packages.images.habitat.release import Package, Release
@@ -133,10 +132,10 @@ def referenced_settings(templates: Iterable[str]) -> frozenset[tuple[str, ...]]:
 
 
 def parse_config(text: str) -> Mapping[str, Any] | None:
-    """Parse TOML, or return None if it is invalid."""
+    """Parse TOML, or return None if it is invalid or too large."""
     try:
-        return rtoml.loads(text)
-    except rtoml.TomlParsingError:
+        return parse_toml(text)
+    except ValueError:
         return None
 
 

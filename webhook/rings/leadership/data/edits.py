@@ -71,7 +71,9 @@ def was_copy_of(pod: RingPod, copy: Copy) -> bool:
 
 
 def _inherited(record: Record, origin: Origin) -> Record:
-    return replace(record, moved_from=origin, term=0, phase=Phase.HELD, data_lost_at=0.0, wrong_roles=())
+    return replace(
+        record, moved_from=origin, term=0, phase=Phase.HELD, data_lost_at=0.0, unverified_at=0.0, wrong_roles=()
+    )
 
 
 def _standalone_predecessor(group: Group, record: Record, others: Sequence[RingPod]) -> Predecessor | None:

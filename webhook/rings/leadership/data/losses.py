@@ -72,34 +72,37 @@ def _follows_own_choice(group: Group, record: Record, member: Member, trusted: C
 
 
 def after_unappointed_leader(group: Group, record: Record, leader: Member) -> Record:
-    """Return the record after a member has led by itself. It notes a loss if the others may have copied older data.
-
-    That member has no copy, or has only what it had saved, while a copy in another container was complete.
-    """
-    if not keeps_data(group, record):
-        return record
-    own = copy_of(group, record.in_sync, leader)
-    if own and (record.synchronous or leader.has_suitability_hook or not leader.has_restarted_since(own)):
-        return record
-    complete = (
-        copy for copy in record.in_sync if (member := group.running(copy)) and not member.has_crashed_since(copy)
-    )
-    return replace(record, data_lost_at=group.now // 1) if own is None or any(complete) else record
+    """Return the record after a member has led by itself. It notes a loss if the others have copied older data."""
+    return replace(record, data_lost_at=group.now // 1) if _has_older_data(group, record, leader) else record
 
 
-def resumed_leader(group: Group, record: Record) -> Member | None:
-    """Return the member in the recorded leader's pod if it has led again in another container, without an appointment.
+def _has_older_data(group: Group, record: Record, member: Member) -> bool:
+    """Return whether a member has no copy, or only what it had saved while another container had a complete one."""
+    own = copy_of(group, record.in_sync, member)
+    if own is None:
+        return keeps_data(group, record)
+    if record.synchronous or member.has_suitability_hook or not member.has_restarted_since(own):
+        return False
+    running = ((copy, group.running(copy)) for copy in record.in_sync)
+    return keeps_data(group, record) and any(other and not other.has_crashed_since(copy) for copy, other in running)
+
+
+def after_restart_of_leader(group: Group, record: Record) -> Record:
+    """Return the record of a group whose leader's pod may have led again in another container, without an appointment.
 
     With saved state it is the same member, and leads at once (testbed/supervisor.md#saved-state). A new member can win
     with its own vote before it is held. Either way, a hold does not keep the followers from copying from its address.
+    A new member that is Ready and follows another has left no trace of whether it has led before.
     """
     last = record.leader
     member = group.by_uid.get(last.uid) if last else None
     if last is None or member is None or member is group.running(last):
-        return None
-    is_ready_again = member.is_ready and not status.shows_container_of(member.pod, last)
-    is_same_member = member.supervisor is not None and member.member_id == last.member_id
-    return member if is_same_member or member.claims_to_lead or is_ready_again else None
+        return record
+    if member.claims_to_lead or (member.supervisor is not None and member.member_id == last.member_id):
+        return after_unappointed_leader(group, record, member)
+    may_have_led = member.is_ready and not status.shows_container_of(member.pod, last)
+    is_in_doubt = may_have_led and _has_older_data(group, record, member)
+    return replace(record, unverified_at=group.now // 1) if is_in_doubt else record
 
 
 def with_next_best_copies(group: Group, record: Record) -> Record:

@@ -101,9 +101,10 @@ def refresh_census(member: Member, leader: Member, term: int = 0) -> Iterator[Re
 def all_get_messages(group: Group, leader: Member) -> bool:
     """Return whether no live member depends on gossip, in which it would ignore another leader in a higher term.
 
-    A Supervisor that is down gets its message when it is back. It then spreads its last result, which must be lower.
+    A pod that has stopped answering gets its message when it is back. Until then it spreads its last result, which must
+    be lower: within one term, the result that arrives last wins, also against the new leader's own.
     """
-    direct = {member.member_id for member in group.members if member.election or member.is_down}
+    direct = {member.member_id for member in group.members if member.election or member.is_silent}
     alive = (member_id for member_id, health in leader.voters.items() if health is Health.ALIVE)
     return all(member_id in direct or member_id in group.ended for member_id in alive)
 

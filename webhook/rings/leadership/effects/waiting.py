@@ -27,12 +27,12 @@ def notice(group: Group, before: Record, after: Record) -> Notice | None:
 
 
 def changing_since(group: Group, before: Record, after: Record) -> float:
-    """Return when a change of the leader began, or 0 if there is none. A change may consist of many attempts.
+    """Return since when no leader has served, or 0 if one does. A change of the leader may consist of many attempts.
 
     `status` cannot tell a slow change from a quick one otherwise, least of all if the controller has stopped in it.
     """
     staying = group.staying
-    is_settled = after.phase is not Phase.HANDING_OVER and any(member.pod.leader_label for member in staying)
+    is_settled = after.phase is not Phase.HANDING_OVER and any(member.serves for member in staying)
     if is_settled or not staying or after.leader is None or after.moved_from:
         return 0.0
     return before.changing_since or group.now // 1
