@@ -40,7 +40,7 @@ class CacheHarness:
             clock=lambda: self.clock,
         )
         self.informer = self.namespaces._informer
-        self.informer._run = lambda: None  # type: ignore[method-assign]  # The tests fill the store.
+        self.informer.start = lambda: None  # type: ignore[method-assign]  # The tests fill the store.
         self.namespaces.start()
 
     def pending(self, *names: str) -> list[Future[Namespace | None]]:

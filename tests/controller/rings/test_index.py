@@ -68,12 +68,13 @@ def test_write_that_a_restore_has_undone_is_forgotten_after_the_next_list() -> N
     raw = stored(injected_pod("web-1"), "10.0.0.1")
     controller = Harness(Api(lists=[[[raw]], [[raw]]])).controller
     informer, index = controller._informers[0], controller._index
-    informer._list()
+    informer._list(informer._begin_list())
     [listed] = index.pods(RING)
     index.put_written(replace(listed, resource_version=900, peers=PEERS))
     assert index.expire_writes(listed_at=0) == [], "a write after the start of a list may be newer than the list"
     assert index.pods(RING) != [listed]
-    informer._list()
+    informer._request_list()
+    informer._list(informer._begin_list())
     assert index.pods(RING) == [listed]
 
 
