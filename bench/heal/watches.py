@@ -9,13 +9,14 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from statistics import median
+from uuid import uuid4
 
 from bench.process import peak_memory
 from bench.report import Section, at_most
 from bench.reviews import written_pod
 from testbed.controlplane.progress import Progress
 from testbed.processes.controller import ControllerProcess
-from testbed.rings.installation import LEASE, Installation, installed, peers
+from testbed.rings.installation import LEASE, Installation, bare_pod, installed, peers
 from testbed.rings.observing import admin_request
 from testbed.rings.trials import wait
 from testbed.servers.relay import Relay, relayed
@@ -83,12 +84,14 @@ def _fail(request: Request) -> bool:
 def _recovery(rings: Installation, tree: Path | None, namespace: str, on_list: Callable[[Request], bool]) -> float:
     """Return the seconds from a broken watch until the controller has reacted to the deletion of a pod."""
     with _controller(rings, tree) as (_, relay):
-        deleted = rings.wait_for_ring(namespace, 3)[0]
-        path = f"/api/v1/namespaces/{namespace}/pods/{deleted['metadata']['name']}"
+        # No pod replaces this one, so none gets its address.
+        path, name = f"/api/v1/namespaces/{namespace}/pods", f"deleted-{uuid4().hex[:8]}"
+        admin_request(rings, "POST", path, bare_pod(name), expected=201)
+        deleted = next(pod for pod in rings.wait_for_ring(namespace, 4) if pod["metadata"]["name"] == name)
         time.sleep(2)
         relay.on_list, began = on_list, time.monotonic()
         relay.break_watches()
-        admin_request(rings, "DELETE", path, expected=200)
+        admin_request(rings, "DELETE", f"{path}/{name}", expected=200)
 
         def stale_lists() -> list[str]:
             return [line for pod in rings.pods(namespace) for line in peers(pod) if deleted["status"]["podIP"] == line]
