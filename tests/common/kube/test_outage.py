@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import shutil
 from contextlib import ExitStack, closing
+from pathlib import Path
 
 import pytest
 
@@ -47,3 +49,36 @@ def test_informer_election_and_events_survive_an_outage(log: CapturedLog) -> Non
     assert terms == ["started", "stopped"] * (len(terms) // 2), "never two at once"
     assert dropped == []
     assert log.with_message("informer recovered")
+
+
+@pytest.mark.usefixtures("programs")
+def test_informer_recovers_from_a_restore_of_etcd(log: CapturedLog, tmp_path: Path) -> None:
+    """The restored server accepts a watch from a version that it has not reached, and reports nothing."""
+    with ControlPlane(nodes=1) as cluster, closing(Client.connect(cluster.kubeconfig)) as client:
+        etcd = cluster.processes["etcd"]
+        data = Path(f"/proc/{etcd.pid}/cwd").resolve() / "etcd"
+
+        def copy_while_stopped(source: Path, target: Path) -> None:
+            cluster.stop_apiserver()
+            etcd.stop()
+            shutil.rmtree(target, ignore_errors=True)
+            shutil.copytree(source, target)
+            for socket_file in data.parent.glob("etcd-*.sock*"):  # A killed etcd leaves them behind.
+                socket_file.unlink()
+            etcd.start()
+            cluster.start_apiserver()
+
+        client.create(MAPS, {"metadata": {"name": "a"}, "data": {"value": "saved"}})
+        copy_while_stopped(data, tmp_path / "backup")
+        with running(client, log, path=MAPS, fields="metadata.name=a") as (informer, _):
+
+            def wait_for_value(value: str) -> None:
+                wait_for(f"the value {value}", lambda: [seen.value for seen in informer.store.values()] == [value])
+
+            for number in range(300):
+                client.patch(f"{MAPS}/a", {"data": {"value": str(number)}})
+            wait_for_value("299")
+            copy_while_stopped(tmp_path / "backup", data)
+            wait_for_value("saved")
+            client.patch(f"{MAPS}/a", {"data": {"value": "later"}})
+            wait_for_value("later")
