@@ -62,7 +62,7 @@ def _settle(group: Ring) -> None:
 
 @contextlib.contextmanager
 def _neighbor(rings: Installation, count: int) -> Iterator[None]:
-    """Create rings in another namespace, and yield while that goes on. Afterwards, wait until all have their keys."""
+    """Create rings in another namespace, and yield before the last ones exist. Afterwards, wait for their keys."""
     namespace = f"neighbor-{uuid4().hex[:8]}"
     metadata = {"name": namespace, "labels": {"habitat.sh/injection": "enabled"}}
     admin_request(rings, "POST", "/api/v1/namespaces", {"metadata": metadata}, expected=201)

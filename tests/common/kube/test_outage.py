@@ -82,3 +82,4 @@ def test_informer_recovers_from_a_restore_of_etcd(log: CapturedLog, tmp_path: Pa
             wait_for_value("saved")
             client.patch(f"{MAPS}/a", {"data": {"value": "later"}})
             wait_for_value("later")
+            assert informer.relists >= 1

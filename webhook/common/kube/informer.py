@@ -13,7 +13,7 @@ etcd may have been restored meanwhile, and the server accepts a watch from a ver
 then silently skips all changes up to that version. Comparing versions would not be enough, because the restored etcd
 may have passed ours by then.
 
-Lists are slow just when an API server is in trouble, so they have their own thread, and the watch goes on meanwhile.
+Lists are slow just when an API server is in trouble, so they have their own thread, and the watch keeps running.
 """
 
 from __future__ import annotations
@@ -22,13 +22,14 @@ import math
 import random
 import threading
 import time
-from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Generic, TypeVar
 
 from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_CREDENTIAL, NO_RESPONSE, ApiError
+from webhook.common.kube.store import Store
 from webhook.common.kube.watch import Watch
 from webhook.common.runtime.backoff import backoff
 from webhook.common.runtime.log import Log, format_stack
@@ -65,28 +66,6 @@ _UNREACHABLE = (NO_RESPONSE, 502, 503, 504)
 """The statuses of a lost server, without and with a proxy."""
 
 _STOP_SECONDS = 5.0
-
-
-class Store(Mapping[str, T]):
-    """Maps "namespace/name" (or "name") to projections. Any thread may read it: iteration uses an atomic copy."""
-
-    def __init__(self, objects: dict[str, T]) -> None:
-        self._objects = objects
-
-    def __getitem__(self, key: str) -> T:
-        return self._objects[key]
-
-    def __len__(self) -> int:
-        return len(self._objects)
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._objects.copy())
-
-    def values(self) -> ValuesView[T]:
-        return self._objects.copy().values()
-
-    def items(self) -> ItemsView[str, T]:
-        return self._objects.copy().items()
 
 
 @dataclass(slots=True)

@@ -19,7 +19,7 @@ MAX_CHARACTERS = 512 * 1024
 """The length of the longest text that is parsed. The parser needs 40 bytes for each word and line break."""
 
 MAX_SEPARATORS = 30_000
-"""The most dots, equal signs, commas, and opening brackets in a text that is parsed.
+"""The maximum number of dots, equal signs, commas, and opening brackets in TOML that is parsed.
 
 Each can begin a table, for which the parser needs up to 1 KB. A file of 10,000 ordinary settings stays below the limit.
 """
@@ -66,7 +66,7 @@ class TomlProblem(NamedTuple):
 
 
 class TooLargeError(ValueError):
-    """Raised for a text that exceeds MAX_CHARACTERS or MAX_SEPARATORS."""
+    """Raised for TOML that exceeds MAX_CHARACTERS or MAX_SEPARATORS."""
 
 
 def parse_toml(text: str) -> dict[str, Any]:
