@@ -49,7 +49,7 @@ class VirtualTime:
         """Make the ring controller take its times and its random numbers from here. Other code is not affected."""
         replacements: list[tuple[ModuleType, str, object]] = [
             (election, "boot_clock", self.monotonic),
-            (backoff, "random", self.random),
+            (backoff, "_generator", self.random),
             (leaders, "uuid4", self.uuid4),
             *[(module, "time", self) for module in _modules_that_read_the_clock()],
         ]

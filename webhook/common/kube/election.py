@@ -20,7 +20,6 @@ stopped, does not update leaseTransitions, and ends when leadership is lost once
 from __future__ import annotations
 
 import math
-import random
 import threading
 from collections.abc import Callable
 from datetime import UTC, datetime
@@ -31,6 +30,7 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError, none_on_status
 from webhook.common.kube.paths import path_to
 from webhook.common.kube.times import boot_clock, micro_time
+from webhook.common.runtime.backoff import jittered
 from webhook.common.runtime.log import Log, format_stack
 
 _POLL_SECONDS = 0.25
@@ -106,7 +106,7 @@ class LeaseElection:
             while not stop.is_set():
                 attempt = self._attempt(stop)
                 self._notify()
-                pause = random.uniform(0.8, 1.0) * self._retry_period  # noqa: S311 - jitter
+                pause = jittered(self._retry_period)
                 stop.wait(min(pause, max(0.0, self._valid_until - boot_clock())) if self._callbacks_active else pause)
         finally:
             self._stopping = True

@@ -19,7 +19,6 @@ Lists are slow just when an API server is in trouble, so they have their own thr
 from __future__ import annotations
 
 import math
-import random
 import threading
 import time
 from collections.abc import Callable
@@ -31,7 +30,7 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import NO_CREDENTIAL, NO_RESPONSE, ApiError
 from webhook.common.kube.store import Store
 from webhook.common.kube.watch import Watch
-from webhook.common.runtime.backoff import backoff
+from webhook.common.runtime.backoff import backoff, jittered
 from webhook.common.runtime.log import Log, format_stack
 
 T = TypeVar("T")
@@ -305,7 +304,7 @@ class Informer(Generic[T]):
 
     def _watch_once(self, version: str, lists: int) -> None:
         """Watch until the server ends it, or until a list has succeeded. `lists` is the value of `relists`."""
-        seconds = random.uniform(0.8, 1.0) * _WATCH_SECONDS  # noqa: S311 - jitter
+        seconds = jittered(_WATCH_SECONDS)
         if self._resync:
             seconds = min(seconds, self._resynced_at + self._resync - time.monotonic())
         started_at, events = time.monotonic(), 0

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import random
 import time
 from collections import Counter
 from collections.abc import Hashable, Iterable
 from typing import Generic, TypeVar
 
-from webhook.common.runtime.backoff import backoff
+from webhook.common.runtime.backoff import backoff, jittered
 
 K = TypeVar("K", bound=Hashable)
 
@@ -69,7 +68,7 @@ class QuerySchedule(Generic[K]):
         self._healthy.add(key)
         del self._failures[key]
         self._consecutive_failures = self._pauses = 0
-        self._due[key] = time.monotonic() + self._interval * random.uniform(0.9, 1.0)  # noqa: S311 - spreads load
+        self._due[key] = time.monotonic() + jittered(self._interval, 0.1)
 
     def failed(self, key: K, retry_after: float = 0.0) -> None:
         """Back off this query, and pause all of them if the server seems to be down."""
