@@ -19,10 +19,6 @@ webhook/rings/leadership/rules.py:
 
 webhook/rings/leadership/changes/handover.py:
   tests: [tests/rings/leadership/changes/test_handover.py]
-  redundant:
-    "handover._continue: and successor": It only narrows the type, because `can_succeed` includes it.
-    "handover.refusals: or leader.pod.switchover is None and (not group.forced)": >-
-      It saves planning a handover in each round. Without a request, no plan has `requested_on`.
 
 webhook/rings/leadership/data/in_sync.py:
   tests: [tests/rings/leadership/data/test_in_sync.py]

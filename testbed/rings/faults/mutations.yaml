@@ -4,7 +4,7 @@
 - {chosen: true, function: rules.has_the_data, old: "not keeps_data(group, record)", new: "True", seed: 69}
 - {chosen: true, function: rules.needs_hold, old: "leader is None or not member.sees(leader)", new: "False", seed: 81}
 - {chosen: true, function: rules.rules_out_another_majority, old: "len(together) > len(apart)", new: "True", seed: 27}
-- {chosen: true, function: rules.is_handover_overdue, old: "group.now - handover.started_at > allowed", new: "False", seed: 201}
+- {chosen: true, function: rules.is_handover_overdue, old: "group.now - max(handover.started_at, handover.waits_until) > allowed", new: "False", seed: 201}
 - {chosen: true, function: rules.data_loss_notice, old: "after.data_lost_at in (0, before.data_lost_at)", new: "True", seed: 66}
 - {chosen: true, function: rules.has_data_in_old_pods, old: "bool(group.old_pods)", new: "False", seed: 81}
 

@@ -16,7 +16,7 @@ import pytest
 from testbed.rings.faults.history import History, generate
 from testbed.rings.faults.mutations import catalogue
 from testbed.rings.faults.runner import Run
-from testbed.rings.faults.steps import KINDS, LEADER, NEWEST, Moment, Step
+from testbed.rings.faults.steps import FOLLOWER, KINDS, LEADER, NEWEST, Moment, Step
 from testbed.rings.faults.story import Timeline
 from testbed.rings.model.apiserver import Volume
 from testbed.rings.model.cluster import Cluster, Setup
@@ -52,6 +52,15 @@ def test_leader_that_loses_the_controllers_and_later_its_group_steps_down_in_tim
     for seed in range(4):
         steps = Step(1 + seed, "block_node", LEADER, 30), Step(seconds, "cut_off", LEADER, 25)
         assert Run(History(seed, Setup(package=Package(fences=True)), steps)).play().violations == {}
+
+
+def test_switchover_to_a_follower_whose_position_lags_loses_no_write() -> None:
+    package = Package(prints_position=True, hooks=frozenset({"reconfigure", "health-check"}))
+    for seed in range(3):
+        steps = Step(1, "lag", FOLLOWER, 4), Step(2 + seed, "switch_over", FOLLOWER)
+        outcome = Run(History(seed, Setup(stateful_set=True, volume=Volume.CLAIM, package=package), steps)).play()
+        assert (outcome.violations, outcome.lost_writes) == ({}, 0)
+        assert "the phase HandingOver" in outcome.reached
 
 
 def test_leader_that_restarts_empty_as_the_same_member_is_replaced_before_its_followers_copy_it() -> None:

@@ -183,7 +183,7 @@ def is_handover_overdue(group: Group, handover: Handover, leader: Member) -> boo
     allowed = handover.delay + timings.CONFIRMATION
     if handover.notified_at is not None and leader.supervisor is None:
         allowed += group.step_down_seconds
-    return group.now - handover.started_at > allowed
+    return group.now - max(handover.started_at, handover.waits_until) > allowed
 
 
 def data_loss_notice(group: Group, before: Record, after: Record) -> Notice | None:

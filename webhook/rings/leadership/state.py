@@ -69,6 +69,10 @@ class Handover:
     started_at: float
     delay: float
     """The minimum number of seconds from the removal of the label to the appointment."""
+    catch_up_by: float = 0.0
+    """The latest time until which the leader waits for a successor that is behind."""
+    waits_until: float = 0.0
+    """The end of that wait. It advances in each round in which the successor is behind."""
     unlabeled_at: float | None = None
     notified_at: float | None = None
     stepped_down_at: float | None = None

@@ -30,7 +30,7 @@ from webhook.rings.leadership.machine import decide
 from webhook.rings.leadership.pace import pace_after
 from webhook.rings.leadership.record import Phase
 from webhook.rings.leadership.switchover import Refusal
-from webhook.rings.leadership.timings import HANDOVER_DELAY, POSITION, RETRY
+from webhook.rings.leadership.timings import HANDOVER_DELAY, LAG, POSITION, RETRY
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.roles import Adoption
 
@@ -60,6 +60,30 @@ def test_leader_loses_its_label_then_steps_down_and_only_after_the_delay_is_anot
     assert handover.at(HANDOVER_DELAY - 0.05, STEPPED_DOWN) == []
     assert handover.at(HANDOVER_DELAY, STEPPED_DOWN) == ["2 follows 2", "3 follows 2"]
     assert {message.rumor.term for message in handover.decision.messages} == {20}
+
+
+def at_position(value: int, number: int = 1, **fields):
+    return member(number, position=Position(value), **fields)
+
+
+def test_switchover_waits_until_the_target_has_reached_the_position_of_the_leader() -> None:
+    handover, leader = Handover(), at_position(9, switchover="any")
+    assert handover.at(2, leader, followers=(at_position(8, 2), at_position(9, 3))) == []
+    assert handover.at(2.2, leader, followers=(at_position(9, 2), at_position(9, 3))) == ["1 follows 2"]
+
+
+def test_switchover_gives_a_target_that_is_behind_a_limited_time() -> None:
+    handover, leader = Handover(), at_position(9, switchover="any")
+    assert handover.at(HANDOVER_DELAY / 2 + LAG - 0.05, leader) == []
+    assert handover.at(HANDOVER_DELAY / 2 + LAG, leader) == ["1 follows 2"]
+    assert handover.at(12, leader) == ["1 follows 2"]  # The wait does not shorten the time of the other steps.
+
+
+def test_deleted_leader_does_not_wait_for_a_successor_that_is_behind() -> None:
+    leader = at_position(9, terminating_or_finished=True)
+    begun = decide(group(leader, *FOLLOWERS), state())
+    waiting = decide(group(leader, *FOLLOWERS, after=HANDOVER_DELAY / 2), begun.state)
+    assert sent(waiting) == ["1 follows 2"]
 
 
 def test_leader_of_a_synchronous_group_keeps_its_label_until_it_has_stepped_down() -> None:

@@ -37,7 +37,7 @@ def state_of(*members: Member, leader: int = 1, replaced: tuple[str, ...] = ()):
 def handover(leader: Member, *others: Member, replaced: tuple[str, ...] = ()) -> Any:
     """Return the successor's id and the reason of the handover, or else the refusal, or None if the leader stays."""
     plan = plan_handover(RunningLeader(group(leader, *others), state_of(leader, *others, replaced=replaced), leader))
-    return plan and ((plan.choice.member_id, plan.reason) if isinstance(plan.choice, Member) else plan.choice)
+    return plan and ((plan.choice.member_id, plan.rule.reason) if isinstance(plan.choice, Member) else plan.choice)
 
 
 def successor(*members: Member, former: Member | None = None) -> str:

@@ -3,7 +3,8 @@
 1. The leader loses the label habitat.sh/leader, which takes it out of its Service.
 2. After half of the delay, the leader alone learns who leads next. Its service then stops accepting writes, also on
    connections that are still open. The message has a higher term, which the other members ignore when the leader passes
-   it on (testbed/supervisor.md#elections).
+   it on (testbed/supervisor.md#elections). In a switchover, a successor whose position is behind first gets some more
+   time, because it can no longer copy a leader that has stepped down.
 3. When the delay is over and the leader has stepped down, the successor is appointed.
 
 In a synchronous group, a follower has each write that the leader acknowledges. So there is no delay, and the leader
@@ -39,25 +40,29 @@ def advance(group: Group, state: GroupState, delay: float) -> GroupState:
     can_be_completed = rules.can_complete_handover(running.member, plan.choice)
     if not can_be_completed or running.waits_for_repair_of(plan.choice):
         return state
-    delay = delay if replication.of(state.record).drains_before_handover else 0.0
-    handover = Handover(plan.choice.pod.uid, plan.reason, group.now, delay)
-    return replace(state, handover=_observing(running, handover), term=Term(), held_since=None)
+    seconds = delay, delay / 2 + plan.rule.catch_up_seconds
+    delay, catch_up = seconds if replication.of(state.record).drains_before_handover else (0.0, 0.0)
+    handover = Handover(plan.choice.pod.uid, plan.rule.reason, group.now, delay, catch_up_by=group.now + catch_up)
+    return replace(state, handover=_observing(running, handover, plan.choice), term=Term(), held_since=None)
 
 
 def _continue(running: RunningLeader, handover: Handover) -> GroupState:
     group, state = running.group, running.state
-    successor, handover = group.by_uid.get(handover.successor_uid), _observing(running, handover)
-    can_succeed = successor is not None and succession.can_still_succeed(running, successor)
-    if successor and can_succeed and _may_appoint(running, handover, successor):
+    successor = group.by_uid.get(handover.successor_uid)
+    failed = replace(state, handover=None, handover_failed_at=group.now)
+    if successor is None or not succession.can_still_succeed(running, successor):
+        return failed
+    handover = _observing(running, handover, successor)
+    if _may_appoint(running, handover, successor):
         return appointment.with_leader(group, state, successor, handover.reason)
-    if can_succeed and not rules.is_handover_overdue(group, handover, running.member):
-        return replace(state, handover=handover)
-    return replace(state, handover=None, handover_failed_at=group.now)
+    return failed if rules.is_handover_overdue(group, handover, running.member) else replace(state, handover=handover)
 
 
-def _observing(running: RunningLeader, handover: Handover) -> Handover:
-    """Return the handover with the times at which the leader was first seen without its label, and stepped down."""
+def _observing(running: RunningLeader, handover: Handover, successor: Member) -> Handover:
+    """Return the handover with what this round shows: the leader's label and role, and the successor's progress."""
     now, leader = running.group.now, running.member
+    if comparison.advancement(running.state, successor) < comparison.advancement(running.state, leader):
+        handover = replace(handover, waits_until=min(now + timings.POLL, handover.catch_up_by))
     has_stepped_down = rules.has_stepped_down(running.group, leader, handover.notified_at)
     stepped_down_at = (handover.stepped_down_at or now) if has_stepped_down else None
     unlabeled_at = None if leader.pod.leader_label else handover.unlabeled_at or now
@@ -86,11 +91,7 @@ def refusals(group: Group, state: GroupState) -> dict[str, Refusal]:
     """Return why requests for a switchover are refused, by the uid of the pod that has the request."""
     refused = succession.refuse_forced_request(group)
     leader = group.running(state.record.leader)
-    if (
-        leader is None
-        or state.record.phase is not Phase.LEADING
-        or (leader.pod.switchover is None and not group.forced)
-    ):
+    if leader is None or state.record.phase is not Phase.LEADING:
         return refused
     running = RunningLeader(group, state, leader)
     plan = succession.plan_handover(running)

@@ -173,12 +173,14 @@ class HandoverRule:
     applies: Callable[[RunningLeader], bool]
     choose_successor: Callable[[RunningLeader], Member | Refusal | None]
     reason: ChangeReason
+    catch_up_seconds: float = 0.0
+    """How long the leader can wait for a successor that is behind. In the other cases, it stops or has failed."""
 
 
 RULES = (
     HandoverRule(switchover_is_forced, lambda running: running.group.forced, ChangeReason.FORCED),
     HandoverRule(pod_is_deleted, best_ready_member, ChangeReason.POD_DELETED),
-    HandoverRule(switchover_is_requested, requested_member, ChangeReason.SWITCHOVER),
+    HandoverRule(switchover_is_requested, requested_member, ChangeReason.SWITCHOVER, timings.LAG),
     HandoverRule(service_has_wrong_role, best_follower, ChangeReason.WRONG_ROLE),
     HandoverRule(kubelet_is_lost, best_ready_member, ChangeReason.KUBELET_LOST),
     HandoverRule(leader_stays_unready, best_untried_member, ChangeReason.NOT_READY),
@@ -190,7 +192,7 @@ class HandoverPlan:
     """A rule that applies. Its choice is None while it has no successor."""
 
     choice: Member | Refusal | None
-    reason: ChangeReason
+    rule: HandoverRule
     requested_on: str = ""
     """The uid of the pod with the request, if the reason is one."""
 
@@ -203,9 +205,7 @@ def plan_handover(running: RunningLeader) -> HandoverPlan | None:
     for rule in RULES:
         if rule.applies(running):
             requester = requests.get(rule.reason)
-            plans.append(
-                HandoverPlan(rule.choose_successor(running), rule.reason, requester.pod.uid if requester else "")
-            )
+            plans.append(HandoverPlan(rule.choose_successor(running), rule, requester.pod.uid if requester else ""))
     return min(plans, key=lambda plan: plan.choice is None, default=None)
 
 

@@ -69,9 +69,10 @@ def hand_over(group: Group, state: GroupState) -> Decision:
     assert state.handover is not None  # noqa: S101 -- the phase says so
     plan, leader = state.handover, group.running_leader(state.record)
     successor, sent = group.by_uid[plan.successor_uid], list[Repair]()
-    has_left_service = plan.unlabeled_at is not None and group.now >= plan.unlabeled_at + plan.delay / 2
+    now, half = group.now, plan.delay / 2
+    is_drained = plan.unlabeled_at is not None and now >= max(plan.unlabeled_at + half, plan.waits_until)
     drains = replication.of(state.record).drains_before_handover
-    is_due = has_left_service or not drains
+    is_due = is_drained or not drains
     if is_due and plan.stepped_down_at is None and rules.has_majority(group, state.record, successor):
         state = replace(state, term=state.term.for_leader(group, state.record, successor))
         sent += messages.result(leader, successor, plan.reason.kind, state.term.number)
