@@ -140,7 +140,7 @@ def _restarts(run: Run, program: str, kind: str) -> None:
         _compare(run, event, cases, _wait_until_served(run, program, cases, before), starts)
 
 
-def _seconds_to_serve(run: Run, manifests: list[Manifest]) -> dict[str, float]:
+def _seconds_to_serve(run: Run, program: str, manifests: list[Manifest]) -> dict[str, float]:
     """Create pods at once, and return how long each one that serves has taken to become Ready."""
     cluster, seconds = run.product.cluster, dict[str, float]()
     path, began = f"/api/v1/namespaces/{run.namespace}/pods", time.monotonic()
@@ -148,7 +148,7 @@ def _seconds_to_serve(run: Run, manifests: list[Manifest]) -> dict[str, float]:
         cluster.administer("POST", path, manifest)
     while len(seconds) < len(manifests) and time.monotonic() - began < _GIVE_UP_SECONDS:
         for name, pod in _pods(run).items():
-            if name not in seconds and pod.ready and _serves(pod, "nginx"):
+            if name not in seconds and pod.ready and _serves(pod, program):
                 seconds[name] = time.monotonic() - began
         time.sleep(0.1)
     cluster.administer("DELETE", f"{path}?gracePeriodSeconds=0")
@@ -161,20 +161,21 @@ def _injected(run: Run, tree: Path, manifests: list[Manifest]) -> list[Manifest]
     return items
 
 
-def _releases(run: Run) -> None:
+def _releases(run: Run, program: str) -> None:
     """Start each pod as every release injects it. Without the namespace's label, the webhook changes none."""
     run.product.cluster.kubectl("label", "namespace", run.namespace, "habitat.sh/injection-")
     cases = [(kind, Case(*fields)) for kind in _IMAGES for fields in itertools.product(USERS, *[(False, True)] * 2)]
     trees = {version: tree_of(commit) for version, commit in RELEASES.items()} | {_THIS_TREE: ROOT}
     by_release = [
-        _injected(run, tree, [_manifest(run, f"{version}-{n}", *case, "nginx") for n, case in enumerate(cases)])
+        _injected(run, tree, [_manifest(run, f"{version}-{n}", *case, program) for n, case in enumerate(cases)])
         for version, tree in trees.items()
     ]
-    _seconds_to_serve(run, [_manifest(run, kind, kind, Case(comparison.ROOT), "nginx") for kind in _IMAGES])  # Pull.
+    pullers = [_manifest(run, kind, kind, Case(comparison.ROOT), program) for kind in _IMAGES]
+    _seconds_to_serve(run, program, pullers)
     delays: dict[str, list[float]] = {}
     for number, ((kind, case), *manifests) in enumerate(zip(cases, *by_release, strict=True)):
         first = number % len(trees)
-        seconds = _seconds_to_serve(run, manifests[first:] + manifests[:first])
+        seconds = _seconds_to_serve(run, program, manifests[first:] + manifests[:first])
         own = seconds.get(f"{_THIS_TREE}-{number}")
         result = Result(f"{run.scenario.name}/serves", own)
         result.require(own, f"{kind}-{case.name} does not serve")
@@ -229,5 +230,9 @@ SCENARIOS = [
         for program, kind in itertools.product(runtimes.RESPONSES, _IMAGES)
         if (name := f"hardened/{program}/{kind}")
     ),
-    Scenario("hardened/releases", ["hardened/releases"], _releases, exclusive=True),
+    *(
+        Scenario(name, [name], functools.partial(_releases, program=program), exclusive=True)
+        for program in runtimes.RESPONSES
+        if (name := f"hardened/releases/{program}")
+    ),
 ]

@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import contextlib
+from pathlib import Path
 
 from testbed.controlplane.client import Cluster, KubectlError
-from testbed.node import comparison, hook_image
+from testbed.node import busybox, comparison, hook_image, standin
+from testbed.node.cluster import REGISTRY, NodeCluster
 from testbed.node.comparison import PORT, ROOT, Case
 from testbed.node.pods import Pods, inject, temporary_namespace
+from testbed.processes.command_line import run
+from webhook.packages.images.oci.push import push
 
 CASES = (Case(ROOT), Case("group-0", is_limited=True, names_port=True), Case("root-read-only"), Case("1000-in-42"))
 OWN_FOLDERS = {"cache": "/hab/svc/web/var/own cache", "sockets": "/tmp/sockets"}
@@ -51,3 +55,31 @@ def test_hardened_service_finds_the_files_of_a_root_pod_at_each_start(cluster: C
         assert_same_as_root(pods, starts=2)
         for case in CASES:
             pods.run(case.name, "ls", *files)
+
+
+def push_image_without_hab_on_the_path(folder: Path) -> str:
+    files = standin.FILES | {script.name: script.read_bytes() for script in standin.SCRIPTS}
+    hab = "hab/pkgs/chef/hab/2.1.78/20260101000000/bin/hab"
+    files[hab] = files.pop("hab.sh")
+    files["init.sh"] = files["init.sh"].replace(b"exec hab", f"exec /{hab}".encode())
+    layer = busybox.write_layer(folder / "layer", standin.FOLDERS, files)
+    push(busybox.image(layer, ["/init.sh"], ["run", "acme/web"]), image := f"{REGISTRY}/hab-by-its-path:1")
+    return image
+
+
+def test_status_names_a_cure_that_works_for_an_image_without_hab_on_the_path(
+    nodes: NodeCluster, tmp_path: Path
+) -> None:
+    image = push_image_without_hab_on_the_path(tmp_path)
+    manifests = [Case("1000", names_port=True).manifest(name, image) for name in ("assumed", "cured")]
+    for manifest in manifests:
+        probe = {"tcpSocket": {"port": 9631}, "periodSeconds": 1, "failureThreshold": 60}
+        fields = {"imagePullPolicy": "IfNotPresent", "startupProbe": probe, "readinessProbe": probe}
+        manifest["spec"]["containers"][0] |= fields
+    manifests[1]["spec"]["containers"][0]["command"] = ["/init.sh"]
+    with temporary_namespace(nodes) as namespace:
+        pods = Pods(nodes, namespace)
+        pods.apply(inject(manifests, namespace))
+        pods.ready("cured")
+        options = ("--namespace", namespace, "--kubeconfig", nodes.kubeconfig, "-o", "json")
+        nodes.wait("the cure", lambda: "set command: [/init.sh]" in run("status", *options).stdout, seconds=120)
