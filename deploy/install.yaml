@@ -971,10 +971,10 @@ webhooks:
         expression: request.userInfo.username == 'system:serviceaccount:kube-system:statefulset-controller'
 
 ---
-# Source: habitat-webhook/templates/fence-events.yaml
+# Source: habitat-webhook/templates/confinement-events.yaml
 # Events belong in the namespace of the object that they are about, so RBAC has to allow them everywhere. This policy limits
 # the account to Events in its own name: otherwise a stolen token could forge or change those of other components.
-# fence.yaml explains the other policies.
+# confinement.yaml explains the other policies.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1021,10 +1021,10 @@ spec:
         habitat.sh/(ring|certificate|injection|follow)-controller, and without a deprecatedSource
 
 ---
-# Source: habitat-webhook/templates/fence-events.yaml
+# Source: habitat-webhook/templates/confinement-events.yaml
 # Events belong in the namespace of the object that they are about, so RBAC has to allow them everywhere. This policy limits
 # the account to Events in its own name: otherwise a stolen token could forge or change those of other components.
-# fence.yaml explains the other policies.
+# confinement.yaml explains the other policies.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1071,7 +1071,7 @@ spec:
         habitat.sh/webhook, and without a deprecatedSource
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 # These policies limit what the controller can do with its RBAC permissions. RBAC cannot restrict fields or name patterns, so
 # with permission to patch pods, a stolen token could change the image of any pod of the cluster. The policies run inside
 # the API server and apply only to requests of the controller's ServiceAccount.
@@ -1084,7 +1084,7 @@ spec:
 #              webhook's certificate in its own namespace, unless another program created them
 #   webhooks   change caBundle of configurations with our label, and nothing else
 #
-# fence-events.yaml limits Events.
+# confinement-events.yaml limits Events.
 #
 # They need Kubernetes 1.30 or newer (admissionregistration.k8s.io/v1). failurePolicy Fail cannot affect other clients,
 # because matchConditions are evaluated first. A denied request gets the code 403 and the name of the policy.
@@ -1260,7 +1260,7 @@ spec:
         1000, and remove it again
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1327,7 +1327,7 @@ spec:
       message: "the controller of habitat-webhook may write only headless Services: clusterIP None, no externalIPs"
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1406,7 +1406,7 @@ spec:
         gateway token, a token that is not empty
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 # Permission to change webhook configurations is enough to send all pods of the cluster to another server.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -1467,7 +1467,7 @@ spec:
       message: the controller of habitat-webhook may change only the caBundle in a webhook configuration
 
 ---
-# Source: habitat-webhook/templates/fence-events.yaml
+# Source: habitat-webhook/templates/confinement-events.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1481,7 +1481,7 @@ spec:
   validationActions: [Deny, Audit]
 
 ---
-# Source: habitat-webhook/templates/fence-events.yaml
+# Source: habitat-webhook/templates/confinement-events.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1495,7 +1495,7 @@ spec:
   validationActions: [Deny, Audit]
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1509,7 +1509,7 @@ spec:
   validationActions: [Deny, Audit]
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1523,7 +1523,7 @@ spec:
   validationActions: [Deny, Audit]
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -1537,7 +1537,7 @@ spec:
   validationActions: [Deny, Audit]
 
 ---
-# Source: habitat-webhook/templates/fence.yaml
+# Source: habitat-webhook/templates/confinement.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:

@@ -31,7 +31,7 @@ from testbed.processes.inpod import InPod
 from testbed.rings.installation import ACCOUNT, NAMESPACE, USER
 from testbed.services.product import tree_of
 from webhook.common.kube.client import Client
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 STEADY_SECONDS = 100.0
 """The measurement covers one whole sweep of 1,000 rings, because rings that start together are probed together."""

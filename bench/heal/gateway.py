@@ -14,7 +14,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Self
 
 from webhook.inject.annotations.binds import ServiceBind
-from webhook.rings.gossip.message import GOSSIP_PORT
+from webhook.rings.core.service import GOSSIP_PORT
 
 BIND, BOUND_HOST, BOUND_PORT = ServiceBind("backend", "backend"), "backend.example.com", 80
 """The bind of consumers, and the ExternalName that it leads to."""

@@ -11,7 +11,7 @@ from bench.rings.scale import NAMESPACE, Scale, injected
 from webhook.common.kube.client import Client
 from webhook.common.names.keys import PEERS
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
-from webhook.rings.peers import MAX_PEERS
+from webhook.rings.core.peers import MAX_PEERS
 
 _PATH = f"/api/v1/namespaces/{NAMESPACE}/pods"
 CONCURRENCY = 12

@@ -22,7 +22,7 @@ from webhook.common.kube.informer import Informer
 from webhook.common.names.keys import PEERS
 from webhook.common.runtime.log import Log
 from webhook.inject.membership import RING_LABEL
-from webhook.rings.peers import PEERS_PER_POD
+from webhook.rings.core.peers import PEERS_PER_POD
 
 Peers = tuple[str, ...]
 

@@ -23,7 +23,7 @@ from bench.summary import percentile
 from testbed.controlplane.processes import tail
 from testbed.controlplane.progress import Progress
 from webhook.common.kube.client import Client
-from webhook.rings.peers import PEERS_PER_POD
+from webhook.rings.core.peers import PEERS_PER_POD
 
 _TIMEOUT_SECONDS = 900.0
 _QUIET_SECONDS = 2.0

@@ -30,7 +30,7 @@ from testbed.servers.apiserver import fake_api_server
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.settings import flag
 from webhook.controller.settings import ControllerSettings
-from webhook.rings import service
+from webhook.rings.core import service
 from webhook.rings.reporting.health import RingHealth, to_text
 
 _PODS_FILE = "pods.json.xz"

@@ -12,10 +12,10 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.informer import Informer
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.log import Log
-from webhook.rings.leadership.record import NO_RECORD, Record, from_text
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import SELECTOR, RingPod
-from webhook.rings.service import LEADER_RECORDS
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import SELECTOR, RingPod
+from webhook.rings.core.service import LEADER_RECORDS
+from webhook.rings.leaders.record import NO_RECORD, Record, from_text
 
 T = TypeVar("T")
 

@@ -17,7 +17,7 @@ from testbed.demo.cache import ClusterCache
 from testbed.simulation.nodes import SupervisorNodes
 from testbed.supervisor.running.service import Service
 from testbed.supervisor.running.supervisor import Supervisor
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.core.pods import RingPod, full_name
 
 ADDRESS = "client"
 """Stands for the client in a cut of the simulated network."""

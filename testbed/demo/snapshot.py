@@ -21,8 +21,8 @@ from testbed.supervisor.running.supervisor import Supervisor
 from webhook.common.findings.pod_causes import Cause
 from webhook.common.findings.ring_codes import RingCode
 from webhook.diagnosis.web.dashboard.picture import OVERVIEW
-from webhook.rings.leadership.record import Phase as GroupPhase
-from webhook.rings.pods import LEADS, RingPod, full_name
+from webhook.rings.core.pods import LEADS, RingPod, full_name
+from webhook.rings.leaders.record import Phase as GroupPhase
 
 POD_ERRORS = {RingCode.CRASH_LOOP.code, *(cause.code for cause in Cause)}
 """The findings that explain why a pod does not start. The controller repairs the others within seconds."""

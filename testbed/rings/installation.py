@@ -29,7 +29,7 @@ from testbed.installation.webhook_config import registration
 from testbed.processes.controller import ControllerProcess, controller
 from testbed.processes.server import WebhookServer
 from webhook.common.names.rings import Ring
-from webhook.rings.peers import MAX_PEERS, PEERS_PER_POD
+from webhook.rings.core.peers import MAX_PEERS, PEERS_PER_POD
 
 T = TypeVar("T")
 

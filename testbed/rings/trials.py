@@ -14,7 +14,7 @@ from testbed.simulation.pod import SupervisorPod
 from testbed.simulation.whole import elected, leaderless, problems
 from testbed.supervisor.age import former_members
 from testbed.supervisor.running.supervisor import Supervisor
-from webhook.rings.gossip.message import frame
+from webhook.rings.gossip.rumors import frame
 
 TIMEOUT = 180.0
 """A busy machine needs up to a minute for what takes seconds on an idle one."""

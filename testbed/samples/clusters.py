@@ -14,8 +14,8 @@ from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.web.dashboard.events import ControllerEvent
 from webhook.diagnosis.web.dashboard.picture import PageContext, build_picture
-from webhook.rings import service
-from webhook.rings.pods import RingPod
+from webhook.rings.core import service
+from webhook.rings.core.pods import RingPod
 from webhook.rings.reporting.health import RingHealth, to_text
 
 NAMES = ("shop", "payments", "search", "billing", "stock", "mail", "login", "reports", "media", "web")

@@ -11,7 +11,7 @@ from typing import Any
 from webhook.common.names.keys import INJECTED
 from webhook.inject import Pod
 from webhook.inject.annotations.options import REGISTRY
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 
 Part = Callable[[Pod, int], None]
 """A function that adds a given number of repetitions of something to a pod."""
@@ -75,7 +75,9 @@ def own_command(word: str) -> Part:
 def forged_record(pod: Pod, size: int) -> None:
     """Add a record that claims many variables, args, mounts and volumes, and add those variables and args."""
     names = [f"V{number}" for number in range(size)]
-    record = Record("0.1.0", "app", "0", {"env": names, "args": names, "volumeMounts": names, "volumes": names})
+    record = InjectionRecord(
+        "0.1.0", "app", "0", {"env": names, "args": names, "volumeMounts": names, "volumes": names}
+    )
     pod["metadata"]["annotations"][INJECTED] = record.text()
     many_items("env", {"name": "V%", "value": "x"})(pod, size)
     many_items("args", "V%")(pod, size)
@@ -86,7 +88,7 @@ def record_of_a_lost_container(pod: Pod, size: int) -> None:
     names = [f"s{number}" for number in range(size)]
     variables = [*(f"W{number}" for number in range(size)), "nobody's"]
     added = {"env": variables, "initContainers": names, "ports": names * 2, "labels": names, "volumes": names * 2}
-    pod["metadata"]["annotations"][INJECTED] = Record("0.1.0", "lost", "0", added).text()
+    pod["metadata"]["annotations"][INJECTED] = InjectionRecord("0.1.0", "lost", "0", added).text()
     pod["metadata"]["labels"] |= dict.fromkeys(names, "x")
     many_items("env", {"name": "W%"})(pod, size)
     many_items("ports", {"name": "s%", "containerPort": 1000})(pod, size)

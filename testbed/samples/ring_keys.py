@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from testbed.supervisor.startup import ring_key_name
-from webhook.rings.keys import RingKey
+from webhook.rings.core.keys import RingKey
 
 
 def read(secret: Mapping[str, Any]) -> RingKey:

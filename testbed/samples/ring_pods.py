@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 from typing import Any
 
 from webhook.inject import EngineSettings, InjectionContext, apply, inject
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 
 Pod = dict[str, Any]
 

@@ -9,8 +9,9 @@ from collections.abc import Sequence
 from testbed.services.evidence import query_gateway, variable
 from testbed.services.workload import Pod, until
 from testbed.supervisor.age import former_members
-from webhook.controller.rings.gossip.client import push
-from webhook.rings.gossip.message import GOSSIP_PORT, frame
+from webhook.controller.rounds.client import push
+from webhook.rings.core.service import GOSSIP_PORT
+from webhook.rings.gossip.rumors import frame
 
 _SECONDS = 600
 

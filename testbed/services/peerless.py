@@ -22,9 +22,10 @@ from testbed.services.packages import POSTGRESQL, PROXIES, REPORT_PATH
 from testbed.services.results import Result, report
 from testbed.services.scenario import Run, Scenario
 from testbed.services.workload import LEADER, Pod, Workload, until
-from webhook.controller.rings.gossip.client import push
+from webhook.controller.rounds.client import push
 from webhook.inject.membership import DISCOVERY_LABEL
-from webhook.rings.gossip.message import GOSSIP_PORT, Health, MemberRumor, frame
+from webhook.rings.core.service import GOSSIP_PORT
+from webhook.rings.gossip.rumors import Health, MemberRumor, frame
 
 REPLACED, REPLACED_IN_CONTROL, AT_A_TIME = 300, 60, 4
 MAX_GROWTH = 0.1

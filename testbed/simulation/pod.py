@@ -13,7 +13,7 @@ from testbed.supervisor.running.service import HEALTHY, Package
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.inject import record, saved_state
 from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME
-from webhook.rings.pods import SELECTOR
+from webhook.rings.core.pods import SELECTOR
 
 BEHAVIOR = "simulated.service/behavior"
 """This annotation holds the fields of the `Package` that the pod runs, as JSON, such as {"exits_after": 0}.

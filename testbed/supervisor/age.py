@@ -10,8 +10,8 @@ from hashlib import sha256
 from uuid import UUID
 
 from webhook.inject.annotations.binds import ServiceBind
-from webhook.rings.delivery.service_binds import PACKAGE as BOUND_PACKAGE
-from webhook.rings.gossip.message import ElectionRumor, Health, MemberRumor, Rumor, ServiceRumor, SysInfo
+from webhook.rings.binds.service_binds import PACKAGE as BOUND_PACKAGE
+from webhook.rings.gossip.rumors import ElectionRumor, Health, MemberRumor, Rumor, ServiceRumor, SysInfo
 
 GROUP = "former.default"
 PACKAGE = "acme/former/1.0.0/20260101000000"

@@ -13,7 +13,7 @@ from testbed.supervisor.running.gossip import ALIVE, ROUND_SECONDS
 from testbed.supervisor.running.network import Network
 from testbed.supervisor.running.saved import SavedState
 from testbed.supervisor.running.supervisor import Supervisor
-from webhook.rings.gossip.message import ElectionRumor, Health, MemberRumor, Rumor, frame
+from webhook.rings.gossip.rumors import ElectionRumor, Health, MemberRumor, Rumor, frame
 
 A, B, C, D, E, F = ADDRESSES = [f"10.0.0.{n}" for n in range(1, 7)]
 DEAD = "10.9.9.9"

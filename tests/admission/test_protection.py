@@ -9,8 +9,8 @@ import pytest
 from testbed.samples.pods import patched
 from webhook.admission.protection import Protection, ReplicationCheck, read_protection
 from webhook.inject import record
-from webhook.rings.data_volume import DataVolume
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.data_volume import DataVolume
+from webhook.rings.core.pod_parser import ring_pod
 
 VOLUMES = [{"name": "claim", "persistentVolumeClaim": {"claimName": "data-0"}}, {"name": "scratch", "emptyDir": {}}]
 COMMAND = {"readinessProbe": {"exec": {"command": ["/has-caught-up"]}}}

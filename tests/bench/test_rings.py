@@ -16,7 +16,7 @@ from testbed.servers.scripted import scripted
 from webhook.common.kube.client import Client
 from webhook.common.names.keys import INJECTED
 from webhook.common.names.rings import Ring
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 
 def test_pods_are_members_of_their_ring_without_the_webhook() -> None:

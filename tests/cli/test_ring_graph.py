@@ -10,8 +10,8 @@ from testbed.servers.apiserver import FakeApiServer
 from webhook.cli.output.ring_graph import as_dot, as_text
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import RingStatus, Scope
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 
 
 def rings(*members: RingPod) -> Sequence[RingStatus]:

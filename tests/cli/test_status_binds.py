@@ -6,7 +6,7 @@ import pytest
 
 from tests.cli.test_status_gateways import FIRST_POD, all_findings
 from tests.cli.test_status_services import log, pods, ring_service
-from webhook.rings.delivery.problems import BindCause, BindProblem
+from webhook.rings.binds.problems import BindCause, BindProblem
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.health import RingHealth
 from webhook.rings.reporting.service_state import GroupSummary

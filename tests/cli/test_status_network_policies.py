@@ -9,10 +9,10 @@ import pytest
 
 from testbed.servers.apiserver import FakeApiServer
 from tests.cli.test_status_services import findings, pods, ring_service
-from webhook.rings import service
-from webhook.rings.leadership.record import Copy, Obstacle, Phase, Record, to_text
+from webhook.rings.core import service
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.leaders.record import Copy, Obstacle, Phase, Record, to_text
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pod_parser import ring_pod
 from webhook.rings.reporting.health import NameSample, RingHealth
 
 FIRST = NameSample(1, ("redis-0",))

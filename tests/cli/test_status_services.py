@@ -13,9 +13,9 @@ from testbed.samples.ring_pods import stored
 from testbed.servers.apiserver import FakeApiServer
 from tests.support.kubelet_events import NO_SHELL, NOT_RUNNING, probe_event
 from webhook.common.names.rings import Ring
-from webhook.rings import service
-from webhook.rings.leadership import record
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core import service
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.leaders import record
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import NameSample, RingHealth, to_text
 from webhook.rings.reporting.service_state import CrashingPods, GroupSummary

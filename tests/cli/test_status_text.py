@@ -21,9 +21,9 @@ from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.examine import Secrets, build_report
 from webhook.diagnosis.status.report import RingReport, Scope
 from webhook.packages.images.follow_record import FollowRecord
-from webhook.rings import service
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
+from webhook.rings.core import service
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 from webhook.rings.reporting.health import NameSample, RingHealth, to_text
 
 HEALTH = RingHealth(3, {"redis.default": "cache-1"}, external=NameSample(1, ("192.168.0.7",)))

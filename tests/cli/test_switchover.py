@@ -16,10 +16,10 @@ from webhook.cli.commands import switchover as command
 from webhook.common.names.keys import CHECKS_REPLICATION, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.objects.owners import ARGO_HASH
 from webhook.diagnosis.switchover import GapTimer, SwitchoverError, successor
-from webhook.rings.leadership.record import Copy, Record, to_text
-from webhook.rings.leadership.switchover import Refusal
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.service import LEADER_RECORDS
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.service import LEADER_RECORDS
+from webhook.rings.leaders.record import Copy, Record, to_text
+from webhook.rings.leaders.switchover import Refusal
 
 LEADS = {"habitat.sh/leader": "true"}
 

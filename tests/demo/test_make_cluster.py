@@ -24,7 +24,7 @@ from testbed.demo.cluster.target import DEMO_NAMESPACE
 from testbed.installation.manifests import DEPLOY, as_text, parse
 from testbed.installation.rights import ACCOUNT, NAMESPACE, SERVE_ACCOUNT, user_name
 from tests.demo.running import COMMAND, SCREEN_COLUMNS, WITH_PAGE, Run, assert_ends, descendants, running
-from webhook.rings.pods import SELECTOR
+from webhook.rings.core.pods import SELECTOR
 
 SCREEN_LINES = 45
 

@@ -8,7 +8,7 @@ from testbed.installation.rights import FOLLOW_AND_START_ROLLOUTS, RIGHTS, START
 from tests.deploy.confined import PASSED, add, remove, with_confinement
 from tests.deploy.test_confinement_workloads import KINDS, LABEL, NEW, REFUSED, STATUS, image, workload
 from webhook.common.names.keys import CONFIG_CHECKSUM
-from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER
+from webhook.controller.core.writes import CONFIG_MANAGER
 
 ANNOTATIONS = "/spec/template/metadata/annotations/"
 QUERY = f"?fieldManager={CONFIG_MANAGER}"

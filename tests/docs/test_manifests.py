@@ -29,7 +29,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.rings import Ring
 from webhook.common.objects.selectors import parse_selector
 from webhook.common.plans.catalog import find_plan
-from webhook.rings import service
+from webhook.rings.core import service
 from webhook.rings.reporting import service_state
 
 README = DOCS.parent / "README.md"

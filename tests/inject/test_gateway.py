@@ -13,7 +13,7 @@ from webhook.inject.annotations.demands import Action, Demand, ValueSet
 from webhook.inject.annotations.variables import resolve_env
 from webhook.inject.gateway import GUARD_VARIABLE
 from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE as TOKEN
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 MANAGED = with_redis(gateway_auth="managed")
 BY_DEFAULT = in_shop(gateway_auth="managed")

@@ -7,7 +7,7 @@ import pytest
 from testbed.samples.pods import a_pod, in_shop, with_redis
 from webhook.inject import InjectionContext, Rules, apply, inject
 from webhook.inject.annotations.context import Layer
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 NEEDS_PEERS = [
     ({"topology": "leader"}, {}, "elect a leader"),

@@ -13,7 +13,7 @@ from testbed.samples.pods import a_pod, patched, with_redis
 from tests.support.platforms import needs_proc
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.inject import inject, saved_state
-from webhook.rings.gossip.message import STAND_IN, ElectionRumor, frame
+from webhook.rings.gossip.rumors import STAND_IN, ElectionRumor, frame
 
 READ_ONLY = {"securityContext": {"readOnlyRootFilesystem": True}}
 OWN_PROBE = {"readinessProbe": {"tcpSocket": {"port": 6379}}}

@@ -12,7 +12,7 @@ from testbed import ROOT
 PROBE = """
 from testbed.node.machine import run
 from testbed.rings.model.pods import numbered_pod
-from webhook.controller.rings.gossip.client import HttpGossipClient
+from webhook.controller.rounds.client import HttpGossipClient
 
 client, pod = HttpGossipClient(lambda _: None), numbered_pod(1, address="127.0.0.1")
 run("ip", "link", "set", "lo", "up")

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from tests.support.pods import Case, Pod, cases
 from webhook.common.names.keys import INJECTED
 from webhook.inject import apply, inject, uninject
-from webhook.inject.record import NULL_SUFFIX, USERS_ARGS, Record, checksums
+from webhook.inject.record import NULL_SUFFIX, USERS_ARGS, InjectionRecord, checksums
 from webhook.inject.uninject import LIST_KEYS, PROBES
 
 _OBJECTS = ("labels", "securityContext")
@@ -44,7 +44,7 @@ def forged(draw: st.DrawFn, pod: Pod) -> str:
     )
     containers = [c["name"] for c in (*pod["spec"]["containers"], *(pod["spec"].get("initContainers") or ()))]
     ports = draw(st.dictionaries(st.sampled_from(["gossip_port", "other"]), st.sampled_from([0, 7000, 99999])))
-    return Record("0", draw(st.sampled_from(["gone", *containers])), "", added, created, sums, ports).text()
+    return InjectionRecord("0", draw(st.sampled_from(["gone", *containers])), "", added, created, sums, ports).text()
 
 
 @given(cases(), st.booleans(), st.booleans(), st.data())

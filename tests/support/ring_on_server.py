@@ -9,8 +9,8 @@ from typing import Any
 from testbed.controlplane.client import Cluster
 from testbed.samples.ring_pods import injected_pod
 from webhook.common.names.rings import Ring
-from webhook.rings import service
-from webhook.rings.pods import PEERS_MANAGER
+from webhook.rings.core import service
+from webhook.rings.core.pods import PEERS_MANAGER
 
 
 @dataclass(frozen=True, slots=True)

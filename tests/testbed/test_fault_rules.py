@@ -21,9 +21,9 @@ from testbed.supervisor.running.fencing import FENCED_BY_FOLLOWERS
 from testbed.supervisor.running.gossip import ELECTION
 from testbed.supervisor.running.service import Package
 from testbed.supervisor.running.supervisor import Supervisor
-from webhook.controller.rings.controller import RingController
-from webhook.controller.rings.gossip.loop import HealingLoop
-from webhook.rings.leadership import rules
+from webhook.controller.core.controller import RingController
+from webhook.controller.rounds.loop import RoundLoop
+from webhook.rings.leaders import rules
 
 Start = Callable[..., Run]
 
@@ -39,7 +39,7 @@ def start(monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
         clusters.enter_context(closing(run.cluster))
         run.cluster.run(45)
         assert run.clients.kept
-        monkeypatch.setattr(HealingLoop, "_heal", lambda *_: None)
+        monkeypatch.setattr(RoundLoop, "_run_if_needed", lambda *_: None)
         monkeypatch.setattr(RingController, "_reconcile", lambda *_: None)
         return run
 

@@ -16,8 +16,8 @@ from testbed.rings.model.workload import RING
 from testbed.supervisor.running.service import Package
 from webhook.common.kube.errors import ApiError
 from webhook.common.names.rings import Ring
-from webhook.rings.healing.healer import Healer
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.rounds.runner import RoundRunner
 
 Start = Callable[..., Cluster]
 OTHER_RING = Ring(RING.namespace, "other")
@@ -42,7 +42,7 @@ def test_controller_labels_followers_and_writes_its_events(start: Start) -> None
 
 def test_exception_in_the_controller_ends_the_run(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = start()
-    monkeypatch.delattr(Healer, "heal")
+    monkeypatch.delattr(RoundRunner, "heal")
     with pytest.raises(RuntimeError, match="ring not healed"):
         cluster.run(10)
 

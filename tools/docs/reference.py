@@ -35,7 +35,7 @@ from webhook.diagnosis.check import checks, preinstall
 from webhook.diagnosis.check.framework import Check
 from webhook.inject import decide
 from webhook.inject.reasons import Reason
-from webhook.rings.leadership.switchover import Refusal
+from webhook.rings.leaders.switchover import Refusal
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"

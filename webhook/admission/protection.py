@@ -16,7 +16,7 @@ from webhook.common.objects.image_reference import ImageReference
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.common.objects.volumes import data_folder, is_persistent, mount_containing
 from webhook.common.plans.catalog import Plan, find_plan
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 
 _OWN_HOOKS_FLAG = "--config-from"
 
@@ -97,7 +97,7 @@ class Protection:
         )
 
 
-def read_protection(pod: Mapping[str, Any], injection: Record) -> Protection:
+def read_protection(pod: Mapping[str, Any], injection: InjectionRecord) -> Protection:
     """Return the protection of an injected pod or pod template. `injection` is the record of that injection."""
     annotations, labels = annotations_of(pod), mapping(mapping(pod, "metadata"), "labels")
     container: Mapping[str, Any] = next((c for c in containers_of(pod) if c.get("name") == injection.container), {})
@@ -127,7 +127,7 @@ def asks_supervisor(probe: Mapping[str, Any], service: str) -> bool:
     return string(mapping(probe, "httpGet"), "path").startswith(f"/services/{service}/")
 
 
-def _readiness(container: Mapping[str, Any], injection: Record, service: str) -> ReadinessSource:
+def _readiness(container: Mapping[str, Any], injection: InjectionRecord, service: str) -> ReadinessSource:
     probe = mapping(container, "readinessProbe")
     if not probe:
         return ReadinessSource.NOTHING

@@ -1,8 +1,11 @@
 """Run `habitat-webhook controller`, which maintains rings, certificates and workloads that follow a channel.
 
 `run` builds the controllers that `settings` enables, and `manager` runs them under one leader election. Each controller
-is a `Runnable`: `rings` reconciles rings, `certificates` renews the webhook's certificates, `follow` rolls out promoted
+is a `Runnable`: `core` reconciles rings, `certificates` renews the webhook's certificates, `follow` rolls out promoted
 releases, and `uninjected` reports pods that bypassed the webhook.
+
+`features` adds `healing`, `leaders`, `binds`, `configuration`, and `reporting` to the core, and says which are on. The
+first three talk to Supervisors through `rounds`.
 
 Design decisions:
 

@@ -15,10 +15,10 @@ from webhook.common.runtime.log import Log
 from webhook.common.runtime.process import raise_file_limit
 from webhook.common.runtime.signals import delay_stop, handle_signals
 from webhook.controller.certificates.controller import CertificateController
+from webhook.controller.core.writes import WORKERS
+from webhook.controller.features import Rings
 from webhook.controller.manager import ControllerContext, Manager, Runnable
-from webhook.controller.rings.controller import RingController
-from webhook.controller.rings.metrics import ControllerMetrics
-from webhook.controller.rings.reconcile.writes import WORKERS
+from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.settings import ControllerSettings
 from webhook.controller.uninjected import UninjectedPodChecker
 
@@ -51,8 +51,8 @@ def run(settings: ControllerSettings) -> None:
     context = ControllerContext(
         client, settings, manager.namespace, manager.leading, identity, metrics.exposition, log, manager.lease_is_vacant
     )
-    rings = RingController(context, metrics)
-    runnables: list[Runnable] = [rings]
+    rings = Rings(context, metrics)
+    runnables: list[Runnable] = [rings.core]
     if settings.certificates == "managed":
         runnables.append(CertificateController(context))
     if settings.injection_check:
@@ -61,7 +61,7 @@ def run(settings: ControllerSettings) -> None:
         # Imported only here, so that the feature uses no memory when it is disabled.
         from webhook.controller.follow.controller import FollowController
 
-        runnables.append(FollowController(context, rings.crash_looping, rings.not_listening))
+        runnables.append(FollowController(context, rings.healing.crash_looping, rings.healing.not_listening))
     health = health_server(
         settings.metrics_listen,
         live=manager.liveness_error,
@@ -80,7 +80,7 @@ def run(settings: ControllerSettings) -> None:
         commit=commit(),
     )
     try:
-        manager.run(runnables, delay_stop(stop, rings.is_changing_a_leader, _HANDOVER_SECONDS))
+        manager.run(runnables, delay_stop(stop, rings.leaders.is_changing_a_leader, _HANDOVER_SECONDS))
     finally:
         health.stop()
         client.close()

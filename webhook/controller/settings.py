@@ -13,7 +13,6 @@ import orjson
 from certs.authority import CertificateError, subject_alternative_names
 from certs.rotation import RotationPolicy
 from webhook.common.names.keys import PREFIX
-from webhook.common.names.rings import shared_rings
 from webhook.common.runtime.settings import (
     LOG_LEVELS,
     Bounds,
@@ -26,10 +25,11 @@ from webhook.common.runtime.settings import (
     parse_address,
     setting,
 )
+from webhook.controller.core.settings import CoreSettings
 from webhook.inject.annotations.kinds import URL
 from webhook.packages.images.habitat.defaults import PUBLIC_URL, TARGETS, parse_builder_url, parse_registry_list
-from webhook.rings.config_waves import Pace
-from webhook.rings.leadership.timings import HANDOVER_DELAY
+from webhook.rings.configuration.waves import Pace
+from webhook.rings.leaders.timings import HANDOVER_DELAY
 
 _MODES = ("managed", "none")
 
@@ -38,7 +38,7 @@ SHORT_LEASE = {"lease_duration": 10.0, "lease_renew": 7.0, "lease_retry": 1.0}
 
 
 @dataclass(frozen=True, slots=True)
-class ControllerSettings:
+class ControllerSettings(CoreSettings):
     kubeconfig: Path = setting(Path(), "Kubeconfig file. Default: the pod's ServiceAccount, or else $KUBECONFIG.")
     namespace: str = setting("", "Namespace of the Lease. Default: that of the ServiceAccount, or of the context.")
     lease: str = setting("habitat-webhook-controller", "Name of the Lease for leader election.")
@@ -53,11 +53,6 @@ class ControllerSettings:
     metrics_listen: str = setting(
         "0.0.0.0:8080",
         "Address for /livez, /readyz and /metrics in plain HTTP, as host:port. Port 0 selects a free port.",
-    )
-    shared_rings: str = setting(
-        "",
-        "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace. To admit only some "
-        "namespaces, write name.namespace:guest for each of them.",
     )
     watch_secrets: bool = setting(
         default=False, doc="Also deliver changed Secrets to running Supervisors. Requires permission to read Secrets."
@@ -78,38 +73,16 @@ class ControllerSettings:
         "Seconds between taking a leader out of its Service and appointing the next one. It must be longer than the "
         "nodes need to apply a change of endpoints, and shorter than the preStop hook of the leader's pod.",
     )
-    ring_keys_secret: str = setting(
-        "habitat-webhook-ring-keys",
-        "Secret from which all ring keys are derived, in the namespace of the Lease. Created if it does not exist.",
-    )
-    adopt_keys: str = setting(
-        "default",
-        "Comma-separated names of rings whose existing keys the controller may read if they are not derived from "
-        "--ring-keys-secret. Requires permission to read the Secrets habitat-ring-NAME-key.",
-    )
-    keyless_rings: str = setting(
-        "habitat-webhook-keyless-rings",
-        "ConfigMap that lists the rings that run without a key. It must exist in the namespace of the Lease.",
-    )
     object_labels: str = setting(
         "", 'Additional labels of the objects that the controller creates, as JSON, such as {"team": "platform"}.'
     )
     object_annotations: str = setting("", "Additional annotations of the objects that the controller creates, as JSON.")
-    ring_linger: float = setting(
-        300.0, "Seconds after which the Service of an empty ring without a managed key is deleted."
-    )
     wave_parts: int = setting(4, "Number of waves in which a ring gets a changed configuration.")
     wave_seconds: float = setting(3.0, "Minimum number of seconds between two waves.")
     wave_patience: float = setting(30.0, "Seconds after which a service that is not up again stops the waves.")
-    resync: float = setting(600.0, "Seconds after which every ring is reconciled, even if nothing has changed.")
-    key_check: float = setting(
-        60.0,
-        "Seconds between two checks that a ring's managed key still exists. Less often with hundreds of rings.",
-    )
     injection_check: float = setting(
         300.0, "Seconds between two searches for pods that were not injected, or lack a shell. 0 disables the search."
     )
-    workers: int = setting(16, "Maximum number of concurrent writes to the pods of one ring.")
     log_level: str = setting("info", f"Lowest level that is logged: {', '.join(LOG_LEVELS)}.", choices=LOG_LEVELS)
 
     certificates: str = setting(
@@ -220,21 +193,10 @@ class ControllerSettings:
         except CertificateError as error:
             raise SettingError(f"--service, --tls-names: {error}") from None
 
-    def shared(self) -> frozenset[str]:
-        """Return the shared rings. Raises SettingError."""
-        try:
-            return shared_rings(self.shared_rings)
-        except ValueError as error:
-            raise SettingError(f"--shared-rings: {error}") from None
-
     def object_metadata(self) -> dict[str, dict[str, str]]:
         """Return the additional "labels" and "annotations" of created objects. Raises SettingError."""
         texts = {"labels": self.object_labels, "annotations": self.object_annotations}
         return {name: _parse_metadata(text, f"--object-{name}") for name, text in texts.items() if text}
-
-    def adopted(self) -> frozenset[str]:
-        """Return the names of the rings whose keys may be read."""
-        return frozenset(self.adopt_keys.replace(",", " ").split())
 
     def pace(self) -> Pace:
         """Return the pace at which a changed configuration spreads over a ring. Raises ValueError."""

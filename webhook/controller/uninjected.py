@@ -26,7 +26,7 @@ from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.controller.detection import missing_shell
 from webhook.controller.detection.slipped_through import Suspect, WebhookScope, find_uninjected, suspect
 from webhook.controller.manager import ControllerContext
-from webhook.rings.pods import SELECTOR
+from webhook.rings.core.pods import SELECTOR
 
 NOTE = (
     "Annotated pods were not injected, because the webhook was not available when they were created. "

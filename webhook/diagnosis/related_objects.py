@@ -34,15 +34,15 @@ from webhook.inject.annotations.toml_syntax import parse_toml
 from webhook.inject.files import CONFIG_VOLUME
 from webhook.inject.namespaces import Namespace
 from webhook.inject.workloads import KubeObject, value_at
-from webhook.rings.bound_services import bound_service
-from webhook.rings.config_sources import USER_TOML, Source, SourceVersion, config_source, sources, user_toml
-from webhook.rings.delivery.backends import PORT, find_backend
-from webhook.rings.delivery.offers import Offer, find_fault
-from webhook.rings.delivery.problems import BindProblem
-from webhook.rings.delivery.views import Views
+from webhook.rings.binds.backends import PORT, find_backend
+from webhook.rings.binds.bound_services import bound_service
+from webhook.rings.binds.offers import Offer, find_fault
+from webhook.rings.binds.problems import BindProblem
+from webhook.rings.binds.views import Views
+from webhook.rings.configuration.sources import USER_TOML, Source, SourceVersion, config_source, sources, user_toml
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported_services import Bind
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
 from webhook.rings.reporting.config_findings import source_findings
 from webhook.rings.reporting.health_findings import describe_bind
 

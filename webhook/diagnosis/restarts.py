@@ -16,7 +16,7 @@ from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import mapping
 from webhook.diagnosis.explain.resources import BY_KIND, POD
 from webhook.diagnosis.formatting import format_timestamp
-from webhook.rings.pod_parser import pod_owner
+from webhook.rings.core.pod_parser import pod_owner
 
 RESTARTED_AT = "kubectl.kubernetes.io/restartedAt"
 

@@ -10,10 +10,10 @@ from webhook.common.commands import command
 from webhook.common.findings.links import DOCS_URL
 from webhook.common.names.keys import PREFIX, SWITCHOVER
 from webhook.common.text import join_names, quote_value
-from webhook.rings.leadership.evidence.status import can_lead
-from webhook.rings.leadership.record import Copy, Record
-from webhook.rings.leadership.switchover import ANY, Refusal, forced
-from webhook.rings.pods import LEADS, RingPod
+from webhook.rings.core.pods import LEADS, RingPod
+from webhook.rings.leaders.evidence.status import can_lead
+from webhook.rings.leaders.record import Copy, Record
+from webhook.rings.leaders.switchover import ANY, Refusal, forced
 
 
 class SwitchoverError(Exception):

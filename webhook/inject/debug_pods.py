@@ -12,13 +12,13 @@ from typing import Any
 from webhook.common.names.keys import PEERS, PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.patch import Operation, Patch, Pod
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.uninject import PROBES, is_injected_probe, name_of
 
 _RING_FLAGS = ("--peer=", "--peer-watch-file=", "--topology=")
 
 
-def is_debug_copy(pod: Pod, record: Record) -> bool:
+def is_debug_copy(pod: Pod, record: InjectionRecord) -> bool:
     """Return whether a pod without an owner has injected variables, but none of the injected labels."""
     metadata, injected_labels = mapping(pod, "metadata"), record.members("labels")
     if not metadata.get("name") or metadata.get("ownerReferences"):
@@ -33,7 +33,7 @@ def is_debug_copy(pod: Pod, record: Record) -> bool:
     )
 
 
-def leave_ring(pod: Pod, record: Record) -> list[Operation]:
+def leave_ring(pod: Pod, record: InjectionRecord) -> list[Operation]:
     """Return operations that remove injected probes, peers and the topology, and opt the copy out.
 
     The probes would make the kubelet restart a copy that runs a shell. The topology would make a lone Supervisor wait

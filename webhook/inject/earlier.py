@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from webhook.common.objects.raw import mapping
 from webhook.inject.gateway_scripts import WATCH_TIMEOUT_SECONDS
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.shutdown import sleep_and_timeout
 from webhook.inject.uninject import PROBES, has_edited_timing, is_emptied
 
@@ -33,7 +33,9 @@ class EarlierChoices(NamedTuple):
     """Whether the user has edited the timing of the readiness probe, and it leaves no time to watch the service."""
 
     @classmethod
-    def from_container(cls, container: Mapping[str, Any], record: Record, wrapper: tuple[str, ...]) -> EarlierChoices:
+    def from_container(
+        cls, container: Mapping[str, Any], record: InjectionRecord, wrapper: tuple[str, ...]
+    ) -> EarlierChoices:
         hook = mapping(mapping(container, "lifecycle"), "preStop")
         has_hook = "preStop" in mapping(container, "lifecycle") and "preStop" in record.added.get("lifecycle", ())
         timeout = mapping(container, "readinessProbe").get("timeoutSeconds")

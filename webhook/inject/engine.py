@@ -47,7 +47,7 @@ from webhook.inject.outcome import Outcome
 from webhook.inject.patch import Operation, Patch, Pod, dry_run_patch
 from webhook.inject.pod_fields import check_pod
 from webhook.inject.reasons import Reason
-from webhook.inject.record import COMMAND_LINE, Record, checksums, command_line_sums
+from webhook.inject.record import COMMAND_LINE, InjectionRecord, checksums, command_line_sums
 from webhook.inject.reinject import Merge, operations_between
 from webhook.inject.shell import Shell, find_shell
 from webhook.inject.signs import keeps_entrypoint, runs_supervisor
@@ -124,7 +124,7 @@ def _inject(pod: Pod, context: InjectionContext) -> Outcome:
     return outcome
 
 
-def _inject_again(pod: Pod, stored: Record | None, context: InjectionContext) -> Outcome:
+def _inject_again(pod: Pod, stored: InjectionRecord | None, context: InjectionContext) -> Outcome:
     """Inject a pod that has the record of an earlier injection, or the peers of a pod that it was copied from."""
     earlier = with_current_container(stored, pod) if stored else None
     if earlier and debug_pods.is_debug_copy(pod, earlier):
@@ -373,7 +373,7 @@ class _Injection:
             gateway.check_default(target, spec, shell, self.collector)
         return gateway.desired_variables(secret)
 
-    def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> Record:
+    def _write_record(self, spec: SupervisorSpec, target: Target, annotations: dict[str, str]) -> InjectionRecord:
         """Record in the pod what was written into it."""
         patch, settings = self.patch, self.context.settings
         if annotations:
@@ -381,7 +381,7 @@ class _Injection:
         sums = {name: checksums(parts) for name, parts in patch.parts.items()}
         if self.command_line:
             sums[COMMAND_LINE] = self.command_line
-        new_record = Record(
+        new_record = InjectionRecord(
             version=settings.version,
             commit=settings.commit,
             container=target.name,

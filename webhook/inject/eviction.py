@@ -12,7 +12,7 @@ from typing import Any
 from webhook.common.names.keys import EVICTABLE_VOLUMES
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.volumes import Storage
 
 _EVICTABLE_POD = "cluster-autoscaler.kubernetes.io/safe-to-evict"
@@ -37,7 +37,7 @@ def desired_annotations(
 
 
 def with_later_changes(
-    desired: Mapping[str, Any], present: Mapping[str, Any], old_record: Record, new_record: Record
+    desired: Mapping[str, Any], present: Mapping[str, Any], old_record: InjectionRecord, new_record: InjectionRecord
 ) -> Mapping[str, Any]:
     """Return the desired annotations of an existing pod, without undoing what was set for the autoscaler since."""
     if _EVICTABLE_POD in present or old_record.members("annotations") == new_record.members("annotations"):

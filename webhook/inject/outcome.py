@@ -9,7 +9,7 @@ from webhook.inject.annotations.problems import Problem, UnmetRule
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.patch import Operation
 from webhook.inject.reasons import Reason
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.shell import Shell
 
 
@@ -38,7 +38,7 @@ class Outcome:
     unmet: tuple[UnmetRule, ...] = ()
     """The policy rules that the pod violates."""
 
-    record: Record | None = None
+    record: InjectionRecord | None = None
     """The record of what the operations add."""
 
     advice: tuple[str, ...] = ()

@@ -30,7 +30,7 @@ _STRING_FIELDS = ("version", "container", "digest")
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class InjectionRecord:
     """A description of what was injected into a pod."""
 
     version: str
@@ -78,7 +78,7 @@ class Record:
         names = self.added.get(collection, [])
         return dict(zip_longest(names, self.sums.get(collection, [])[: len(names)]))
 
-    def matches(self, other: Record) -> bool:
+    def matches(self, other: InjectionRecord) -> bool:
         """Return whether two records agree on what can change although no injected part does."""
         own, others = ((record.container, record.ports, record.sums.get(COMMAND_LINE)) for record in (self, other))
         return own == others
@@ -98,7 +98,7 @@ def command_line_sums(command: list[str], args: list[str]) -> list[int]:
     return [len(command), len(args), crc32(orjson.dumps(command + args))]
 
 
-def read(annotations: Mapping[str, Any]) -> Record | None:
+def read(annotations: Mapping[str, Any]) -> InjectionRecord | None:
     """Return the record of an earlier injection, or None if there is no valid one."""
     text = annotations.get(INJECTED)
     if not isinstance(text, str):
@@ -119,7 +119,9 @@ def read(annotations: Mapping[str, Any]) -> Record | None:
     ports = {name: port for name, port in mapping(fields, "ports").items() if is_port(port)}
     commit = fields.get("commit")
     commit = commit if isinstance(commit, str) else ""
-    return Record(fields["version"], fields["container"], fields["digest"], added, created, sums, ports, commit)
+    return InjectionRecord(
+        fields["version"], fields["container"], fields["digest"], added, created, sums, ports, commit
+    )
 
 
 def is_port(value: Any) -> TypeGuard[int]:

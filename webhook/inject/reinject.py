@@ -26,7 +26,7 @@ from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.init_containers import INHERITED_FIELDS, LICENSE, SECURITY_FIELDS, is_injected_mount
 from webhook.inject.patch import Operation, Pod, covers
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.uninject import (
     LIST_KEYS,
     PROBES,
@@ -45,8 +45,8 @@ _CONTAINER_FIELDS = ("containers", "initContainers")
 class Merge:
     """Combines an injected pod, which has `old_record`, with a new injection, which has `new_record`."""
 
-    old_record: Record
-    new_record: Record
+    old_record: InjectionRecord
+    new_record: InjectionRecord
     collector: ProblemCollector
     pod_exists: bool
 

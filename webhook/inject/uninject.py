@@ -17,7 +17,7 @@ from webhook.common.objects.raw import annotations_of, containers_of, mapping, s
 from webhook.inject.annotations.kinds import PROBE_NAMES
 from webhook.inject.membership import ROLE_LABELS
 from webhook.inject.patch import Pod
-from webhook.inject.record import NULL_SUFFIX, USERS_ARGS, Record, checksums, read
+from webhook.inject.record import NULL_SUFFIX, USERS_ARGS, InjectionRecord, checksums, read
 
 PROBES = tuple(f"{name}Probe" for name in PROBE_NAMES)
 LIST_KEYS = {"env": "name", "ports": "name", "volumeMounts": "mountPath", "volumes": "name", "initContainers": "name"}
@@ -35,7 +35,7 @@ def uninject(pod: Pod) -> Pod:
     return pod if record is None else without_injection(pod, with_current_container(record, pod))
 
 
-def with_current_container(record: Record, pod: Pod) -> Record:
+def with_current_container(record: InjectionRecord, pod: Pod) -> InjectionRecord:
     """Return the record with the present name of its container. A renamed container is recognized by its variables."""
     containers = containers_of(pod)
     if any(name_of(container) == record.container for container in containers):
@@ -52,7 +52,7 @@ def name_of(container: Mapping[str, Any]) -> str:
     return container.get("name") or ""
 
 
-def without_injection(pod: Pod, record: Record) -> Pod:
+def without_injection(pod: Pod, record: InjectionRecord) -> Pod:
     """Return a new pod without what the record lists. Everything else is shared with `pod`."""
     metadata = dict(pod["metadata"])
     bare = {**pod, "metadata": metadata}
@@ -76,7 +76,7 @@ def without_injection(pod: Pod, record: Record) -> Pod:
     return bare
 
 
-def injected_entry_test(collection: str, record: Record) -> Callable[[Any], bool]:
+def injected_entry_test(collection: str, record: InjectionRecord) -> Callable[[Any], bool]:
     """Return a predicate for whether an entry of a list was injected."""
     key, injected = LIST_KEYS[collection], record.members(collection)
     if collection == "env":
@@ -122,7 +122,7 @@ def split_probe(probe: Mapping[str, Any]) -> tuple[dict[str, Any], dict[str, Any
     return action, {key: value for key, value in probe.items() if key not in _ACTIONS}
 
 
-def is_injected_probe(container: Mapping[str, Any], name: str, record: Record) -> bool:
+def is_injected_probe(container: Mapping[str, Any], name: str, record: InjectionRecord) -> bool:
     """Return whether a probe was injected. Its timing may have been edited."""
     probe = container.get(name)
     if not isinstance(probe, dict) or not record.has_created(name):
@@ -131,13 +131,13 @@ def is_injected_probe(container: Mapping[str, Any], name: str, record: Record) -
     return is_unchanged(action, next(iter(record.sums.get(name, ())), None))
 
 
-def has_edited_timing(container: Mapping[str, Any], name: str, record: Record) -> bool:
+def has_edited_timing(container: Mapping[str, Any], name: str, record: InjectionRecord) -> bool:
     """Return whether the timing of an injected probe has changed since it was written."""
     probe, sums = container.get(name), record.sums.get(name)
     return isinstance(probe, dict) and bool(sums and not is_unchanged(split_probe(probe)[1], sums[-1]))
 
 
-def _without_injected_parts(container: Mapping[str, Any], record: Record) -> dict[str, Any]:
+def _without_injected_parts(container: Mapping[str, Any], record: InjectionRecord) -> dict[str, Any]:
     bare = dict(container)
     _remove_args(bare, record)
     for name in ("env", "ports", "volumeMounts"):
@@ -162,7 +162,7 @@ def _without_injected_action(part: Mapping[str, Any], kinds: Sequence[str], chec
     return {key: value for key, value in part.items() if key != injected or len(actions) == 1}
 
 
-def _remove_args(container: dict[str, Any], record: Record) -> None:
+def _remove_args(container: dict[str, Any], record: InjectionRecord) -> None:
     """Remove injected args. Of several equal ones, the first was injected, unless the record says otherwise."""
     if isinstance(container.get("args"), list):
         user_counts, injected = (Counter(record.added.get(name, ())) for name in (USERS_ARGS, "args"))
@@ -176,14 +176,16 @@ def _remove_args(container: dict[str, Any], record: Record) -> None:
     _restore_empty_field(container, "args", record)
 
 
-def _remove_list_entries(parent: dict[str, Any], name: str, record: Record) -> None:
+def _remove_list_entries(parent: dict[str, Any], name: str, record: InjectionRecord) -> None:
     if isinstance(parent.get(name), list) and name in record.added:
         was_injected = injected_entry_test(name, record)
         parent[name] = [item for item in parent[name] if not was_injected(item)]
     _restore_empty_field(parent, name, record)
 
 
-def _remove_map_entries(parent: dict[str, Any], name: str, injected: Mapping[str, int | None], record: Record) -> None:
+def _remove_map_entries(
+    parent: dict[str, Any], name: str, injected: Mapping[str, int | None], record: InjectionRecord
+) -> None:
     if isinstance(parent.get(name), dict):
         parent[name] = {
             key: value
@@ -193,7 +195,7 @@ def _remove_map_entries(parent: dict[str, Any], name: str, injected: Mapping[str
     _restore_empty_field(parent, name, record)
 
 
-def _restore_empty_field(parent: dict[str, Any], name: str, record: Record) -> None:
+def _restore_empty_field(parent: dict[str, Any], name: str, record: InjectionRecord) -> None:
     """Make an empty collection absent, null or empty, as it was before the injection."""
     if parent.get(name) in ([], {}):
         if name in record.created:

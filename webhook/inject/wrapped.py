@@ -17,7 +17,7 @@ from webhook.inject.annotations.command_line import parse_command_line
 from webhook.inject.annotations.variables import MAX_STRING_BYTES, TooLongError
 from webhook.inject.annotations.wrapper import ends_with_script
 from webhook.inject.patch import Pod
-from webhook.inject.record import COMMAND_LINE, Record, command_line_sums
+from webhook.inject.record import COMMAND_LINE, InjectionRecord, command_line_sums
 from webhook.inject.signs import runs_supervisor
 from webhook.inject.uninject import name_of
 
@@ -64,7 +64,7 @@ class Wrapper(NamedTuple):
         return {**pod, "spec": spec}
 
 
-def find_wrapper(container: Mapping[str, Any], record: Record) -> Wrapper | None:
+def find_wrapper(container: Mapping[str, Any], record: InjectionRecord) -> Wrapper | None:
     """Return the wrapper that was added since the recorded injection, or None if there is none."""
     command = sequence(container, "command")
     if not command:

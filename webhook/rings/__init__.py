@@ -1,14 +1,9 @@
-"""Model rings, and plan their peers, repairs, and leaders, without any I/O.
+"""Decide what each ring needs, without any I/O. The folders of the same names in `webhook.controller` carry it out.
 
-`pod_parser` reduces a pod to the `RingPod` of `pods`. From the pods alone, `peers`, `service`, `keys`, and
-`config_waves` plan what the controller writes to the API server.
-
-The other modules also use what the Supervisors report. `gossip` encodes and decodes their protocol, and `observation`
-keeps track of their reports. `leadership` decides who leads, `delivery` what binds need, and `healing` puts these
-together: start reading at `healing/healer.py`. `leader_label` and `follower_label` then plan the labels that Services
-select, and `reporting` summarizes the result for Events and `status`.
-
-`webhook.controller.rings` does the I/O. Tests run the same code against simulated Supervisors, in virtual time.
+`core` and `configuration` plan from the pods alone. `healing`, `leaders`, and `binds` also use what the Supervisors
+report, and each plans `messages` to them. `gossip` encodes and decodes their protocol, and `observation` keeps track of
+their reports. `rounds` puts these together: start reading at `rounds/runner.py`. `reporting` summarizes the result for
+Events and `status`. Tests run the same code against simulated Supervisors, in virtual time.
 
 Design decisions:
 
@@ -23,7 +18,7 @@ Design decisions:
 - At most half of a ring is reported as departed within a minute, or within ten seconds in an old ring. A ring falls
   apart if all of its members are reported at once.
 - New pods also get a list of peers. The controller may be unable to reach them. A list must be right at the first
-  attempt, so `peers.py` prefers members that have certainly joined. Until a member has joined, all lists of a ring
+  attempt, so `core/peers.py` prefers members that have certainly joined. Until a member has joined, all lists of a ring
   name the same three pods, because random lists often partition a new ring.
 - Messages are encoded by our own code, and sealed by PyNaCl. Four messages and a fixed greeting take a
   few lines each. `protobuf` and `pyzmq` would add megabytes to the controller's memory. PyNaCl calls libsodium, as the

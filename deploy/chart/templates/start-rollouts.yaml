@@ -1,7 +1,7 @@
 {{- if .Values.rings.startRollouts }}
 {{- $name := include "habitat-webhook.fullname" . }}
 {{- $scope := dict "root" . "component" "controller" }}
-# For rings.startRollouts: permission to start a rollout after a change of configuration. fence-workloads.yaml limits it.
+# For rings.startRollouts: permission to start a rollout after a change of configuration. confinement-workloads.yaml limits it.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

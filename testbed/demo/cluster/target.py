@@ -20,7 +20,7 @@ from testbed.controlplane.programs import ensure_program
 from testbed.demo.terminal import print_line
 from testbed.kubelet.api import KubeletClient
 from testbed.simulation.nodes import SupervisorNodes
-from webhook.rings.pods import SELECTOR
+from webhook.rings.core.pods import SELECTOR
 
 CAN_SIMULATE_SUPERVISORS = sys.platform == "linux"
 """Each simulated Supervisor needs its own loopback address, which only Linux provides."""

@@ -21,8 +21,8 @@ from testbed.demo.terminal import format_table
 from testbed.demo.tour.injection import describe_injection, describe_workload
 from webhook.common.names.keys import PEERS
 from webhook.common.names.rings import Ring
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import LEADS
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import LEADS
 
 _FOLDER = Path(__file__).resolve().parent.relative_to(ROOT)
 _LINK = re.compile(r" \(https://\S+\)")

@@ -1,8 +1,8 @@
 # Each condition of these modules needs a small test whose name says why, or a reason under `redundant`. A path can also
 # be a package. Copy the name of a condition from the output of `python -m testbed.rings.conditions`.
 
-webhook/rings/delivery:
-  tests: [tests/rings/delivery/conditions, tests/rings/delivery/test_repeater.py]
+webhook/rings/binds:
+  tests: [tests/rings/binds/conditions, tests/rings/binds/test_repeater.py]
   redundant:
     "deliverer.Deliverer.plan: always ring_is_old or any((s.service and s.service.binds for s in supervisors))": >-
       It saves keeping the views of a young ring without binds. Such a ring gets the same messages either way.
@@ -14,14 +14,14 @@ webhook/rings/delivery:
     "repeater.BindRepeater.plan: if p.service_binds": It saves memory. Only the entries of consumers are read.
     "views._with_address_of_first: and first": It only narrows the type, because there is no entry without it.
 
-webhook/rings/leadership/rules.py:
-  tests: [tests/rings/leadership/test_rules.py]
+webhook/rings/leaders/rules.py:
+  tests: [tests/rings/leaders/test_rules.py]
 
-webhook/rings/leadership/changes/handover.py:
-  tests: [tests/rings/leadership/changes/test_handover.py]
+webhook/rings/leaders/changes/handover.py:
+  tests: [tests/rings/leaders/changes/test_handover.py]
 
-webhook/rings/leadership/data/in_sync.py:
-  tests: [tests/rings/leadership/data/test_in_sync.py]
+webhook/rings/leaders/data/in_sync.py:
+  tests: [tests/rings/leaders/data/test_in_sync.py]
   redundant:
     "in_sync.with_ready_members: and m is not leader": >-
       A Ready leader would get the same copy twice, and the second replaces the first. Only the order of the copies changes.

@@ -23,7 +23,7 @@ from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.common.names.keys import SWITCHOVER
 from webhook.common.names.rings import Ring
-from webhook.rings.leadership.switchover import forced
+from webhook.rings.leaders.switchover import forced
 
 LOSS_RATE = 0.3
 LAG_SECONDS = 8.0

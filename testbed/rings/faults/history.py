@@ -57,7 +57,7 @@ def generate(seed: int) -> History:
     situation = None if seed % 3 else SITUATIONS[seed // 3 % len(SITUATIONS)]
     setup = _draw_setup(random, random.choice(situation.packages) if situation else "")
     setup = _with_past(Random(f"past {seed}"), setup)
-    [kind] = random.choices(("planned", "edit", "failure"), (15, 0 if setup.has_standbys else 12, 73))
+    [kind] = random.choices(("planned", "edit", "failure"), (15, 0 if setup.has_passive_followers else 12, 73))
 
     def draw(kinds: Mapping[str, Kind], moment: Moment, longest: float) -> Step:
         actions = [action for action in kinds if _is_possible(setup, action)]
@@ -109,7 +109,7 @@ def _is_possible(setup: Setup, action: str) -> bool:
         return setup.package.is_ranked
     if action == "move_data":
         return setup.volume is Volume.CLAIM
-    return not setup.has_standbys or action not in _NEED_READY_FOLLOWERS
+    return not setup.has_passive_followers or action not in _NEED_READY_FOLLOWERS
 
 
 def _draw_setup(random: Random, kind: str = "") -> Setup:

@@ -27,7 +27,7 @@ from testbed.rings.faults.history import generate
 from testbed.rings.faults.runner import Run, prepare_process
 
 CATALOGUE = Path(__file__).with_suffix(".yaml")
-PACKAGE = "webhook.rings.leadership"
+PACKAGE = "webhook.rings.leaders"
 MODULES = (
     "changes.appointment",
     "changes.failover",

@@ -1,4 +1,4 @@
-# Small mistakes in webhook/rings/leadership, which histories must find. `make test-mutations` runs them.
+# Small mistakes in webhook/rings/leaders, which histories must find. `make test-mutations` runs them.
 
 # Each of the six rules, removed.
 - {chosen: true, function: rules.has_the_data, old: "not keeps_data(group, record)", new: "True", seed: 69}
@@ -29,8 +29,8 @@
 
 # Generated.
 - function: data.edits._has_data
-  old: other.moved_from or not (other.in_sync or other.data_lost_at) or other.followers is Followers.STANDBYS
-  new: not (other.in_sync or other.data_lost_at) or other.followers is Followers.STANDBYS
+  old: other.moved_from or not (other.in_sync or other.data_lost_at) or other.followers is Followers.PASSIVE
+  new: not (other.in_sync or other.data_lost_at) or other.followers is Followers.PASSIVE
   survives: The pods wait in either case, but their message names another group. A unit test covers that.
 - function: effects.roles.repair
   old: other is not member
@@ -59,8 +59,8 @@
   new: leader and leader.has_crashed_since(record.leader)
   seed: 255
 - function: data.in_sync.keeps_data
-  old: bool(record.in_sync) and (not group.stateless) and (record.followers is not Followers.STANDBYS)
-  new: not group.stateless and record.followers is not Followers.STANDBYS
+  old: bool(record.in_sync) and (not group.stateless) and (record.followers is not Followers.PASSIVE)
+  new: not group.stateless and record.followers is not Followers.PASSIVE
   seed: 66
 - function: changes.handover._may_appoint
   old: handover.unlabeled_at is None or handover.stepped_down_at is None
@@ -75,7 +75,7 @@
   old: rules.has_data_in_old_pods(group)
   new: 'False'
   seed: 87
-- function: evidence.readiness.has_standbys
+- function: evidence.readiness.has_passive_followers
   old: timings.FIRST_COPY
   new: timings.FIRST_COPY / 2
   seed: 72
@@ -83,7 +83,7 @@
   old: replace(copy, since=group.now // 1)
   new: copy if copy.claim else replace(copy, since=0, epoch=0)
   seed: 78
-- function: evidence.readiness.has_standbys
+- function: evidence.readiness.has_passive_followers
   old: member.replicates(leader) and (not member.has_been_ready) and (not member.crashed_at)
   new: member.replicates(leader) and (not member.crashed_at)
   seed: 69
@@ -95,12 +95,12 @@
   old: not self.is_ready or now - self.crashed_at < timings.RECENT_CRASH
   new: not self.is_ready
   seed: 255
-- function: evidence.readiness.has_standbys
+- function: evidence.readiness.has_passive_followers
   old: timings.EMPTY_COPY
   new: timings.EMPTY_COPY / 2
   survives: It matters only before the first follower is Ready, when no history has a fault. A unit test covers it.
 - function: data.in_sync._with_kind_of_followers
-  old: has_standbys(group, leader)
+  old: has_passive_followers(group, leader)
   new: 'True'
   seed: 69
 - function: data.in_sync.with_epochs

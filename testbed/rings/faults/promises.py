@@ -17,7 +17,7 @@ from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence
 from webhook.inject.membership import FOLLOWER_LABEL
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 OUTAGE_SECONDS = 90.0
 
@@ -101,7 +101,7 @@ def _flaw(cluster: Cluster, pod: Pod, leader: Pod) -> str:
         return "does not follow the leader"
     if SWITCHOVER in stored.annotations:
         return "has a request without a response"
-    if cluster.setup.has_standbys:
+    if cluster.setup.has_passive_followers:
         return ""
     if not stored.ready or cluster.clock.now - stored.ready_changed_at < STABLE_SECONDS:
         return "is not Ready"

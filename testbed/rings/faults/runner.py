@@ -23,8 +23,8 @@ from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.kubelet import OwnState, Pod
 from testbed.supervisor.age import former_members
 from testbed.supervisor.running.supervisor import PERSIST_SECONDS, Supervisor
-from webhook.rings.gossip.message import frame
-from webhook.rings.leadership.record import Obstacle, Phase
+from webhook.rings.gossip.rumors import frame
+from webhook.rings.leaders.record import Obstacle, Phase
 
 HELP_SECONDS = 90.0
 """A person looks at a group that is not at rest after this time."""
@@ -85,7 +85,7 @@ class Run:
 
     def _play_steps(self) -> None:
         cluster, clock = self.cluster, self.cluster.clock
-        cluster.run(STANDBY_SECONDS if cluster.setup.has_standbys else 0)
+        cluster.run(STANDBY_SECONDS if cluster.setup.has_passive_followers else 0)
         self._add_former_members()
         cluster.run(PERSIST_SECONDS if cluster.setup.own_state is OwnState.KEPT else 0)  # No election is saved sooner.
         for step in self.history.steps:

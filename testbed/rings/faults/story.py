@@ -11,8 +11,8 @@ from testbed.rings.model.cluster import Cluster
 from testbed.rings.model.kubelet import OwnState, Pod
 from testbed.supervisor.running.gossip import CONFIRMED, SUSPECT
 from testbed.supervisor.running.supervisor import Supervisor
-from webhook.rings.leadership.record import Record, from_text
-from webhook.rings.service import LEADER_RECORDS
+from webhook.rings.core.service import LEADER_RECORDS
+from webhook.rings.leaders.record import Record, from_text
 
 _DOUBTS = {SUSPECT: "suspect", CONFIRMED: "confirmed"}
 

@@ -17,9 +17,9 @@ from webhook.common.names.rings import Ring
 from webhook.controller.settings import ControllerSettings
 from webhook.inject.env import RING_KEY
 from webhook.inject.membership import LEADER_LABEL, PEERS_VOLUME, RING_LABEL
-from webhook.inject.record import Record
-from webhook.rings import keys, service
-from webhook.rings.pods import DELETION_COST, PEERS_MANAGER, RESTORE_LABEL, SELECTOR
+from webhook.inject.record import InjectionRecord
+from webhook.rings.core import keys, service
+from webhook.rings.core.pods import DELETION_COST, PEERS_MANAGER, RESTORE_LABEL, SELECTOR
 
 EPOCH = 1_760_000_000
 """The wall-clock time at which a run begins."""
@@ -38,7 +38,7 @@ MASTER_KEY = keys.MasterKey(datetime.fromtimestamp(EPOCH, UTC).strftime("%Y%m%d%
 
 Object = dict[str, Any]
 
-_RECORD = Record("0.1.0", CONTAINER, "digest").text()
+_RECORD = InjectionRecord("0.1.0", CONTAINER, "digest").text()
 
 
 class Volume(StrEnum):

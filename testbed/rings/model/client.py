@@ -1,4 +1,4 @@
-"""Build Supervisors, reports, and clients for tests of the healer. The Supervisor in pod N has the member id "idN"."""
+"""Build Supervisors, reports, and clients for tests of rounds. The Supervisor in pod N has the member id "idN"."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ import orjson
 
 from testbed.rings.model.pods import NOW, numbered_pod
 from testbed.supervisor.running.supervisor import Supervisor
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.large_response import parse_large_state
-from webhook.rings.gossip.message import Health, Rumor, frame
 from webhook.rings.gossip.reported import (
     NO_FOCUS,
     Election,
@@ -23,9 +23,9 @@ from webhook.rings.gossip.reported import (
     parse_position,
     parse_reported_state,
 )
+from webhook.rings.gossip.rumors import Health, Rumor, frame
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.pods import RingPod
 
 GROUP = "web.default"
 LARGE_RING = 200

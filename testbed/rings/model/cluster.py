@@ -62,7 +62,7 @@ class Setup:
         return self.package.replicates and not self.stateless
 
     @property
-    def has_standbys(self) -> bool:
+    def has_passive_followers(self) -> bool:
         """Whether only the leader is ever Ready."""
         return self.probes_replication and not self.package.replicates and not self.stateless
 

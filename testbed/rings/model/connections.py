@@ -11,8 +11,8 @@ from testbed.rings.model.kubelet import Nodes
 from testbed.rings.model.tasks import Task, sleep
 from testbed.supervisor.running.supervisor import Supervisor
 from webhook.common.names.rings import Ring
+from webhook.rings.core.pods import RingPod
 from webhook.rings.observation.client import Disconnect
-from webhook.rings.pods import RingPod
 
 CONNECT_SECONDS = 1.0
 """The time that a connection to a silent address takes to fail."""

@@ -17,15 +17,15 @@ from webhook.cli.commands.controller import controller as command
 from webhook.common.findings.model import FindingKind
 from webhook.common.kube.election import LeaseElection
 from webhook.common.names.rings import Ring
+from webhook.controller.features import Rings, Runtime
 from webhook.controller.manager import ControllerContext
-from webhook.controller.rings.controller import RingController, Runtime
-from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.settings import ControllerSettings
-from webhook.rings.gossip.message import Rumor
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import NO_FOCUS, Focus, ReportedState
-from webhook.rings.healing.observer import SILENCE_SECONDS
+from webhook.rings.gossip.rumors import Rumor
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pods import RingPod
+from webhook.rings.rounds.observer import SILENCE_SECONDS
 
 MAX_RECONCILE_SECONDS = 0.1
 MAX_ROUND_SECONDS = 0.2
@@ -90,8 +90,8 @@ class LinkClient(ModelClient):
         return error
 
 
-class _HealingWorkers:
-    """Stands in for the threads and the sockets on which the real controller heals rings."""
+class _RoundWorkers:
+    """Stands in for the threads and the sockets on which the real controller runs rounds."""
 
     def __init__(self, owner: Controller, process: Callable[[Ring], None], on_closed: Callable[[Ring], None]) -> None:
         self.queue = owner.new_queue(MAX_ROUND_SECONDS, process, connects=True)
@@ -166,9 +166,9 @@ class Controller:
             queue=partial(self.new_queue, MAX_RECONCILE_SECONDS, self._reconcile),
             recorder=lambda _context, _name: self._events,
             gossip_client=lambda key_of, *_: LinkClient(link, self.log, key_of),
-            healing_workers=partial(_HealingWorkers, self),
+            round_workers=partial(_RoundWorkers, self),
         )
-        self.rings = RingController(context, metrics, runtime)
+        self.rings = Rings(context, metrics, runtime)
         self._tick()
 
     def log(self, level: str, message: str, **fields: Any) -> None:
@@ -220,7 +220,7 @@ class Controller:
         return self.informers[name]
 
     def _reconcile(self, ring: Ring) -> None:
-        self.rings.process(ring)
+        self.rings.core.process(ring)
 
     def _tick(self) -> None:
         """Stall or restart the watches, and take one turn of `LeaseElection.run`."""
@@ -238,8 +238,8 @@ class Controller:
         if self.lists_behind:
             self.connect(self.lists_behind)
             self.lists_behind = 0.0
-        self.rings.on_started_leading()
+        self.rings.core.on_started_leading()
 
     def _on_stopped_leading(self) -> None:
         self.leading = False
-        self.rings.on_stopped_leading()
+        self.rings.core.on_stopped_leading()

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 from testbed.samples.ring_pods import with_fields
 from webhook.common.names.rings import Ring
-from webhook.rings.pods import Owner, RingPod
+from webhook.rings.core.pods import Owner, RingPod
 
 NOW = 1_800_000_000.0
 RING, SHARED = Ring("shop", "default"), Ring("infra", "shared")

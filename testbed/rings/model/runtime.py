@@ -19,7 +19,7 @@ from webhook.common.kube.informer import Informer
 from webhook.common.kube.queue import WorkQueue
 from webhook.common.names.rings import Ring
 from webhook.common.runtime import backoff
-from webhook.controller.rings.reconcile import leaders
+from webhook.controller.leaders import labels
 
 MAX_LAG_SECONDS = 0.5
 """The maximum delay of a watch event. Each has its own delay, so the events of two pods can arrive out of order."""
@@ -50,7 +50,7 @@ class VirtualTime:
         replacements: list[tuple[ModuleType, str, object]] = [
             (election, "boot_clock", self.monotonic),
             (backoff, "_generator", self.random),
-            (leaders, "uuid4", self.uuid4),
+            (labels, "uuid4", self.uuid4),
             *[(module, "time", self) for module in _modules_that_read_the_clock()],
         ]
         originals = [(module, name, getattr(module, name)) for module, name, _ in replacements]
@@ -65,7 +65,9 @@ class VirtualTime:
 
 @cache
 def _modules_that_read_the_clock() -> list[ModuleType]:
-    modules = (module for name, module in sys.modules.items() if name.startswith("webhook.controller.rings."))
+    folders = ("core", "rounds", "healing", "leaders", "configuration", "reporting")
+    prefixes = tuple(f"webhook.controller.{folder}." for folder in folders)
+    modules = (module for name, module in sys.modules.items() if name.startswith(prefixes))
     return [module for module in modules if hasattr(module, "time")]
 
 

@@ -11,7 +11,7 @@ from testbed.rings.model.apiserver import StoredPod
 from testbed.rings.model.kubelet import Nodes, Pod, Template
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
-from webhook.rings.pods import DELETION_COST
+from webhook.rings.core.pods import DELETION_COST
 
 RING = Ring("apps", "default")
 NAME = "web"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from webhook.common.objects.owners import ARGO_HASH, DEPLOYMENT_HASH, REVISION_HASH, Workload
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 LONG = "x" * 50
 

@@ -16,7 +16,7 @@ from testbed import ROOT
 from tools.docs.metrics_page import roles
 from webhook.common.runtime.metrics import Metric, MetricsRegistry
 from webhook.controller.certificates import metrics as certificates
-from webhook.controller.rings import metrics as ring
+from webhook.controller.core import metrics as ring
 from webhook.inject.reasons import Reason
 
 ALL = [metric for declared in roles().values() for metric in declared.values()]

@@ -24,8 +24,8 @@ from webhook.controller.manager import ControllerContext
 from webhook.controller.settings import ControllerSettings
 from webhook.packages.images.follow_record import FollowRecord
 from webhook.packages.images.habitat.release import Release
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 
 MINUTE = timedelta(minutes=1)
 

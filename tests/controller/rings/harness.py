@@ -10,13 +10,13 @@ from tests.common.kube.conftest import CapturedLog
 from tests.support.fake_client import FakeClient
 from webhook.common.kube.queue import WorkQueue
 from webhook.common.names.rings import Ring
+from webhook.controller.core.reconciliation import Reconciliation
+from webhook.controller.features import Rings, Runtime
 from webhook.controller.manager import ControllerContext
-from webhook.controller.rings.controller import RingController
-from webhook.controller.rings.metrics import ControllerMetrics
-from webhook.controller.rings.reconcile.reconciler import ReconcileResult
+from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.settings import ControllerSettings
-from webhook.rings import service
-from webhook.rings.pods import RingPod
+from webhook.rings.core import service
+from webhook.rings.core.pods import RingPod
 
 Object = dict[str, Any]
 
@@ -63,13 +63,14 @@ class Harness:
             self.metrics.exposition,
             self.log,
         )
-        self.controller = RingController(context, self.metrics)
-        self.controller._queue = self.queue = WorkQueue(lambda ring: ring.namespace, clock=time.monotonic)
-        self.controller._events.event = lambda regarding, kind, note, action="": self.events.append(
+        self.queue = WorkQueue(lambda ring: ring.namespace, clock=time.monotonic)
+        self.rings = Rings(context, self.metrics, Runtime(queue=lambda: self.queue))
+        self.controller = self.rings.core
+        self.controller.context.events.event = lambda regarding, kind, note, action="": self.events.append(
             Event(regarding["kind"], kind.event_type, kind.code, note, action)
         )
         self.controller._leading.set()
-        self.reconciler = self.controller._reconciler
+        self.reconciler = self.controller.reconciler
 
     def watch(self, *pods: RingPod, ring: Ring = RING) -> None:
         """Make the watches report exactly these pods for a ring, and the current Services."""
@@ -80,7 +81,7 @@ class Harness:
             self.controller._on_pod(None, pod)
         self.reconciler.services.store = {k: v for k, v in self.api.objects["services"].items() if service.is_ours(v)}
 
-    def reconcile(self, *pods: RingPod, ring: Ring = RING) -> ReconcileResult:
+    def reconcile(self, *pods: RingPod, ring: Ring = RING) -> Reconciliation:
         """Report these pods, and reconcile their ring once."""
         ring = self.controller._index.ring_of(pods[0]) if pods else ring
         self.watch(*pods, ring=ring)

@@ -10,13 +10,13 @@ import pytest
 from testbed.rings.model.client import ScriptedClient, pod, reported
 from testbed.rings.model.pods import NOW, RING
 from testbed.samples.ring_pods import injected_pod, stored
-from webhook.controller.rings.gossip.client import HttpGossipClient
+from webhook.controller.rounds.client import HttpGossipClient
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import Scope
 from webhook.inject.startup import script
-from webhook.rings.healing.healer import Healer
+from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.observation.ports import PortChecker
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.rounds.runner import RoundRunner
 
 
 def ready_after(seconds, number, **fields):
@@ -43,14 +43,14 @@ def check(checker, pods, *times):
 
 def test_release_that_stops_listening_is_an_error_an_event_and_a_reason_to_roll_back(harness, clock):
     old, new = ready_after(2, 1), ready_after(31, 2)
-    healer = Healer(Client(new))
+    runner = RoundRunner(Client(new))
     harness.api.add_service(RING)
     for pods in [old], [old, new], [new], [new], [new]:
         harness.watch(*pods)
-        harness.controller._on_healed(RING, healer.heal(pods, clock.now))
+        harness.rings.rounds.on_round(RING, runner.run(pods, clock.now))
         harness.reconcile(*pods)
         clock.now += 15
-    assert harness.controller.not_listening() == [new]
+    assert harness.rings.healing.not_listening() == [new]
     assert [event.reason for event in harness.service_events()].count("PortsClosed") == 1
     report = build_report([new], harness.api.objects["services"].values(), {}, Scope())
     assert ("PortsClosed", ("shop/web-2",)) in [(finding.kind.code, finding.pods) for finding in report.all_findings]

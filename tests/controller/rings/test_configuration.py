@@ -11,13 +11,13 @@ from testbed.samples.ring_pods import with_fields
 from tests.controller.rings.harness import Harness
 from webhook.common.kube.client import ApiError
 from webhook.common.objects.owners import ARGO_HASH
-from webhook.controller.rings.reconcile.config_rollouts import DEBOUNCE_SECONDS
-from webhook.controller.rings.reconcile.config_sources import ObjectVersion
-from webhook.rings import service
-from webhook.rings.config_sources import generation
+from webhook.controller.configuration.rollouts import DEBOUNCE_SECONDS
+from webhook.controller.configuration.sources import ObjectVersion
+from webhook.rings.configuration.sources import generation
+from webhook.rings.core import service
+from webhook.rings.core.pods import Owner
 from webhook.rings.observation.reconfiguration import Outcome
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.pods import Owner
 from webhook.rings.reporting import service_state
 
 REFUSAL = ApiError(403, "Forbidden", "a rule forbids this")
@@ -29,7 +29,7 @@ def write(harness, text, key="user.toml", **other_keys):
     source = {"metadata": {"name": "settings", "resourceVersion": str(data)}, "data": data}
     harness.api.objects["configmaps"]["shop/settings"] = source
     watched = {"shop/settings": ObjectVersion("shop", "settings", str(data))}
-    harness.reconciler.sources.watched = {"ConfigMap": watched}
+    harness.rings.configuration.sources.watched = {"ConfigMap": watched}
     return generation("ConfigMap", source)
 
 
@@ -67,7 +67,7 @@ def test_crash_that_a_supervisor_reports_stops_the_waves_with_one_event(harness,
     updated = pod(3, write(harness, "a = 1"))
     harness.reconcile(pod(2), pod(3))
     for member, outcome in ((pod(3), Outcome.UP), (updated, Outcome.CRASHED), (updated, Outcome.CRASHED)):
-        harness.reconciler.waves.record(RING, [LiveSupervisor(member, "id", reconfiguration=outcome)])
+        harness.rings.configuration.waves.observe(RING, [LiveSupervisor(member, "id", reconfiguration=outcome)])
         clock.now += 10
         harness.reconcile(pod(2), updated)
     assert patched(harness) == ["web-3"]

@@ -14,11 +14,12 @@ from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
-from webhook.controller.rings.reconcile.services import FOREIGN_RETRY_SECONDS
-from webhook.controller.rings.reconcile.writes import AnnotationChange
-from webhook.rings import service
-from webhook.rings.pods import UNKNOWN
-from webhook.rings.service import KEY_REVISION
+from webhook.controller.core.reconciliation import Reconciliation
+from webhook.controller.core.services import FOREIGN_RETRY_SECONDS
+from webhook.controller.core.writes import AnnotationChange
+from webhook.rings.core import service
+from webhook.rings.core.pods import UNKNOWN
+from webhook.rings.core.service import KEY_REVISION
 
 POD = numbered_pod(1)
 QUOTA = ApiError(403, "Forbidden", "exceeded quota")
@@ -115,9 +116,9 @@ def test_peers_are_written_first_to_a_pod_without_any_unless_its_last_write_has_
     harness = Harness(workers=1)
     harness.api.refusals["web-22"] = QUOTA
     for position, succeeded in ((0, False), (-1, True), (0, True)):
-        batch = harness.reconciler.peers.reconcile(PODS, {})
+        harness.reconciler.peers.reconcile(run := Reconciliation(RING, PODS))
         assert harness.api.calls[position] == "patch pods shop/web-22"
-        assert (batch.succeeded, batch.should_continue, len(batch.results)) == (succeeded, False, 21)
+        assert (run.pods_written, run.requeue_after, len(harness.api.calls)) == (succeeded, None, 21)
         harness.api.calls, harness.api.refusals = [], {}
 
 

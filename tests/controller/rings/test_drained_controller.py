@@ -16,7 +16,7 @@ def test_only_the_active_controller_is_busy_until_the_successor_has_the_label():
 
         def busy() -> list[bool]:
             with cluster._time.installed():
-                return [controller.rings.is_changing_a_leader() for controller in cluster.controllers.values()]
+                return [controller.rings.leaders.is_changing_a_leader() for controller in cluster.controllers.values()]
 
         assert cluster.wait(lambda: cluster.workload.is_available)
         assert busy() == [False, False]

@@ -23,7 +23,7 @@ from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.connections import CONNECT_SECONDS, IdleConnections, Link, Losses
 from testbed.rings.model.kubelet import OwnState
 from testbed.supervisor.running.service import Package
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 
 def check(*options: str) -> subprocess.CompletedProcess[str]:

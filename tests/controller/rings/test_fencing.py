@@ -16,7 +16,7 @@ from testbed.rings.model.cluster import WORKERS, Setup
 from testbed.rings.model.kubelet import Pod
 from testbed.supervisor.running.fencing import FENCED_BY_FOLLOWERS
 from tests.support.searches import tries
-from webhook.rings.leadership.timings import step_down_seconds
+from webhook.rings.leaders.timings import step_down_seconds
 
 Start = Callable[..., Run]
 

@@ -13,11 +13,11 @@ from tests.controller.rings.harness import Harness
 from tests.controller.rings.test_leaders import ONE, THREE, TWO, as_leader, replaced, report
 from webhook.common.names.keys import SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
-from webhook.rings.leadership.effects.follower_label import SwitchoverResponse, follower_changes
-from webhook.rings.leadership.effects.leader_label import LabelChange
-from webhook.rings.leadership.state import ChangeReason, Leadership
-from webhook.rings.leadership.switchover import Refusal
-from webhook.rings.pods import LEADS, RingPod
+from webhook.rings.core.pods import LEADS, RingPod
+from webhook.rings.leaders.effects.follower_label import SwitchoverResponse, follower_changes
+from webhook.rings.leaders.effects.leader_label import LabelChange
+from webhook.rings.leaders.state import ChangeReason, Leadership
+from webhook.rings.leaders.switchover import Refusal
 
 
 def as_follower(pod: RingPod, **fields: Any) -> RingPod:

@@ -12,13 +12,13 @@ from prometheus_client.parser import text_string_to_metric_families
 from testbed.rings.model.pods import NOW, RING, SHARED, numbered_pod
 from tests.controller.rings.harness import Harness
 from webhook.common.names.rings import Ring
-from webhook.controller.rings import group_metrics
-from webhook.rings.healing.healer import HealResult
-from webhook.rings.leadership.record import Copy, Followers, Obstacle, Phase, Record
-from webhook.rings.leadership.state import Change, ChangeReason, Leadership
+from webhook.controller.reporting import group_metrics
+from webhook.rings.core.pods import Owner, RingPod
+from webhook.rings.leaders.record import Copy, Followers, Obstacle, Phase, Record
+from webhook.rings.leaders.state import Change, ChangeReason, Leadership
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.pods import Owner, RingPod
+from webhook.rings.rounds.result import RoundResult
 
 GROUP = "redis.default"
 
@@ -36,7 +36,7 @@ RECORD = Record(leader=COPIES[0], in_sync=COPIES, followers=Followers.REPLICAS, 
 def heal(harness: Harness, *pods: RingPod, ring: Ring = RING, record: Record = RECORD, **fields: Any) -> None:
     harness.watch(*pods, ring=ring)
     leadership = {pod.service_group: Leadership(record=record, **fields) for pod in pods}
-    harness.controller._on_healed(ring, HealResult(leadership=leadership))
+    harness.rings.rounds.on_round(ring, RoundResult(leadership=leadership))
 
 
 def scrape(harness: Harness, name: str = "") -> dict[str, float]:
@@ -105,7 +105,7 @@ def test_stateless_group_and_standbys_have_no_count_of_copies() -> None:
     harness = Harness()
     heal(harness, *(replace(pod, stateless=True) for pod in PODS))
     assert scrape(harness, "group_members_with_data") == {}
-    heal(harness, *PODS, record=replace(RECORD, followers=Followers.STANDBYS))
+    heal(harness, *PODS, record=replace(RECORD, followers=Followers.PASSIVE))
     assert scrape(harness, "group_members_with_data") == {}
 
 
@@ -144,11 +144,11 @@ def test_crash_loops_are_counted_by_workload() -> None:
         numbered_pod(3, template_hash="db-c", owner=Owner("apps/v1", "StatefulSet", "db", "3")),
     ]
     harness.watch(*pods)
-    harness.controller._on_healed(
-        RING, HealResult([LiveSupervisor(p, p.uid, crash_loop=CrashLoop("run", 3)) for p in pods])
+    harness.rings.rounds.on_round(
+        RING, RoundResult([LiveSupervisor(p, p.uid, crash_loop=CrashLoop("run", 3)) for p in pods])
     )
     assert scrape(harness, "workload_crash_looping_pods") == {"shop Deployment web": 2, "shop StatefulSet db": 1}
-    harness.controller._on_healed(RING, HealResult([LiveSupervisor(pod, pod.uid) for pod in pods]))
+    harness.rings.rounds.on_round(RING, RoundResult([LiveSupervisor(pod, pod.uid) for pod in pods]))
     assert scrape(harness) == {}
 
 

@@ -12,8 +12,8 @@ from testbed.rings.model.pods import RING, SHARED, numbered_pod
 from testbed.samples.ring_pods import injected_pod, stored
 from tests.controller.rings.harness import Api, Harness
 from webhook.common.names.rings import Ring
-from webhook.controller.rings.index import MAX_SEPARATE_PODS, PodIndex
-from webhook.rings.pods import Owner, RingPod
+from webhook.controller.core.index import MAX_SEPARATE_PODS, PodIndex
+from webhook.rings.core.pods import Owner, RingPod
 
 PEERS = ("10.0.0.2",)
 

@@ -11,10 +11,10 @@ from testbed.samples.ring_keys import read
 from tests.controller.rings.harness import Api, Harness
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
-from webhook.controller.rings.reconcile.services import WATCH_LAG_SECONDS
+from webhook.controller.core.services import WATCH_LAG_SECONDS
 from webhook.inject.annotations.binds import ServiceBind
-from webhook.rings import keys, service
-from webhook.rings.keys import RingKey
+from webhook.rings.core import keys, service
+from webhook.rings.core.keys import RingKey
 
 MASTER = "habitat-webhook/habitat-webhook-ring-keys"
 OWN, GUEST = "infra/habitat-ring-shared-key", "shop/habitat-ring-shared.infra-key"
@@ -31,7 +31,7 @@ class KeyHarness(Harness):
 
     def __init__(self, api: Api | None = None, *, recorded: str = "", own: Any = None, **settings: Any) -> None:
         super().__init__(api, **({"key_check": 0} | settings))
-        self.secrets, self.material = self.api.objects["secrets"], self.reconciler.keys.material
+        self.secrets, self.material = self.api.objects["secrets"], self.rings.rounds.keys.material
         if recorded:
             self.api.add_service(SHARED, {service.KEY_REVISION: recorded})
         if own is not None:

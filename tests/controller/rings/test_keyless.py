@@ -15,9 +15,9 @@ from webhook.common.kube.errors import ApiError
 from webhook.common.names.rings import Ring
 from webhook.common.objects import keyless
 from webhook.common.runtime.log import Log
-from webhook.controller.rings.keyless import KeylessRings
-from webhook.rings import service
-from webhook.rings.keys import runs_without_key
+from webhook.controller.core.keyless import KeylessRings
+from webhook.rings.core import service
+from webhook.rings.core.keys import runs_without_key
 
 RING = Ring("infra", "shared")
 NO_KEY: dict[str, Any] = {"key_secret": "", "key_present": False}

@@ -19,11 +19,13 @@ from tests.controller.rings.harness import Harness
 from webhook.common.kube.client import ApiError
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.names.rings import Ring
-from webhook.controller.rings.reconcile.leaders import MAX_REPORT_AGE_SECONDS
-from webhook.controller.rings.reconcile.reconciler import ReconcileResult
+from webhook.controller.core.reconciliation import Reconciliation
+from webhook.controller.leaders.labels import MAX_REPORT_AGE_SECONDS
 from webhook.inject.membership import LEADER_LABEL
-from webhook.rings import service
-from webhook.rings.leadership.effects.leader_label import (
+from webhook.rings.core import service
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import DELETION_COST, LEADER_MANAGER, RingPod
+from webhook.rings.leaders.effects.leader_label import (
     LEADER_COST,
     LEADS,
     Claim,
@@ -37,10 +39,8 @@ from webhook.rings.leadership.effects.leader_label import (
     read_claims,
     waits_for_older_pods,
 )
-from webhook.rings.leadership.record import Copy
-from webhook.rings.leadership.state import Change, ChangeReason, Leadership
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import DELETION_COST, LEADER_MANAGER, RingPod
+from webhook.rings.leaders.record import Copy
+from webhook.rings.leaders.state import Change, ChangeReason, Leadership
 
 GROUP = "web.default"
 ONE, TWO, THREE = (
@@ -62,9 +62,11 @@ def harness(harness: Harness) -> Harness:
     return harness
 
 
-def report(harness: Harness, *pods: RingPod, leader: RingPod | None = None, **fields: Any) -> ReconcileResult:
+def report(harness: Harness, *pods: RingPod, leader: RingPod | None = None, **fields: Any) -> Reconciliation:
     """Record the leadership that the Supervisors of these pods report, and reconcile their ring."""
-    harness.reconciler.leaders.record(pods[0].ring, {GROUP: Leadership(leader.uid if leader else "", **fields)}, pods)
+    harness.rings.leaders.labels.observe(
+        pods[0].ring, {GROUP: Leadership(leader.uid if leader else "", **fields)}, pods
+    )
     return harness.reconcile(*pods)
 
 
@@ -98,8 +100,8 @@ def test_label_goes_to_the_first_leader_and_is_removed_before_the_next_gets_it(h
             f"web-2 leads web.default after web-1, {clause}. No pod had the leader label for 0.0 seconds.",
         ),
     ]
-    harness.reconciler.leaders.record(RING, {}, [])
-    assert not harness.reconciler.leaders._reported
+    harness.rings.leaders.labels.observe(RING, {}, [])
+    assert not harness.rings.leaders.labels._reported
 
 
 @pytest.mark.parametrize(
@@ -163,7 +165,7 @@ def test_leader_of_a_new_ring_waits_until_the_last_old_pod_is_deleted(harness: H
     """A user's Service selects the pods of both rings."""
     new, probed = replace(THREE, ring=Ring("shop", "renamed")), list[Ring]()
     harness.api.add_service(new.ring)
-    harness.reconciler.leaders.probe = probed.append
+    harness.rings.leaders.labels.request_round = probed.append
     report(harness, ONE, TWO, leader=ONE)
     report(harness, new, leader=new)
     report(harness, as_leader(ONE, terminating_or_finished=True), TWO)
@@ -190,7 +192,7 @@ def test_label_that_cannot_be_removed_holds_up_only_its_own_group(harness: Harne
     other = replace(THREE, service_group="db.default", owner=replace(THREE.owner, name="db-1"))
     pods = [as_leader(ONE, terminating_or_finished=True), TWO, other]
     harness.api.refusals["web-1"] = error = ApiError(500, "", "no")
-    harness.reconciler.leaders.record(
+    harness.rings.leaders.labels.observe(
         RING, {GROUP: Leadership(TWO.uid), other.service_group: Leadership(other.uid)}, pods
     )
     assert (harness.reconcile(*pods).error, label_writes(harness)) == (error, [("web-3", LEADS)])
@@ -241,7 +243,7 @@ def test_label_needs_the_lease_a_service_and_a_fresh_report(harness: Harness, cl
     with pytest.raises(NotLeadingError):
         report(harness, as_leader(ONE, terminating_or_finished=True), TWO, leader=TWO)
     harness.leading, probed = True, list[Ring]()
-    harness.reconciler.leaders.probe = probed.append
+    harness.rings.leaders.labels.request_round = probed.append
     clock.now += MAX_REPORT_AGE_SECONDS + 1
     harness.reconcile(TWO)
     assert probed == [RING]

@@ -32,9 +32,9 @@ from testbed.rings.model.connections import STALL_SECONDS
 from tests.controller.rings.disruptions import DisruptedCluster
 from tests.support.searches import tries
 from webhook.common.names.keys import SWITCHOVER
-from webhook.controller.rings.reconcile import leaders
-from webhook.rings.leadership.effects.leader_label import LabelChange
-from webhook.rings.pods import LEADS, RingPod
+from webhook.controller.leaders import labels
+from webhook.rings.core.pods import LEADS, RingPod
+from webhook.rings.leaders.effects.leader_label import LabelChange
 
 WRITES_PER_CHANGE = 9
 """Each of the first nine pods of a ring is in all of its peer lists, so the ninth pod causes nine writes."""
@@ -122,19 +122,19 @@ def test_late_write_of_the_label_causes_two_labels_only_without_claims(
     monkeypatch: pytest.MonkeyPatch, with_claims: bool
 ) -> None:
     """The first label stalls on its way, while another controller takes over, and the leader changes."""
-    cluster, change_label, stalled = play([AddPods(ring=1, count=3)], 0), leaders.LeaderReconciler._change_label, []
+    cluster, change_label, stalled = play([AddPods(ring=1, count=3)], 0), labels._change_label, []
     cluster.losses.stall_rate = cluster.losses.rate = 0
 
-    def stall_once(reconciler: leaders.LeaderReconciler, ring: object, change: LabelChange) -> bool:
+    def stall_once(context, ring: object, change: LabelChange) -> bool:
         if change.value == LEADS and not stalled:
             stalled.append(cluster.server.pods[f"{change.namespace}/{change.name}"])
             cluster.losses.stall_rate = 1
             cluster.clock.after(0, setattr, cluster.losses, "stall_rate", 0)
-        return change_label(reconciler, ring, change)
+        return change_label(context, ring, change)
 
-    monkeypatch.setattr(leaders.LeaderReconciler, "_change_label", stall_once)
+    monkeypatch.setattr(labels, "_change_label", stall_once)
     if not with_claims:
-        monkeypatch.setattr(leaders, "label_steps", without_claims)
+        monkeypatch.setattr(labels, "label_steps", without_claims)
     assert cluster.wait(lambda: stalled)
     cluster.hand_over(0)
     assert cluster.wait(lambda: stalled[0].is_labeled)

@@ -11,8 +11,8 @@ from tests.controller.rings.test_fencing import DATABASE
 from tests.controller.rings.test_group_metrics import KEY, PODS, RECORD, heal, member, scrape
 from tests.controller.rings.test_status_in_failures import Watched
 from webhook.common.names.rings import Ring
-from webhook.controller.rings import outages
-from webhook.rings.leadership.record import NO_RECORD
+from webhook.controller.reporting import outages
+from webhook.rings.leaders.record import NO_RECORD
 
 FAILED = member(1, ready=False, created=1.0)
 
@@ -20,7 +20,7 @@ FAILED = member(1, ready=False, created=1.0)
 def test_outage_has_a_series_and_an_event_that_is_renewed_until_it_ends(monkeypatch):
     harness = Harness()
     harness.api.add_service(RING)
-    write_events = harness.controller._outages.write_events
+    write_events = harness.rings.reporting.tick
     harness.watch(FAILED)
     write_events()
     write_events()

@@ -13,18 +13,18 @@ from testbed.rings.model.pods import SHARED, keyed_pod
 from tests.controller.rings.harness import Api, Harness, Object
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
-from webhook.controller.rings.reconcile import own_keys
-from webhook.controller.rings.reconcile.steps import Steps
+from webhook.controller.core.reconciliation import Reconciliation
+from webhook.controller.rounds import own_keys
 from webhook.diagnosis.formatting import finding_lines
-from webhook.rings.gossip.message import ElectionRumor
+from webhook.rings.core.keys import RingKey
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import Election, ReportedState
-from webhook.rings.healing.healer import HealResult
-from webhook.rings.keys import RingKey
+from webhook.rings.gossip.rumors import ElectionRumor
+from webhook.rings.messages import Message, MessageKind
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.pods import RingPod
-from webhook.rings.repairs import Repair, RepairKind
 from webhook.rings.reporting.health import KeyProblem, from_text
 from webhook.rings.reporting.health_findings import health_findings
+from webhook.rings.rounds.result import RoundResult
 
 OLD, NEW = RingKey("ours-20250101000000", bytes(range(32))), RingKey("ours-20260101000000", bytes(range(32, 64)))
 CREATED = 1_700_000_000
@@ -78,7 +78,7 @@ class KeyHarness(Harness):
 
     def __init__(self, api: AuthorizingApi | None = None, key_check: float = 0) -> None:
         super().__init__(api or AuthorizingApi(), key_check=key_check)
-        self.own = self.reconciler.keys.own
+        self.own = self.rings.rounds.keys
         if api is None:
             self.api.store(OLD)
             self.api.granted.add("infra/ours")
@@ -86,7 +86,7 @@ class KeyHarness(Harness):
     def keys_of(self, *pods: RingPod) -> list[object]:
         """Reconcile the pods, and return the key of each, or the reason why it is unknown."""
         assert self.reconcile(*pods).error is None
-        return [self.reconciler.keys.material(p) or self.own.problem(p) for p in pods]
+        return [self.rings.rounds.keys.material(p) or self.own.problem(p) for p in pods]
 
 
 @pytest.fixture
@@ -160,7 +160,7 @@ def test_standby_reads_the_keys_of_leader_groups_and_checks_again() -> None:
     delays: list[float] = []
     harness.queue.add_after = lambda _, seconds: delays.append(seconds)
     harness.controller._stand_by(SHARED)
-    assert (harness.reconciler.keys.material(member), len(delays)) == (OLD.material, 1)
+    assert (harness.rings.rounds.keys.material(member), len(delays)) == (OLD.material, 1)
 
 
 def test_checks_are_limited_and_a_namespace_with_many_does_not_delay_another(clock: SimpleNamespace) -> None:
@@ -168,10 +168,10 @@ def test_checks_are_limited_and_a_namespace_with_many_does_not_delay_another(clo
     rings = [*(Ring("many", f"r{n}") for n in range(999)), Ring("shop", "default")]
 
     def load_all() -> list[float]:
-        steps = Steps()
-        for ring in rings:
-            harness.own.load(ring, [pod(ring.namespace, ring=ring)], steps)
-        return steps.requeue_delays
+        runs = [Reconciliation(ring, [pod(ring.namespace, ring=ring)]) for ring in rings]
+        for run in runs:
+            harness.own.load(run, run.pods)
+        return [delay for run in runs for delay in run.requeue_delays]
 
     load_all()
     clock.now += 2
@@ -193,8 +193,8 @@ def test_key_that_a_supervisor_ignores_is_given_up(
         group = member.service_group
         reported = ReportedState({}, {group: Election(group, term, "a", finished=True)})
         supervisor = LiveSupervisor(member, "a", reported=reported)
-        sent = Repair(RepairKind.FAILOVER, supervisor, ElectionRumor("b", group, term))
-        harness.controller._on_healed(SHARED, HealResult([supervisor], [sent]))
+        sent = Message(MessageKind.FAILOVER, supervisor, ElectionRumor("b", group, term))
+        harness.rings.rounds.on_round(SHARED, RoundResult([supervisor], [sent]))
         clock.now += 3
     assert harness.keys_of(member) == [OLD.material if is_known else KeyProblem.CHANGED]
     assert harness.keys_of(pod(uid="1", started=500)) == [OLD.material], "a new container gets another try"
@@ -207,8 +207,8 @@ def advice(state: str) -> list[str]:
 def test_finding_has_the_commands_for_each_namespace_unless_a_name_is_forged() -> None:
     harness, pods = KeyHarness(), (pod(), pod("shop"), pod("bank"))
     harness.keys_of(*pods)
-    harness.controller._on_healed(SHARED, HealResult([LiveSupervisor(p, p.namespace) for p in pods]))
-    state = harness.reconciler.states.state(SHARED)
+    harness.rings.rounds.on_round(SHARED, RoundResult([LiveSupervisor(p, p.namespace) for p in pods]))
+    state = harness.rings.healing.states.state(SHARED)
     assert [text.partition("run: ")[2] for text in advice(state)] == [
         f"kubectl -n {namespace} create role habitat-webhook-ours --verb=get --resource=secrets --resource-name=ours "
         f"&& kubectl -n {namespace} create rolebinding habitat-webhook-ours --role=habitat-webhook-ours "

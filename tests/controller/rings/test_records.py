@@ -8,20 +8,20 @@ from testbed.rings.model.client import GROUP, pod
 from testbed.rings.model.pods import RING
 from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
-from tests.rings.leadership.groups import state
+from tests.rings.leaders.groups import state
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.kube.errors import ApiError
-from webhook.controller.rings.staleness import read_claim
-from webhook.rings import service
-from webhook.rings.leadership import record
-from webhook.rings.leadership.state import Leadership, Notice
+from webhook.controller.leaders.staleness import read_claim
+from webhook.rings.core import service
+from webhook.rings.leaders import record
+from webhook.rings.leaders.state import Leadership, Notice
 
 
 def decided(harness: Harness, **fields) -> list[str]:
     """Reconcile a ring after a round with this result, and return the writes to its Service."""
     harness.api.calls.clear()
     harness.watch(pod(1))
-    harness.reconciler.records.record(RING, {GROUP: Leadership(**fields)})
+    harness.rings.leaders.records.observe(RING, {GROUP: Leadership(**fields)})
     harness.reconcile(pod(1))
     return [call for call in harness.api.calls if call.startswith("replace services")]
 
@@ -66,7 +66,7 @@ def test_claim_counts_as_deleted_only_if_the_api_server_says_so(harness: Harness
 
 
 def test_record_of_an_appointment_is_stored_at_once(harness: Harness) -> None:
-    store = harness.reconciler.records.store
+    store = harness.rings.leaders.records.store
     assert store(RING, GROUP, state(1).record), "a ring without a Service still fails over"
     harness.api.add_service(RING)
     harness.watch(pod(1))
@@ -79,4 +79,4 @@ def test_appointment_waits_for_the_api_server_but_not_for_a_permission(harness: 
     harness.api.add_service(RING)
     harness.watch(pod(1))
     harness.api.refusals[RING.service] = ApiError(status, "", "no")
-    assert harness.reconciler.records.store(RING, GROUP, state().record) is may_appoint
+    assert harness.rings.leaders.records.store(RING, GROUP, state().record) is may_appoint

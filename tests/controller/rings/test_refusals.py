@@ -15,7 +15,7 @@ from tests.controller.rings.test_key_reconciler import OWN, QUOTA, KeyHarness
 from tests.controller.rings.test_tokens import closed_pod
 from webhook.common.kube.errors import ApiError, error_from_response
 from webhook.controller.refusals import RETRY_SECONDS
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 REFUSALS = {
     "quota": (403, "exceeded quota: a reason", []),

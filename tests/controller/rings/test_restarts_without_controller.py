@@ -10,7 +10,7 @@ from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.kubelet import OwnState
 from testbed.supervisor.age import former_members
 from testbed.supervisor.lab import leader
-from webhook.rings.gossip.message import frame
+from webhook.rings.gossip.rumors import frame
 
 SEEDS = range(6)
 

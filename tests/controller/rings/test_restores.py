@@ -12,13 +12,13 @@ from testbed.rings.faults.actions import Actions
 from testbed.rings.model.apiserver import Volume, epoch
 from testbed.rings.model.cluster import Cluster, Setup
 from testbed.rings.model.workload import RING
-from webhook.controller.rings.reconcile.restores import SERVICE_SECONDS
+from webhook.controller.core.services import RESTORE_SECONDS
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence
-from webhook.rings.leadership.record import from_text
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.service import LEADER_RECORDS
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.service import LEADER_RECORDS
+from webhook.rings.leaders.record import from_text
 
 SETUP = Setup(stateful_set=True, volume=Volume.CLAIM)
 SERVICE, SECRET = f"apps/{RING.service}", f"apps/{RING.key_secret_in('apps')}"
@@ -84,7 +84,7 @@ class Restored:
         assert "DataLost" not in [event.reason for event in self.cluster.server.events]
 
     def assert_waits(self, advice):
-        self.cluster.run(SERVICE_SECONDS + 30)
+        self.cluster.run(RESTORE_SECONDS + 30)
         server = self.cluster.server
         assert not server.leader_history
         assert not any(pod.running and pod.running.service.runs for pod in self.cluster.nodes.pods)
@@ -218,7 +218,7 @@ def test_group_without_a_record_waits_until_a_leader_is_forced(restored):
 
 def test_last_restored_claim_leads_when_the_others_are_deleted(restored):
     restored.claims()
-    restored.pods(SERVICE_SECONDS + 30)
+    restored.pods(RESTORE_SECONDS + 30)
     for pod in [pod for pod in restored.cluster.nodes.pods if pod.stored.name != "web-2"]:
         Actions(restored.cluster).delete_claim(pod, 0)
     restored.assert_newest_data_is_served()
@@ -227,7 +227,7 @@ def test_last_restored_claim_leads_when_the_others_are_deleted(restored):
 def test_single_restored_volume_leads_without_a_record(restored):
     restored.volumes = {min(restored.volumes): restored.volumes[max(restored.volumes)]}
     restored.claims(0)
-    restored.pods(SERVICE_SECONDS + 30, replicas=1)
+    restored.pods(RESTORE_SECONDS + 30, replicas=1)
     assert restored.cluster.labeled
     restored.pods(0)
     restored.assert_newest_data_is_served()

@@ -15,17 +15,18 @@ from testbed.samples.ring_pods import with_fields
 from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
 from webhook.common.names.rings import Ring
-from webhook.rings import service
-from webhook.rings.gossip.message import Health
-from webhook.rings.healing.healer import HealResult
+from webhook.controller.core.reconciliation import Reconciliation
+from webhook.rings.core import service
+from webhook.rings.core.pods import RingPod
+from webhook.rings.gossip.rumors import Health
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.pods import RingPod
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import NameSample, RingHealth, from_text, to_text
 from webhook.rings.reporting.health_findings import health_findings
 from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
+from webhook.rings.rounds.result import RoundResult
 
 PODS = [pod(n, has_peers_file=False) for n in range(1, 6)]
 STRANGER = numbered_pod(9, namespace="bank", ring=Ring("bank", "default"))
@@ -43,8 +44,8 @@ def observe(harness: Harness, *reports: Any, pods: Sequence[RingPod] = PODS, fai
     responding = zip_longest([p for p in pods if p.uid not in failed], reports)
     supervisors = [LiveSupervisor(p, f"id{int(p.uid[1:])}", reported=state) for p, state in responding]
     harness.watch(*pods, ring=ring)
-    harness.controller._on_healed(ring, HealResult(supervisors, unreachable=failed))
-    return from_text(harness.reconciler.states.state(ring) or "")
+    harness.rings.rounds.on_round(ring, RoundResult(supervisors, unreachable=failed))
+    return from_text(harness.rings.healing.states.state(ring) or "")
 
 
 @pytest.mark.parametrize(
@@ -96,8 +97,8 @@ def test_state_of_a_single_pod_is_known_once_it_answers_and_until_it_ends(harnes
     assert observe(harness, pods=[pod(5, key_present=True)]) == RingHealth(1, unreachable={ProbeError.KEY: LAST})
     assert harness.metric("silent_rings", reason="key") == 1
     harness.watch()
-    harness.controller._on_healed(RING, HealResult())
-    assert harness.reconciler.states.state(RING) is None
+    harness.rings.rounds.on_round(RING, RoundResult())
+    assert harness.rings.healing.states.state(RING) is None
 
 
 def test_node_is_lost_in_a_ring_without_leaders_unless_its_pods_stay_ready(harness: Harness, clock: Clock) -> None:
@@ -125,12 +126,14 @@ def test_controller_that_is_known_to_be_blocked_says_so_at_once(harness: Harness
 
 
 def test_round_is_requested_when_a_split_may_be_over(harness: Harness, clock: Clock) -> None:
-    states, requested = harness.reconciler.states, []
-    states.probe = requested.append
+    requested = []
+    harness.rings.healing.states.request_round = requested.append
     for state in SPLIT, WHOLE:
         observe(harness, state)
-    clock.now += states.reconcile(RING, PODS)
-    assert (states.reconcile(RING, PODS), requested) == (None, [RING])
+    harness.rings.healing.states.reconcile(first := Reconciliation(RING, PODS))
+    clock.now += first.requeue_after
+    harness.rings.healing.states.reconcile(second := Reconciliation(RING, PODS))
+    assert (second.requeue_after, requested) == (None, [RING])
 
 
 def test_split_is_counted_once_and_ends_when_the_ring_stays_whole(harness: Harness, clock: Clock) -> None:
@@ -180,7 +183,7 @@ def test_crash_loop_is_written_at_once_with_one_event_on_its_workload(harness: H
     for crashes in (3, 4, 7):
         crashing = LiveSupervisor(PODS[0], "id1", frozenset(), WHOLE, CrashLoop("run", crashes))
         harness.watch(*PODS)
-        harness.controller._on_healed(RING, HealResult([crashing, LiveSupervisor(PODS[1], "id2", frozenset())]))
+        harness.rings.rounds.on_round(RING, RoundResult([crashing, LiveSupervisor(PODS[1], "id2", frozenset())]))
         clock.now += harness.reconcile(*PODS).requeue_after or 0
         harness.reconcile(*PODS)
     state = service_state.from_text(harness.api.annotation(RING, service.SERVICE_STATE))
@@ -193,8 +196,9 @@ def test_crash_loop_is_written_at_once_with_one_event_on_its_workload(harness: H
 
 
 def test_state_requests_a_reconciliation_only_when_it_changes(harness: Harness) -> None:
-    result = HealResult([LiveSupervisor(PODS[0], "id1", reported=WHOLE)])
-    assert [harness.reconciler.states.record(RING, PODS, result) for _ in range(3)] == [True, False, False]
+    harness.watch(*PODS)
+    result = RoundResult([LiveSupervisor(PODS[0], "id1", reported=WHOLE)])
+    assert [harness.rings.healing.states.on_round(RING, result) for _ in range(3)] == [True, False, False]
 
 
 @pytest.mark.parametrize("victim", [{"uid": "u77"}, {"key_present": True}], ids=["another id", "a ring key"])
@@ -217,7 +221,7 @@ def publish(harness: Harness, clock: Clock, *states: tuple[float, RingHealth]) -
     due = []
     for seconds, health in states:
         clock.now += seconds
-        harness.reconciler.states.state = lambda _, health=health: to_text(health)
+        harness.rings.healing.states.state = lambda _, health=health: to_text(health)
         due.append(harness.reconcile(numbered_pod(1)).requeue_after)
     return due
 
@@ -258,6 +262,5 @@ def test_state_causes_one_event_unless_the_controller_repairs_it(
 def test_state_is_removed_if_gossip_is_off(clock: Clock) -> None:
     harness = Harness(gossip="none")
     harness.api.add_service(RING, {service.RING_STATE: to_text(RingHealth(3))})
-    clock.now += harness.reconcile(numbered_pod(1)).requeue_after
     harness.reconcile(numbered_pod(1))
     assert harness.api.annotation(RING, service.RING_STATE) is None

@@ -19,7 +19,7 @@ from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import RingReport, Scope
 from webhook.diagnosis.status.services import Evidence
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 STATEFUL = Setup(stateful_set=True, volume=Volume.CLAIM)
 ABOUT_THE_NETWORK = {"ControllerBlocked", "NotJoined", "RingSplit", "DeadPeer"}

@@ -13,9 +13,9 @@ from testbed.samples.ring_keys import read
 from tests.controller.rings.test_key_reconciler import MASTER, NO_KEY, OWN, QUOTA, KeyHarness
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
-from webhook.rings import keys, tokens
-from webhook.rings.keys import MasterKey, new_master_key
-from webhook.rings.pods import RingPod
+from webhook.rings.core import keys, tokens
+from webhook.rings.core.keys import MasterKey, new_master_key
+from webhook.rings.core.pods import RingPod
 
 SECRET = "shop/habitat-ring-default-gateway-token"
 
@@ -102,11 +102,11 @@ def test_standby_probes_a_ring_only_when_it_has_its_tokens(monkeypatch: pytest.M
     standby = KeyHarness(active.api)
     standby.leading, active.api.calls = False, []
     standby.watch(pod)
-    monkeypatch.setattr(standby.controller._healing, "_run_round", lambda ring, *_, **__: rounds.append(ring))
+    monkeypatch.setattr(standby.rings.rounds.loop, "_run_round", lambda ring, *_, **__: rounds.append(ring))
     for unsynced, expected in ((["services"], []), ([], [RING])):
         monkeypatch.setattr(standby.controller, "unsynced_watches", unsynced.copy)
         standby.controller._stand_by(RING)
-        standby.controller._healing._heal(RING)
+        standby.rings.rounds.loop._run_if_needed(RING)
         assert rounds == expected
     assert standby.reconciler.tokens.of(pod)[0] == stored_token(active, pod)
     assert set(active.api.calls) == {f"get secrets {MASTER}"}

@@ -9,7 +9,7 @@ import pytest
 
 from testbed.servers.apiserver import FakeApiServer
 from webhook.common.names.rings import Ring
-from webhook.rings import keys, service
+from webhook.rings.core import keys, service
 
 RING = Ring("shop", "pr-1")
 SERVICE, KEY = "services/habitat-ring-pr-1", "secrets/habitat-ring-pr-1-key"

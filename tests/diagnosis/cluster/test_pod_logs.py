@@ -25,7 +25,7 @@ from webhook.diagnosis.status import startup
 from webhook.diagnosis.status.reported import FlaggedPods
 from webhook.diagnosis.status.safeguards import read_safeguards
 from webhook.inject.files import CONFIG_VOLUME
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 UNKNOWN_BIND = (
     b"[Err: 7] Invalid bind(s), database\n[2026-12-17T11:36:03Z ERROR hab_launch] Launcher exiting with code 86\n"

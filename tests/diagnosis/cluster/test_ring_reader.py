@@ -19,7 +19,7 @@ from tests.cli.running import running_command
 from tests.support.ring_on_server import RingNamespace
 from webhook.common.names.rings import Ring
 from webhook.diagnosis.cluster.watch_errors import WatchErrors
-from webhook.rings import service
+from webhook.rings.core import service
 
 
 @pytest.fixture

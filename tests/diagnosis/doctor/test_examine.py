@@ -20,7 +20,7 @@ from webhook.diagnosis.explain.installation_context import DEFAULT_INSTALLATION
 from webhook.inject import EngineSettings, InjectionContext
 from webhook.inject.membership import LEADER_LABEL
 from webhook.inject.namespaces import Namespace
-from webhook.rings.pods import DELETION_COST
+from webhook.rings.core.pods import DELETION_COST
 
 OURS = "0123456789ab"
 SHOP = Namespace("shop", {"habitat.sh/injection": "enabled"}, {})

@@ -12,8 +12,8 @@ from webhook.diagnosis.status.configuration import configuration_findings
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.update_strategy import UpdateStrategy
 from webhook.inject.annotations.toml_syntax import check_user_toml
-from webhook.rings.config_sources import Source, SourceVersion
-from webhook.rings.pods import LEADS, Owner
+from webhook.rings.configuration.sources import Source, SourceVersion
+from webhook.rings.core.pods import LEADS, Owner
 from webhook.rings.reporting.health import NameSample
 from webhook.rings.reporting.service_state import CrashingPods, GroupSummary
 

@@ -13,7 +13,7 @@ from webhook.diagnosis.status.image import ImageAdvice, explain_image, read_imag
 from webhook.diagnosis.status.service_log import parse_log
 from webhook.diagnosis.status.startup import unready_container
 from webhook.inject import image_files, record
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 GROUP_0 = {"securityContext": {"runAsUser": 42, "runAsGroup": 0}}
 GROUP_42 = {"securityContext": {"runAsUser": 42, "runAsGroup": 42}}

@@ -15,9 +15,9 @@ from webhook.cli.output.status_text import Style, render
 from webhook.diagnosis.status.examine import build_report
 from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.services import Evidence
-from webhook.rings import service
-from webhook.rings.leadership import record
-from webhook.rings.leadership.record import Copy, Obstacle, Origin, Phase, Record
+from webhook.rings.core import service
+from webhook.rings.leaders import record
+from webhook.rings.leaders.record import Copy, Obstacle, Origin, Phase, Record
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting.health import NameSample, RingHealth, to_text
 

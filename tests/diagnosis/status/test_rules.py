@@ -14,10 +14,10 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.examine import build_report, managed_keys, rings_with_unknown_peers
 from webhook.diagnosis.status.report import PeerListState, PodState, Presence, RingReport, RingStatus, Scope
-from webhook.rings import service
+from webhook.rings.core import service
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
 from webhook.rings.reporting.health import NameSample, RingHealth, to_text
 
 HERE, EVERYWHERE = Scope("shop"), Scope()

@@ -19,7 +19,7 @@ from webhook.diagnosis.status.service_log import parse_log
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.startup import LogUnavailable, Stage, UnreadyContainer, explain_unready, unready_container
 from webhook.inject.copy_script import NOT_UTF8
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 OBSERVED = sorted((Path(__file__).parent / "observed").glob("*.log"))
 """The last lines of real Supervisors (2.1.78), each with what was done to them, what became of them, and what it means.

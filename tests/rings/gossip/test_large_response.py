@@ -11,8 +11,8 @@ import pytest
 from testbed.supervisor.age import former_members
 from testbed.supervisor.lab import A, B, C, D, Lab
 from webhook.rings.gossip.large_response import decode_census_identity, decode_census_leader, parse_large_state
-from webhook.rings.gossip.message import Health
 from webhook.rings.gossip.reported import Focus, parse_reported_state
+from webhook.rings.gossip.rumors import Health
 
 GROUP = "web.default"
 

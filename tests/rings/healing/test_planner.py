@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from testbed.rings.model.client import pod, reported, supervisor
-from webhook.rings.gossip.message import Health, MemberRumor
 from webhook.rings.gossip.reported import ReportedState
+from webhook.rings.gossip.rumors import Health, MemberRumor
 from webhook.rings.healing.planner import plan_repairs
 from webhook.rings.observation.supervisors import LiveSupervisor
 

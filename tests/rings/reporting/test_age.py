@@ -6,9 +6,9 @@ import pytest
 
 from testbed.rings.model.pods import numbered_pod
 from testbed.supervisor.age import BINDS, GROUP
-from tests.rings.delivery.application import Application
-from tests.rings.delivery.test_peerless import health
-from webhook.rings.pods import Owner
+from tests.rings.binds.application import Application
+from tests.rings.binds.test_peerless import health
+from webhook.rings.core.pods import Owner
 from webhook.rings.reporting.age import age_findings
 from webhook.rings.reporting.health import AgeCause, RingHealth, from_text, to_text
 

@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from testbed.rings.model.pods import NOW, SHARED, numbered_pod
+from webhook.rings.core.pods import Owner
 from webhook.rings.gossip.reported_services import parse_loaded_service
-from webhook.rings.leadership.record import NO_RECORD, Copy, Followers, Record
+from webhook.rings.leaders.record import NO_RECORD, Copy, Followers, Record
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.pods import Owner
 from webhook.rings.reporting.outages import find_outages
 from webhook.rings.reporting.service_state import from_text, summarize_services, to_text
 
@@ -24,7 +24,7 @@ TERMINATING, LEADS, LOST = {"terminating_or_finished": True}, {"leader_label": "
 
 COPY = Copy.of(numbered_pod(0), "", 0, NOW - 3600)
 REPLICAS = Record(leader=COPY, in_sync=(COPY,), followers=Followers.REPLICAS)
-STANDBYS, SYNCHRONOUS = replace(REPLICAS, followers=Followers.STANDBYS), replace(REPLICAS, synchronous=True)
+PASSIVE, SYNCHRONOUS = replace(REPLICAS, followers=Followers.PASSIVE), replace(REPLICAS, synchronous=True)
 FENCING = replace(SYNCHRONOUS, in_sync=(replace(COPY, fencing=True),))
 NEVER_FOLLOWED = replace(FENCING, followers=Followers.UNKNOWN)
 SCALED_DOWN = replace(FENCING, behind=(replace(COPY, since=NOW),))
@@ -62,9 +62,9 @@ OUTAGES = {
     "the leader hangs": (REPLICAS, [FAILED | LEADS, READY], 40, "LeaderNotReady"),
     "followers fail later": (REPLICAS, [FAILED | LEADS, FAILED | {"unready_since": NOW + 30}], 40, "LeaderNotReady"),
     "evicted, not replaced": (None, [FAILED | TERMINATING | LOST | owned_by("StatefulSet")], 40, "NoReadyPod"),
-    "the leader of standbys hangs": (STANDBYS, [FAILED | LEADS, STANDBY], 40, "NoReadyPod"),
-    "the leader of standbys is deleted": (STANDBYS, [STANDBY, PENDING], 60, "NoReadyPod"),
-    "a standby takes over": (replace(STANDBYS, leader=replace(COPY, since=NOW)), [STANDBY | LEADS], 60, "NoReadyPod"),
+    "the leader of standbys hangs": (PASSIVE, [FAILED | LEADS, STANDBY], 40, "NoReadyPod"),
+    "the leader of standbys is deleted": (PASSIVE, [STANDBY, PENDING], 60, "NoReadyPod"),
+    "a standby takes over": (replace(PASSIVE, leader=replace(COPY, since=NOW)), [STANDBY | LEADS], 60, "NoReadyPod"),
     "no follower confirms": (SYNCHRONOUS, [LEADS, PENDING], 60, "NoFollower"),
     "all followers have lost their stream": (FENCING, [LEADS, FAILED, FAILED], 40, "NoFollower"),
     "a new follower does not hide it": (SCALED_DOWN, [LEADS, PENDING | {"created": NOW + 50}], 60, "NoFollower"),
@@ -78,7 +78,7 @@ QUIET = {
     "a slow rollout": (None, [READY, STARTING]),
     "a rollout to another ring": (None, [READY, STARTING | {"ring": SHARED}]),
     "a stalled edit": (REPLICAS, [LEADS, STARTING | {"ring": SHARED}]),
-    "standbys": (STANDBYS, [LEADS, STANDBY, STANDBY]),
+    "standbys": (PASSIVE, [LEADS, STANDBY, STANDBY]),
     "a handover": (REPLICAS, [READY, FAILED]),
     "asynchronous followers": (REPLICAS, [LEADS, PENDING]),
     "a follower that lags": (SYNCHRONOUS, [LEADS, FAILED]),
@@ -86,7 +86,7 @@ QUIET = {
     "a follower that has just caught up": (FENCING, [LEADS, READY, FAILED]),
     "one asynchronous pod": (REPLICAS, [LEADS]),
     "a follower in sync whose pod is not listed": (replace(FENCING, in_sync=FENCING.in_sync * 2), [LEADS]),
-    "synchronous standbys": (replace(FENCING, followers=Followers.STANDBYS), [LEADS, STANDBY]),
+    "synchronous standbys": (replace(FENCING, followers=Followers.PASSIVE), [LEADS, STANDBY]),
     "a Job that waits": (None, [PENDING | owned_by("Job")]),
     "a finished pod": (None, [FAILED | TERMINATING | {"finished": True}]),
     "scaled to 0": (REPLICAS, [FAILED | TERMINATING | LEADS]),

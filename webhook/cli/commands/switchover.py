@@ -42,11 +42,11 @@ from webhook.diagnosis.switchover import (
     successor,
     withdraw_command,
 )
-from webhook.rings import service
-from webhook.rings.leadership.record import Record, from_text
-from webhook.rings.leadership.switchover import ANY, forced
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
+from webhook.rings.core import service
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
+from webhook.rings.leaders.record import Record, from_text
+from webhook.rings.leaders.switchover import ANY, forced
 
 _EPILOG = f"""\b
 Examples:

@@ -21,7 +21,7 @@ from webhook.inject.annotations.shape import type_problems
 from webhook.inject.decide import decide
 from webhook.inject.namespaces import Namespace
 from webhook.inject.patch import apply
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.uninject import PROBES
 from webhook.inject.workloads import KubeObject, value_at
 
@@ -98,7 +98,7 @@ def _change_for(workload: KubeObject, outcome: Outcome, warnings: tuple[str, ...
     return TemplateChange(entry, apply(workload.template, outcome.operations), tuple(outcome.operations))
 
 
-def summarize_injection(record: Record) -> str:
+def summarize_injection(record: InjectionRecord) -> str:
     """Return a summary such as "Supervisor args, 9 variables, 3 ports"."""
     added = {
         "init container": record.added.get("initContainers", ()),

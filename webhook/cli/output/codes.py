@@ -16,7 +16,7 @@ from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.model import FINDINGS_PAGE
 from webhook.diagnosis.formatting import wrap_text
 from webhook.inject.reasons import Reason
-from webhook.rings.leadership.switchover import Refusal
+from webhook.rings.leaders.switchover import Refusal
 
 _JSON_VERSION = 1
 _WIDTH = 100

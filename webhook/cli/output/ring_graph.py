@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from webhook.common.text import escape_controls, pluralize
 from webhook.diagnosis.status.report import PeerListState, RingStatus
-from webhook.rings.pods import full_name, short_name
+from webhook.rings.core.pods import full_name, short_name
 
 _GREEN, _RED, _GRAY = "#2e7d32", "#c62828", "#9e9e9e"
 _NODE_STYLES = {

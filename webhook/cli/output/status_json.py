@@ -6,8 +6,8 @@ from typing import Any
 
 from webhook.diagnosis import formatting as findings
 from webhook.diagnosis.status.report import Peer, PeerListState, PodStatus, RingReport, RingStatus
-from webhook.rings.leadership.record import Copy, Record
-from webhook.rings.pods import full_name
+from webhook.rings.core.pods import full_name
+from webhook.rings.leaders.record import Copy, Record
 from webhook.rings.reporting.health import NameSample, RingHealth
 
 _JSON_VERSION = 1

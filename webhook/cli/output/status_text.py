@@ -24,7 +24,7 @@ from webhook.diagnosis.status.report import (
     RingReport,
     RingStatus,
 )
-from webhook.rings.pods import RingPod, short_name
+from webhook.rings.core.pods import RingPod, short_name
 from webhook.rings.reporting.health import RingHealth
 from webhook.rings.reporting.health_findings import format_names
 

@@ -41,6 +41,15 @@ class Ring:
         name, _, namespace = RING.parse(label).partition(".")
         return cls(namespace or pod_namespace, name)
 
+    @classmethod
+    def placeholder(cls, namespace: str) -> Self:
+        """Return the key under which the controller files the pods of a namespace that are in no ring."""
+        return cls(namespace, "")
+
+    @property
+    def is_placeholder(self) -> bool:
+        return not self.name
+
     def __str__(self) -> str:
         """Return `name.namespace`, as in the setting --shared-rings."""
         return f"{self.name}.{self.namespace}"

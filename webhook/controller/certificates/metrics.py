@@ -58,7 +58,9 @@ class CertificateMetrics:
         self.wrong_bundles = registry.gauge("ca_bundles_wrong", "caBundles that were incorrect at the last check.")
         repairs = registry.counter("ca_bundle_repairs", "Repairs of webhook configurations, by result.", result=RESULTS)
         self.repairs = {result: repairs.labels(result) for result in RESULTS}
-        steps = registry.counter("certificate_steps", "Steps to create, renew or rotate certificates.", step=STEPS)
+        steps = registry.counter(
+            "certificate_steps", "Reconciliation to create, renew or rotate certificates.", step=STEPS
+        )
         self.steps = {action: steps.labels(action) for action in STEPS}
         self.failures = registry.counter("certificate_failures", "Reconciliations of the certificates that failed.")
         self.reset()

@@ -17,8 +17,8 @@ from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence, string
 from webhook.inject import record
 from webhook.inject.startup import checked_ports
-from webhook.rings.pod_parser import pod_owner
-from webhook.rings.pods import Owner
+from webhook.rings.core.pod_parser import pod_owner
+from webhook.rings.core.pods import Owner
 
 CAUSE = "the image has no /bin/sh, which the injected startup probe needs"
 NOTE = f"Pods never become Ready: {CAUSE}. Set {PREFIX}ready-port to the service's port, or to none."

@@ -17,8 +17,8 @@ from webhook.inject import Outcome, Reason
 from webhook.inject.annotations.context import EngineSettings, InjectionContext, Rules
 from webhook.inject.decide import INJECTION_LABEL, decide
 from webhook.inject.signs import runs_supervisor
-from webhook.rings.pod_parser import pod_owner
-from webhook.rings.pods import Owner
+from webhook.rings.core.pod_parser import pod_owner
+from webhook.rings.core.pods import Owner
 
 _FINISHED_PHASES = ("Succeeded", "Failed")
 

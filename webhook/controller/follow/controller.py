@@ -40,7 +40,7 @@ from webhook.packages.images.follow import Follower
 from webhook.packages.images.habitat.builder_client import ReleaseQuery
 from webhook.packages.images.habitat.release import Release
 from webhook.packages.images.service.request import ImageRequest
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 FIELD_MANAGER = "habitat-webhook-follow"
 

@@ -14,7 +14,7 @@ from webhook.inject.annotations.options import FOLLOW
 from webhook.inject.workloads import KubeObject, json_pointer
 from webhook.packages.images.follow import CannotFollowError, Follower, read_follower
 from webhook.packages.images.follow_record import FollowRecord
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 _MAX_LABEL_LENGTH = 63
 _LABEL_PATH = "/metadata/labels/" + FOLLOWED.replace("/", "~1")

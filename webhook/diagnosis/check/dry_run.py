@@ -14,7 +14,7 @@ from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import annotations_of
 from webhook.common.runtime.build import version_text
 from webhook.inject import record
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 
 # The API server says only in its message which webhook failed or denied a request, and other webhooks can do both, too.
 # It uses fixed formats for that (k8s.io/apiserver, pkg/admission/plugin/webhook/errors).
@@ -48,7 +48,7 @@ class DryRunResult:
 
     outcome: DryRunOutcome
     namespace: str
-    record: Record | None = None
+    record: InjectionRecord | None = None
     """The record of the injection, if the pod was injected."""
 
     message: str = ""

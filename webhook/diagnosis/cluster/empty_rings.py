@@ -22,8 +22,8 @@ from webhook.common.text import join_names
 from webhook.diagnosis.queries import collection_path, list_objects
 from webhook.diagnosis.status.report import Scope
 from webhook.inject.membership import JOINS_LABEL, RING_LABEL
-from webhook.rings import service
-from webhook.rings.leadership import record
+from webhook.rings.core import service
+from webhook.rings.leaders import record
 
 _UNFINISHED = "status.phase!=Succeeded,status.phase!=Failed"
 

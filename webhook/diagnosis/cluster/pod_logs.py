@@ -28,8 +28,8 @@ from webhook.diagnosis.status.startup import (
     explain_unready,
     may_lack_shell,
 )
+from webhook.rings.core.pods import RingPod
 from webhook.rings.observation.crash_loops import STABLE_SECONDS
-from webhook.rings.pods import RingPod
 
 MAX_LOGS = 20
 """The maximum number of logs per report. Pods of one workload that exit with the same code share one log."""

@@ -13,8 +13,8 @@ from webhook.common.runtime.errors import CommandError
 from webhook.diagnosis.cluster.connection import api_errors
 from webhook.diagnosis.cluster.watch_errors import SILENT_LOG, WatchErrors
 from webhook.diagnosis.explain.resources import POD
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import SELECTOR, RingPod
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import SELECTOR, RingPod
 
 _SYNC_TIMEOUT_SECONDS = 60
 

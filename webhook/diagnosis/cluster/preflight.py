@@ -25,7 +25,7 @@ from webhook.inject.decide import INJECTION_LABEL
 from webhook.inject.namespaces import Namespace
 from webhook.inject.reasons import Reason
 from webhook.inject.workloads import KubeObject
-from webhook.rings.pod_parser import ring_pod
+from webhook.rings.core.pod_parser import ring_pod
 
 _NOT_ENABLED = (Reason.NAMESPACE_NOT_ENABLED.code, Reason.NAMESPACE_DISABLED.code)
 _POD_SECURITY = "pod-security.kubernetes.io/enforce"

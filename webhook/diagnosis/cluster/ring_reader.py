@@ -45,11 +45,11 @@ from webhook.diagnosis.status.startup import BLOCKED_GRACE_SECONDS, unready_cont
 from webhook.diagnosis.status.update_strategy import Strategies, UpdateStrategy, has_strategy, successors
 from webhook.diagnosis.variables import ABSENT, Values, read_values
 from webhook.inject.membership import RING_LABEL
-from webhook.rings import service
-from webhook.rings.bound_services import bound_service
-from webhook.rings.config_sources import Source, SourceVersion, Versions, sources
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import SELECTOR, RingPod, full_name
+from webhook.rings.binds.bound_services import bound_service
+from webhook.rings.configuration.sources import Source, SourceVersion, Versions, sources
+from webhook.rings.core import service
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import SELECTOR, RingPod, full_name
 
 SELECTORS = (SELECTOR, f"{RING_LABEL},!{SELECTOR}")
 """Select injected pods, and other pods with the ring label. Two are needed because selectors have no "or"."""

@@ -32,9 +32,9 @@ from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME
 from webhook.inject.annotations.problems import Problem
 from webhook.inject.namespaces import Namespace
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.workloads import KubeObject
-from webhook.rings.pod_parser import pod_owner
+from webhook.rings.core.pod_parser import pod_owner
 
 _ADVISES_RESTART = (DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE)
 _WORKLOAD_KINDS = {resource.kind for resource in RESOURCES} - {POD.kind}
@@ -184,7 +184,7 @@ class Examiner:
         return self._diagnose_injected(pod, injection, namespace)
 
     def _diagnose_injected(
-        self, pod: dict[str, Any], injection: Record, namespace: str
+        self, pod: dict[str, Any], injection: InjectionRecord, namespace: str
     ) -> tuple[DoctorCode, str] | None:
         if self._injects_like_webhook is False:
             return None

@@ -33,7 +33,7 @@ from webhook.inject.decide import decide, has_habitat_annotations
 from webhook.inject.membership import ROLE_LABELS
 from webhook.inject.namespaces import Namespace
 from webhook.inject.reasons import Reason
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.workloads import KubeObject
 
 _INJECTED_REASONS = (Reason.INJECTED, Reason.ALREADY_CURRENT)
@@ -124,7 +124,7 @@ class Setting:
 class PodComparison:
     """How an existing pod compares with a new injection."""
 
-    record: Record | None
+    record: InjectionRecord | None
     """The record of the pod's own injection, or None if it was not injected."""
 
     new_digest: str

@@ -13,9 +13,9 @@ from webhook.common.text import join_names
 from webhook.diagnosis.status.causes import UnreadyReason, missing_reference
 from webhook.diagnosis.status.services import Evidence
 from webhook.diagnosis.status.update_strategy import Strategies, has_strategy, successors
-from webhook.rings.config_sources import Source, Versions, by_workload, config_source, pods_of_current_template
-from webhook.rings.outdated_config import outdated_sources, pods_needing_rollout
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.configuration.copies import outdated_sources, pods_needing_rollout
+from webhook.rings.configuration.sources import Source, Versions, by_workload, config_source, pods_of_current_template
+from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.reporting.config_findings import as_supervisors_read, source_findings
 from webhook.rings.reporting.service_state import ServiceState
 

@@ -17,8 +17,8 @@ from webhook.diagnosis.status.report import Peer, PeerListState, PodState, PodSt
 from webhook.diagnosis.status.reported import read_service_state
 from webhook.diagnosis.status.rules import findings_outside_rings, ring_findings
 from webhook.diagnosis.status.services import Evidence
-from webhook.rings import service
-from webhook.rings.pods import RingPod
+from webhook.rings.core import service
+from webhook.rings.core.pods import RingPod
 
 
 def build_report(

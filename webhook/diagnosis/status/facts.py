@@ -19,8 +19,8 @@ from webhook.diagnosis.status.outages import describe_outage, visible_outages
 from webhook.diagnosis.status.report import KeyStatus, Presence, Scope, ServiceStatus
 from webhook.diagnosis.status.reported import current_health, read_health, read_records
 from webhook.diagnosis.status.services import Evidence
-from webhook.rings import service
-from webhook.rings.pods import RingPod, leader_groups, short_name
+from webhook.rings.core import service
+from webhook.rings.core.pods import RingPod, leader_groups, short_name
 
 Secrets = Mapping[tuple[str, str], bool | None]
 """Whether a Secret exists, by namespace and name. None means that this is unknown."""

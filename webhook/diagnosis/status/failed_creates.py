@@ -20,7 +20,7 @@ from webhook.common.objects.raw import annotations_of, controller_of, mapping, s
 from webhook.controller.detection.slipped_through import requests_injection
 from webhook.diagnosis.status.events import ObjectEvent, parse_time
 from webhook.inject.annotations.context import InjectionContext
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 Object = Mapping[str, Any]
 

@@ -9,8 +9,8 @@ from webhook.common.findings.links import DOCS_URL
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.diagnosis.status.report import FailoverTime, RingStatus
 from webhook.rings.gossip.timings import PROBE_SECONDS
-from webhook.rings.leadership.record import Record
-from webhook.rings.leadership.timings import MAX_STEP_DOWN, NODE_LOST, POSITION, step_down_seconds
+from webhook.rings.leaders.record import Record
+from webhook.rings.leaders.timings import MAX_STEP_DOWN, NODE_LOST, POSITION, step_down_seconds
 from webhook.rings.observation.client import ProbeError
 
 _PAIR = 2

@@ -13,7 +13,7 @@ from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.services import Evidence, workload_names
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.core.pods import RingPod, full_name
 
 _WITHOUT_RING = (
     "Unless a NetworkPolicy protects the gateway, name a Secret with a token in habitat.sh/gateway-auth-secret."

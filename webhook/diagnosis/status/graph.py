@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 
 @dataclass(frozen=True, slots=True)

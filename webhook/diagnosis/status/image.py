@@ -13,7 +13,7 @@ from webhook.diagnosis.status.service_log import printable
 from webhook.inject import image_files
 from webhook.inject.annotations.wrapper import ENTRYPOINT
 from webhook.inject.filesystem import SERVICE_USER, identity_of
-from webhook.inject.record import Record
+from webhook.inject.record import InjectionRecord
 from webhook.inject.shell import SHOW_SHELL, find_shell
 
 _REPLACE = "replace the pod, if an earlier version has injected it"
@@ -37,7 +37,7 @@ class ImageAdvice:
     """The likely cause of a folder that is not writable, and the cure."""
 
 
-def read_image_advice(pod: Fields, container: Fields, injection: Record) -> ImageAdvice:
+def read_image_advice(pod: Fields, container: Fields, injection: InjectionRecord) -> ImageAdvice:
     """Return the advice for the Supervisor's container of a pod, as the API server sends it."""
     identity, volumes = identity_of(mapping(pod, "spec"), container), injection.added.get("volumes", ())
     has_copy = image_files.CONTAINER in injection.added.get("initContainers", ())

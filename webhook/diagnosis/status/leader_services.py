@@ -14,8 +14,8 @@ from webhook.common.objects.raw import mapping
 from webhook.diagnosis.status.reported import RingService
 from webhook.diagnosis.status.services import Evidence
 from webhook.inject.membership import LEADER_LABEL
-from webhook.rings import service
-from webhook.rings.pods import LEADS, RingPod, full_name
+from webhook.rings.core import service
+from webhook.rings.core.pods import LEADS, RingPod, full_name
 
 MAX_SERVICES = 200
 """This many Services of each namespace are compared with its pods."""

@@ -15,14 +15,14 @@ from webhook.diagnosis.formatting import format_epoch
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.diagnosis.status.report import PodState, RingStatus
 from webhook.diagnosis.status.reported import read_records
-from webhook.rings.leadership.effects.waiting import describe_wait
-from webhook.rings.leadership.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
+from webhook.rings.core.pods import LEADS, RingPod, full_name
+from webhook.rings.core.service import LEADER_RECORDS_LENGTH
+from webhook.rings.leaders.effects.waiting import describe_wait
+from webhook.rings.leaders.placement import majority_node
+from webhook.rings.leaders.record import MAX_RECORD_LENGTH, NO_RECORD, Copy, Obstacle, Phase, to_text
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.placement import majority_node
-from webhook.rings.pods import LEADS, RingPod, full_name
 from webhook.rings.reporting.health import RingHealth
 from webhook.rings.reporting.outages import REPLACEMENT_SECONDS
-from webhook.rings.service import LEADER_RECORDS_LENGTH
 
 DATA_LOST_SECONDS = 24 * 3600.0
 """A loss of data is shown for this long. Its Event expires after an hour."""

@@ -10,8 +10,8 @@ from webhook.diagnosis.status.report import Scope
 from webhook.diagnosis.status.reported import RingService, read_records, read_service_state
 from webhook.diagnosis.status.service_log import MAX_OUTPUT_LINES, ServiceLog, printable
 from webhook.diagnosis.status.services import Evidence
-from webhook.rings import service
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.core import service
+from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.reporting.outages import Outage, find_outages
 
 _DETECTION_SECONDS = 60.0

@@ -13,7 +13,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.findings.writes import Write
 from webhook.diagnosis.status.causes import UnreadyReason, missing_reference
 from webhook.diagnosis.status.events import ObjectEvent
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.core.pods import RingPod, full_name
 
 _MAX_AGE_SECONDS = 150.0
 """The controller retries at least once a minute, and updates the Event within another 30 seconds. An older Event is

@@ -11,8 +11,8 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import CHECKS_REPLICATION
 from webhook.common.objects.raw import annotations_of
 from webhook.inject import record
+from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.gossip.reported import HEALTH_HOOK
-from webhook.rings.pod_parser import ring_pod
 from webhook.rings.reporting.service_state import ServiceState
 
 

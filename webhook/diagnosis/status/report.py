@@ -14,9 +14,9 @@ from webhook.common.findings.model import Finding
 from webhook.common.names.rings import Ring, is_shared, may_join
 from webhook.diagnosis.channels import FollowerStatus
 from webhook.diagnosis.status.graph import PeerGraph
-from webhook.rings.leadership.effects.follower_label import FOLLOWS
-from webhook.rings.leadership.record import Record
-from webhook.rings.pods import LEADS, RingPod
+from webhook.rings.core.pods import LEADS, RingPod
+from webhook.rings.leaders.effects.follower_label import FOLLOWS
+from webhook.rings.leaders.record import Record
 from webhook.rings.reporting.health import RingHealth
 
 

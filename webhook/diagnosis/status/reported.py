@@ -8,10 +8,10 @@ from typing import Any
 
 from webhook.common.names.rings import Ring
 from webhook.diagnosis.status.report import Scope
-from webhook.rings import service
-from webhook.rings.leadership import record
+from webhook.rings.core import service
+from webhook.rings.core.pods import LEADS, RingPod, short_name
+from webhook.rings.leaders import record
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pods import LEADS, RingPod, short_name
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import RingHealth, from_text
 

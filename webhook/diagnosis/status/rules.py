@@ -29,8 +29,8 @@ from webhook.diagnosis.status.refusals import refusal_findings
 from webhook.diagnosis.status.report import Presence
 from webhook.diagnosis.status.reported import read_service_state
 from webhook.diagnosis.status.services import ServiceExaminer
-from webhook.rings.keys import runs_without_key
-from webhook.rings.pods import RingPod, full_name, stranded_pods
+from webhook.rings.core.keys import runs_without_key
+from webhook.rings.core.pods import RingPod, full_name, stranded_pods
 from webhook.rings.reporting.health_findings import closed_ports, health_findings
 from webhook.rings.reporting.node_findings import describe_node
 

@@ -18,7 +18,7 @@ from webhook.inject.annotations.config_from_env import template_variables
 from webhook.inject.annotations.consistency import config_variable
 from webhook.inject.annotations.variables import referenced_names
 from webhook.inject.startup import checked_ports, required_port
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 _GROUP_BIND = re.compile(r"(?:--bind=)?[\w-]+:([\w-]+\.[\w-]+)(?:@[\w-]+)?")
 _CLOSED_GATEWAY = re.compile(r"--http-disable|--ca-certs|--listen-http[= ](?:127\.|\[::1\]|localhost:)")

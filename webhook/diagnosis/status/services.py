@@ -19,11 +19,11 @@ from webhook.diagnosis.status.replication import describe_risk, has_health_hook
 from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.diagnosis.status.service_log import Crash, ServiceLog
 from webhook.diagnosis.status.update_strategy import Strategies
-from webhook.rings.bound_services import BoundService
-from webhook.rings.config_sources import Versions
+from webhook.rings.binds.bound_services import BoundService
+from webhook.rings.configuration.sources import Versions
+from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.gossip.reported import HEALTH_HOOK
 from webhook.rings.observation.crash_loops import MIN_CRASHES
-from webhook.rings.pods import RingPod, full_name
 from webhook.rings.reporting.health import NameSample
 from webhook.rings.reporting.health_findings import describe_crash_loop, format_names
 from webhook.rings.reporting.service_state import CrashingPods, ServiceState

@@ -28,7 +28,7 @@ from webhook.diagnosis.status.safeguards import Safeguards
 from webhook.diagnosis.status.service_log import ServiceLog
 from webhook.inject import copy_script, image_files, record
 from webhook.inject.startup import OPTIONAL_PORT_SECONDS
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 BLOCKED_GRACE_SECONDS = 20.0
 """How long after a pod's creation a missing Secret may still appear. The kubelet retries every 10 seconds."""

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, mapping, string
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 
 def has_strategy(workload: Workload) -> bool:

@@ -1,7 +1,7 @@
 """Describe a bind to a Kubernetes Service, and how a pod passes it to the Supervisor and to the controller.
 
 The Supervisor only binds to service groups. So each pod gets a group of its own for such a bind, and the controller
-tells its Supervisor that the only member of this group has the address of the Service (webhook/rings/delivery).
+tells its Supervisor that the only member of this group has the address of the Service (webhook/rings/binds).
 """
 
 from __future__ import annotations

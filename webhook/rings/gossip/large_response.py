@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 import msgspec
 import orjson
 
-from webhook.rings.gossip.message import GOSSIP_PORT
+from webhook.rings.core.service import GOSSIP_PORT
 from webhook.rings.gossip.reported import (
     MAX_ENTRIES,
     Focus,

@@ -12,9 +12,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from webhook.common.objects.raw import mapping
-from webhook.rings.gossip.message import GOSSIP_PORT, NO_CANDIDATE, Health
+from webhook.rings.core.service import GOSSIP_PORT
 from webhook.rings.gossip.reported_age import Age, count_age
 from webhook.rings.gossip.reported_services import LoadedService, ReportedGroup, parse_groups, parse_loaded_service
+from webhook.rings.gossip.rumors import NO_CANDIDATE, Health
 
 _MAX_ID_LENGTH = 64
 _MAX_NAME_LENGTH = 255

@@ -16,7 +16,7 @@ import orjson
 
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.binds import EXPORTS_TABLE
-from webhook.rings.gossip.message import ServiceRumor, SysInfo
+from webhook.rings.gossip.rumors import ServiceRumor, SysInfo
 
 MAX_EXPORTS_BYTES = 32 * 1024
 """This limits all exports that are kept of one response, as JSON. It is enough for several certificates."""

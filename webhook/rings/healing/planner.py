@@ -1,7 +1,7 @@
 """Decide which messages repair a ring, from its live pods and from what their Supervisors report.
 
 Kubernetes knows which pods are alive. Supervisors that have lost each other do not find out by themselves
-(testbed/supervisor.md#gossip). There are two kinds of messages, apart from those of `leadership` and `delivery`:
+(testbed/supervisor.md#gossip). There are two kinds of messages, apart from those of `leaders` and `binds`:
 
 1. **Joins** say that a member is alive. They add new pods to the ring, and repair a split.
 2. **Departures** say that a member's container has ended, because its pod is gone or has another Supervisor now.
@@ -11,10 +11,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-from webhook.rings.gossip.message import Health, MemberRumor
 from webhook.rings.gossip.reported import MembershipEntry, ReportedState
+from webhook.rings.gossip.rumors import Health, MemberRumor
+from webhook.rings.messages import Message, MessageKind
 from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
-from webhook.rings.repairs import Repair, RepairKind
 
 _MAX_DEPARTURES_PER_RECIPIENT = 16
 """Any program can invent members, and each message is checked and sent on its own."""
@@ -29,7 +29,7 @@ def plan_repairs(
     recently_departed: Iterable[str] = (),
     *,
     single_pod: bool = False,
-) -> list[Repair]:
+) -> list[Message]:
     """Return the messages that repair the ring.
 
     `ended` has the members that are to depart, and `recently_departed` the departures that were sent recently.
@@ -42,7 +42,7 @@ def plan_repairs(
     return [*_plan_joins(supervisors), *departures]
 
 
-def _plan_joins(supervisors: Sequence[LiveSupervisor]) -> Iterator[Repair]:
+def _plan_joins(supervisors: Sequence[LiveSupervisor]) -> Iterator[Message]:
     """Introduce each live Supervisor to the *hub*, the member that knows the most others, unless the hub knows it.
 
     The hub then contacts that member, and both learn what the other knows. A member of a leader group is introduced to
@@ -86,11 +86,11 @@ def _find_hub(supervisors: Sequence[LiveSupervisor]) -> tuple[LiveSupervisor, Re
     return min(((s, s.reported) for s in supervisors if s.reported), key=rank, default=None)
 
 
-def _join(recipient: LiveSupervisor, subject: LiveSupervisor, entry: MembershipEntry | None) -> Repair:
+def _join(recipient: LiveSupervisor, subject: LiveSupervisor, entry: MembershipEntry | None) -> Message:
     """Return the message that a member is alive. If the recipient has an entry for it, the incarnation must rise."""
     incarnation = 0 if entry is None else entry.incarnation + 1
     rumor = MemberRumor(subject.member_id, subject.pod.address, incarnation, Health.ALIVE)
-    return Repair(RepairKind.JOIN, recipient, rumor, subject)
+    return Message(MessageKind.JOIN, recipient, rumor, subject)
 
 
 def _plan_departures(
@@ -99,7 +99,7 @@ def _plan_departures(
     departing: set[str],
     exempt: set[str],
     reported: set[str],
-) -> Iterator[Repair]:
+) -> Iterator[Message]:
     """Notify every probed Supervisor of the departing members, because elections wait for that and gossip is slow.
 
     At most half of a ring is reported in a short time, because a ring that loses too many members at once falls apart
@@ -117,4 +117,4 @@ def _plan_departures(
                 reported |= {member_id} - exempt
                 entry = remaining[member_id]
                 rumor = MemberRumor(member_id, entry.address, entry.incarnation, Health.DEPARTED)
-                yield Repair(RepairKind.DEPARTURE, supervisor, rumor)
+                yield Message(MessageKind.DEPARTURE, supervisor, rumor)

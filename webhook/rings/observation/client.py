@@ -6,9 +6,9 @@ from collections.abc import Callable, Collection, Iterable
 from enum import StrEnum
 from typing import Any, NamedTuple, Protocol
 
-from webhook.rings.gossip.message import Rumor
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import Focus, Position, ReportedState, SupervisorIdentity
-from webhook.rings.pods import RingPod
+from webhook.rings.gossip.rumors import Rumor
 
 MapPods = Callable[..., Iterable[Any]]
 """A function like the built-in `map`. Pass one that uses threads to probe several pods in parallel."""

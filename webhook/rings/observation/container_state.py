@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, field
 
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import Process, SupervisorIdentity
 from webhook.rings.observation.census import CensusCheck
 from webhook.rings.observation.client import ProbeError
@@ -17,7 +18,6 @@ from webhook.rings.observation.crash_loops import MIN_CRASHES, CrashCounter
 from webhook.rings.observation.positions import LastPosition
 from webhook.rings.observation.reconfiguration import Outcome, Reconfiguration
 from webhook.rings.observation.roles import RoleCheck
-from webhook.rings.pods import RingPod
 
 _MIN_RETRY_SECONDS, _MAX_RETRY_SECONDS = 0.25, 60.0
 _RETRY_FRACTION = 1 / 8

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, field
 
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 
 _RETENTION_SECONDS = 300.0
 """This is longer than a ring needs to learn of all departures, at a rate of half of its members a minute."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 
-from webhook.rings.gossip.message import Health
+from webhook.rings.gossip.rumors import Health
 from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
 
 

@@ -15,8 +15,8 @@ from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from webhook.inject.startup import OPTIONAL_PORT_SECONDS
+from webhook.rings.core.pods import RingPod
 from webhook.rings.observation.client import MapPods, SupervisorClient
-from webhook.rings.pods import RingPod
 
 _GRACE_SECONDS = 15.0
 """A service that starts slowly may refuse connections for this long after the first attempt."""
@@ -64,7 +64,7 @@ class PortChecker:
         return {
             pod.uid: _service(pod) in self._listened
             for key, pod in ready.items()
-            if self._checks[key].is_closed and (_service(pod) in self._listened or not _may_be_standby(pod))
+            if self._checks[key].is_closed and (_service(pod) in self._listened or not _may_be_passive(pod))
         }
 
     def _connect(self, pods: Sequence[RingPod], now: float) -> None:
@@ -97,6 +97,6 @@ def _service(pod: RingPod) -> _Service:
     return pod.workload, pod.optional_ports
 
 
-def _may_be_standby(pod: RingPod) -> bool:
+def _may_be_passive(pod: RingPod) -> bool:
     """Return whether it is a follower. In some groups, only the leader listens."""
     return pod.has_leader_topology and not pod.leader_label

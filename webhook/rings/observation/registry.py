@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import HEALTH_HOOK, Focus, Position, ReportedState, SupervisorIdentity
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.client import MapPods, ProbeError, SupervisorClient
@@ -13,7 +14,6 @@ from webhook.rings.observation.container_state import ROUTINE_CHECK_SECONDS, STA
 from webhook.rings.observation.crash_loops import CrashCounter
 from webhook.rings.observation.roles import Adoption
 from webhook.rings.observation.supervisors import LiveSupervisor, oldest_first
-from webhook.rings.pods import RingPod
 
 _LEADER_ROUTINE_SECONDS = 4.0
 """A leader is checked in each sweep, in case its readiness probe is slow. A sweep of many rings is too slow, too."""

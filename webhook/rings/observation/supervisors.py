@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import SUITABILITY_HOOK, Election, Position, ReportedState
 from webhook.rings.gossip.reported_services import LoadedService
 from webhook.rings.observation.census import Census
 from webhook.rings.observation.crash_loops import CrashLoop
 from webhook.rings.observation.reconfiguration import Outcome
-from webhook.rings.pods import RingPod
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.owners import Workload
 from webhook.common.text import join_names, pluralize
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pods import RingPod
 from webhook.rings.reporting.health import RingHealth
 
 MANY_ENTRIES = 1000

@@ -9,7 +9,7 @@ from dataclasses import replace
 from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import RingCode
 from webhook.inject.annotations.toml_syntax import Fault, TomlProblem
-from webhook.rings.config_sources import (
+from webhook.rings.configuration.sources import (
     USER_TOML,
     Source,
     Versions,
@@ -18,7 +18,7 @@ from webhook.rings.config_sources import (
     pods_of_current_template,
     sources,
 )
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.core.pods import RingPod, full_name
 from webhook.rings.reporting.service_state import GroupSummary, ServiceState
 
 _NO_NEW_POD = "Running pods keep what they have, but no new pod can start"

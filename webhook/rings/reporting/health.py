@@ -18,15 +18,15 @@ import orjson
 
 from webhook.common.names.rings import Ring
 from webhook.common.objects.raw import mapping, sequence
-from webhook.rings.gossip.message import Health
+from webhook.rings.core.pods import RingPod, short_name
+from webhook.rings.core.service import STATE_LENGTH
 from webhook.rings.gossip.reported import ReportedState
-from webhook.rings.healing.healer import HealResult
+from webhook.rings.gossip.rumors import Health
 from webhook.rings.observation.client import ProbeError
 from webhook.rings.observation.links import BrokenLinks
 from webhook.rings.observation.supervisors import LiveSupervisor, by_group, members_of
-from webhook.rings.pods import RingPod, short_name
 from webhook.rings.reporting.health_nodes import NodeHealth
-from webhook.rings.service import STATE_LENGTH
+from webhook.rings.rounds.result import RoundResult
 
 JOINED_SECONDS = 10.0
 """A Supervisor needs this long to join its ring and elect a leader (testbed/supervisor.md#kubelet)."""
@@ -141,13 +141,13 @@ MemberAddress = tuple[str, str]
 def assess_health(
     ring: Ring,
     pods: Iterable[RingPod],
-    result: HealResult,
+    result: RoundResult,
     in_other_rings: Callable[[AbstractSet[MemberAddress]], AbstractSet[MemberAddress]],
     now: float,
     nodes: NodeHealth,
     lost_before: Collection[str] = (),
 ) -> RingHealth:
-    """Summarize one round of healing. `now` is in seconds since the epoch.
+    """Summarize one round. `now` is in seconds since the epoch.
 
     `in_other_rings` returns which of the given members are Supervisors of other rings. If the ring is split,
     `lost_before` has the names of the pods that were lost in the last round.
@@ -201,7 +201,7 @@ def assess_health(
     )
 
 
-def _age_causes(result: HealResult) -> tuple[AgeCause, ...]:
+def _age_causes(result: RoundResult) -> tuple[AgeCause, ...]:
     in_binds = set()
     for supervisor in result.supervisors if result.age.causes else ():
         if service := supervisor.service:

@@ -11,9 +11,9 @@ from webhook.common.findings.ring_codes import WITHOUT_KEY, RingCode
 from webhook.common.names.rings import Ring
 from webhook.common.text import join_names
 from webhook.inject.annotations.binds import ServiceBind
-from webhook.rings.delivery.problems import BindCause, BindProblem
+from webhook.rings.binds.problems import BindCause, BindProblem
+from webhook.rings.core.pods import RingPod
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pods import RingPod
 from webhook.rings.reporting.age import age_findings
 from webhook.rings.reporting.health import KeyProblem, NameSample, RingHealth, UnknownKey
 from webhook.rings.reporting.service_state import ServiceState

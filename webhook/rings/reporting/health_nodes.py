@@ -16,10 +16,10 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from webhook.rings.gossip.message import Health
-from webhook.rings.healing.healer import HealResult
+from webhook.rings.core.pods import RingPod
+from webhook.rings.gossip.rumors import Health
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pods import RingPod
+from webhook.rings.rounds.result import RoundResult
 
 MARK_SECONDS = 50
 """Kubernetes marks a node and its pods as not Ready after this silence (--node-monitor-grace-period, since 1.32)."""
@@ -54,7 +54,7 @@ class NodeHealth:
 
 
 def assess_nodes(
-    pods: Sequence[RingPod], result: HealResult, before: NodeHealth, now: float, *, was_blocked: bool = False
+    pods: Sequence[RingPod], result: RoundResult, before: NodeHealth, now: float, *, was_blocked: bool = False
 ) -> NodeHealth:
     """Return the state of the nodes after a round. `was_blocked` says that the previous controller was blocked."""
     reporting = {supervisor.pod.uid for supervisor in result.supervisors if supervisor.reported}
@@ -91,7 +91,7 @@ def _never_answered(pod: RingPod, before: NodeHealth, now: float) -> bool:
     return pod.uid not in before.answering and now - (pod.running_since or 0.0) < _STARTUP_SECONDS
 
 
-def _opinions_of_members(result: HealResult) -> tuple[set[str], set[str]]:
+def _opinions_of_members(result: RoundResult) -> tuple[set[str], set[str]]:
     """Return the addresses at which the members reach a Supervisor, and those at which they have lost one.
 
     An address can have several entries, because a container that restarts gets a new member id.

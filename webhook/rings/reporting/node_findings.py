@@ -9,7 +9,7 @@ from webhook.common.commands import command
 from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
-from webhook.rings.pods import RingPod, full_name, leader_groups, short_name
+from webhook.rings.core.pods import RingPod, full_name, leader_groups, short_name
 from webhook.rings.reporting.health_nodes import EVICTION_SECONDS, MARK_SECONDS
 
 _MAX_GROUPS = 3

@@ -17,8 +17,8 @@ from webhook.common.findings.model import Finding
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.rings import Ring
 from webhook.common.text import join_names
-from webhook.rings.leadership.record import NO_RECORD, Followers, Obstacle, Record
-from webhook.rings.pods import RingPod, full_name, short_name
+from webhook.rings.core.pods import RingPod, full_name, short_name
+from webhook.rings.leaders.record import NO_RECORD, Followers, Obstacle, Record
 from webhook.rings.reporting.service_state import GroupSummary, ServiceState
 
 RECOVERY_SECONDS = 40.0
@@ -145,9 +145,9 @@ def _symptoms(
 def _may_confirm(followers: Sequence[RingPod], record: Record) -> bool:
     """Return whether a follower may confirm writes. A running one can, even if it lags too far to be Ready.
 
-    With fencing by followers, it then reports its stream, and stays in sync. A standby is never Ready or in sync.
+    With fencing by followers, it then reports its stream, and stays in sync. A passive one is never in sync.
     """
-    has_lost_all_streams = record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.STANDBYS
+    has_lost_all_streams = record.fencing and len(record.in_sync) == 1 and record.followers is not Followers.PASSIVE
     return any(pod.ready if has_lost_all_streams else pod.running_since for pod in followers)
 
 
@@ -159,7 +159,7 @@ def _deadline(symptom: Symptom, awaited: Sequence[RingPod], active: Sequence[Rin
         allowed = REPLACEMENT_SECONDS if has_served else FIRST_START_SECONDS
         deadlines.append(min(pod.created for pod in active) + allowed)
     if active[0].has_leader_topology and record.followers is not Followers.REPLICAS:
-        # A standby is not Ready until it leads, and the pod of the former leader may already be replaced.
+        # A passive follower is not Ready until it leads, and the former leader's pod may already be replaced.
         deadlines.append(max(record.led_since, *(pod.created for pod in active)) + REPLACEMENT_SECONDS)
     return max(deadlines)
 

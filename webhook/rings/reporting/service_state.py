@@ -15,13 +15,13 @@ import orjson
 
 from webhook.common.names.rings import Ring
 from webhook.common.objects.raw import mapping, sequence
-from webhook.rings.delivery.problems import BindCause, BindProblem
+from webhook.rings.binds.problems import BindCause, BindProblem
+from webhook.rings.core.pods import RingPod
+from webhook.rings.core.service import SERVICE_STATE_LENGTH
 from webhook.rings.gossip.reported import FAILED_HOOKS, OPTIONAL_HOOKS
 from webhook.rings.observation.crash_loops import MIN_CRASHES
 from webhook.rings.observation.supervisors import LiveSupervisor
-from webhook.rings.pods import RingPod
 from webhook.rings.reporting.health import NameSample, names_to_json, pod_names, read_count, read_name, read_names
-from webhook.rings.service import SERVICE_STATE_LENGTH
 
 _MAX_BIND_PROBLEMS = 3
 _MAX_MISSING_EXPORTS = 8
@@ -74,7 +74,7 @@ def summarize_services(
     closed_ports: Mapping[str, bool],
     bind_problems: Mapping[str, Sequence[BindProblem]],
 ) -> ServiceState:
-    """Summarize what the Supervisors of a ring report about their services, and the findings of a `HealResult`."""
+    """Summarize what the Supervisors of a ring report about their services, and the findings of a `RoundResult`."""
     groups: dict[str, list[LiveSupervisor]] = defaultdict(list)
     for supervisor in supervisors:
         if supervisor.hooks is not None:

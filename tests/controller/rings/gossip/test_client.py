@@ -20,14 +20,14 @@ from hypothesis import strategies as st
 from bench.heal.gateway import butterfly
 from testbed.rings.model.client import pod
 from testbed.samples.ring_pods import with_fields
-from webhook.controller.rings.gossip import client
-from webhook.controller.rings.gossip.client import HttpGossipClient, push
+from webhook.controller.rounds import client
+from webhook.controller.rounds.client import HttpGossipClient, push
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip import reported
 from webhook.rings.gossip.large_response import MAX_RESPONSE_VALUES
-from webhook.rings.gossip.message import Health, MemberRumor, frame
 from webhook.rings.gossip.reported import Focus, Position, ReportedState, SupervisorIdentity
+from webhook.rings.gossip.rumors import Health, MemberRumor, frame
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pods import RingPod
 
 CLIENT = HttpGossipClient(lambda _: None)
 SERVICES = [{"sys": {"member_id": "id1", "hostname": "web-1"}, "hooks": {"suitability": None}}]

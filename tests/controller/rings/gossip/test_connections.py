@@ -17,9 +17,9 @@ from testbed.rings.model.client import pod
 from testbed.rings.model.pods import RING
 from tests.support.platforms import needs_linux
 from webhook.common.names.rings import Ring
-from webhook.controller.rings.gossip.connections import IdleConnections
-from webhook.rings.healing.observer import SILENCE_SECONDS
-from webhook.rings.pods import LEADS, RingPod
+from webhook.controller.rounds.connections import IdleConnections
+from webhook.rings.core.pods import LEADS, RingPod
+from webhook.rings.rounds.observer import SILENCE_SECONDS
 
 TIMEOUT_SECONDS = 60.0
 READY = b"\x04\x1a\x05READY\x0bSocket-Type\x00\x00\x00\x04PULL"

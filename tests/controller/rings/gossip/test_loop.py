@@ -18,14 +18,14 @@ from testbed.rings.model.client import ScriptedClient, pod, reported
 from testbed.rings.model.pods import RING, numbered_pod
 from webhook.common.names.rings import Ring
 from webhook.common.runtime.log import Log
-from webhook.controller.rings.gossip import loop, workers
-from webhook.controller.rings.gossip.client import NamespaceLimiter
-from webhook.controller.rings.gossip.loop import HealingLoop
-from webhook.controller.rings.gossip.workers import WORKERS
+from webhook.controller.rounds import loop, workers
+from webhook.controller.rounds.client import NamespaceLimiter
+from webhook.controller.rounds.loop import RoundLoop
+from webhook.controller.rounds.workers import WORKERS
 from webhook.inject.annotations.binds import ServiceBind
+from webhook.rings.core.pods import RingPod
 from webhook.rings.gossip.reported import SupervisorIdentity
 from webhook.rings.observation.client import ProbeError
-from webhook.rings.pods import RingPod
 
 TIMEOUT_SECONDS = 30.0
 
@@ -33,14 +33,14 @@ TIMEOUT_SECONDS = 30.0
 @contextlib.contextmanager
 def running(
     identify: Any, *, pods: int = 1, allowed: Any = lambda: True, **fields: Any
-) -> Iterator[tuple[HealingLoop, threading.Event]]:
+) -> Iterator[tuple[RoundLoop, threading.Event]]:
     """Run a loop whose rings have `pods` pods each. The event is set when RING has been healed."""
     healed = threading.Event()
-    healing = HealingLoop(
+    healing = RoundLoop(
         Mock(identify=identify),
         lambda ring: [numbered_pod(n, namespace=ring.namespace, ring=ring, **fields) for n in range(pods)],
         allowed=allowed,
-        on_healed=lambda ring, _: healed.set() if ring == RING else None,
+        on_round=lambda ring, _: healed.set() if ring == RING else None,
         log=Log("error"),
     )
     healing.workers.start()
@@ -80,13 +80,13 @@ def test_rings_of_a_busy_namespace_take_turns(monkeypatch: pytest.MonkeyPatch) -
     rings = [Ring(RING.namespace, f"ring-{n}") for n in range(10)]
     rounds, all_queued = queue.Queue[Ring](), threading.Event()
 
-    def run_round(_: HealingLoop, ring: Ring, *__: object, **___: object) -> float:
+    def run_round(_: RoundLoop, ring: Ring, *__: object, **___: object) -> float:
         all_queued.wait()
         rounds.put(ring)
         time.sleep(0.01)
         return 0.0
 
-    monkeypatch.setattr(HealingLoop, "_run_round", run_round)
+    monkeypatch.setattr(RoundLoop, "_run_round", run_round)
     with running(None) as (healing, _):
         for ring in rings:
             healing.enqueue(ring)
@@ -106,14 +106,14 @@ def test_standby_probes_a_quiet_group_only_after_a_change_or_while_the_lease_is_
     client, vacant = Mock(wraps=ScriptedClient(reported(1, 2, 3, leader=1))), []
     client.identify.side_effect = lambda target: SupervisorIdentity(f"id{int(target.uid[1:])}", hooks=frozenset())
     pods = [pod(1, leader_label="true"), pod(2), pod(3)]
-    healing = HealingLoop(
+    healing = RoundLoop(
         client, lambda _: pods, lambda: False, Mock(), Log("error"), lease_is_vacant=lambda: bool(vacant)
     )
     healing._connections = Mock(pop_closed=lambda _: {})
 
     def probes() -> bool:
         client.reset_mock()
-        healing._heal(RING)
+        healing._run_if_needed(RING)
         return client.fetch_state.called
 
     assert any(not probes() for _ in range(5))
@@ -121,7 +121,7 @@ def test_standby_probes_a_quiet_group_only_after_a_change_or_while_the_lease_is_
     assert [probes(), probes()] == [True, False]
     vacant.append(True)
     assert probes()
-    assert not healing.on_healed.called
+    assert not healing.on_round.called
 
 
 @pytest.mark.parametrize("has_bind", [False, True])
@@ -129,10 +129,8 @@ def test_standby_probes_a_quiet_group_only_after_a_change_or_while_the_lease_is_
 def test_standby_probes_consumers_only_while_the_lease_is_vacant(has_bind: bool, is_vacant: bool) -> None:
     client = Mock(wraps=ScriptedClient(reported(1)))
     pods = [numbered_pod(1, service_binds=(ServiceBind("backend", "web", "shop"),) * has_bind)]
-    healing = HealingLoop(
-        client, lambda _: pods, lambda: False, Mock(), Log("error"), lease_is_vacant=lambda: is_vacant
-    )
-    healing._heal(RING)
+    healing = RoundLoop(client, lambda _: pods, lambda: False, Mock(), Log("error"), lease_is_vacant=lambda: is_vacant)
+    healing._run_if_needed(RING)
     assert client.identify.called is (has_bind and is_vacant)
 
 

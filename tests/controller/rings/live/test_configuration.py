@@ -9,9 +9,9 @@ import pytest
 from testbed.rings.installation import Installation, deployment
 from testbed.rings.observing import Leader, Request, admin_request, get_object, pod_versions, requests, resource_version
 from webhook.common.names.keys import CONFIG_CHECKSUM, CONFIG_GENERATION, PEERS
-from webhook.controller.rings.reconcile.writes import CONFIG_MANAGER
-from webhook.rings import config_sources
-from webhook.rings.pods import PEERS_MANAGER
+from webhook.controller.core.writes import CONFIG_MANAGER
+from webhook.rings.configuration import sources
+from webhook.rings.core.pods import PEERS_MANAGER
 
 FLAGS = ("--wave-seconds=0.2",)
 pytestmark = pytest.mark.usefixtures("leader")
@@ -22,8 +22,8 @@ def write(rings: Installation, namespace: str, name: str, text: str, kind: str =
     path = f"/api/v1/namespaces/{namespace}/{kind.lower()}s"
     body = {"metadata": {"name": name}, "stringData" if kind == "Secret" else "data": {"user.toml": text}}
     if get_object(rings, f"{path}/{name}"):
-        return config_sources.generation(kind, admin_request(rings, "PUT", f"{path}/{name}", body))
-    return config_sources.generation(kind, admin_request(rings, "POST", path, body, expected=201))
+        return sources.generation(kind, admin_request(rings, "PUT", f"{path}/{name}", body))
+    return sources.generation(kind, admin_request(rings, "POST", path, body, expected=201))
 
 
 def generations(rings: Installation, namespace: str, app: str = "redis") -> list[str | None]:

@@ -10,7 +10,7 @@ import pytest
 from testbed.processes.controller import ControllerProcess
 from testbed.rings.installation import SHARED, Installation
 from testbed.rings.observing import leading, wait_for_event
-from webhook.controller.rings.metrics import ControllerMetrics
+from webhook.controller.metrics import ControllerMetrics
 from webhook.controller.uninjected import UninjectedMetrics
 
 RING, SERVICE, APPLICATION = "orchestra", "habitat-ring-orchestra", "violins"

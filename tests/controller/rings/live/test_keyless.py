@@ -8,8 +8,8 @@ from testbed.rings.installation import Installation
 from testbed.rings.observing import Leader, Object, admin_request, events, get_object
 from testbed.samples import ring_keys
 from webhook.common.names.rings import Ring
-from webhook.rings import keys
-from webhook.rings.keys import RingKey
+from webhook.rings.core import keys
+from webhook.rings.core.keys import RingKey
 
 FLAGS = ("--key-check=1",)
 SECRET = "habitat-ring-default-key"

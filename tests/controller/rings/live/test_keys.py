@@ -16,7 +16,7 @@ from testbed.rings.installation import Installation, deployment
 from testbed.rings.observing import Leader, Object, admin_request, get_object, leaked_key_parts, wait_for_event
 from testbed.samples import ring_keys
 from webhook.common.names.rings import Ring
-from webhook.rings import keys, service
+from webhook.rings.core import keys, service
 
 HOLD = "simulated.kubelet/hold"
 FLAGS = ("--key-check=1", "--ring-linger=1", "--log-level=debug")

@@ -11,7 +11,7 @@ from testbed.rings.installation import Installation, address, bare_pod
 from testbed.rings.observing import Leader, get_object, service_names, wait_for_event
 from webhook.common.kube.client import Client
 from webhook.common.names.keys import PEERS
-from webhook.rings.peers import MAX_PEERS, PEERS_PER_POD
+from webhook.rings.core.peers import MAX_PEERS, PEERS_PER_POD
 
 pytestmark = pytest.mark.usefixtures("leader")
 

@@ -11,7 +11,7 @@ import pytest
 from testbed.installation import audit
 from testbed.rings.installation import Installation, roles
 from tests.support.lookback import token_parts
-from webhook.rings.keys import RingKey
+from webhook.rings.core.keys import RingKey
 
 KEY = re.compile(
     r"(?<![A-Za-z0-9+/])[A-Za-z0-9+/]{43}=(?![A-Za-z0-9+/=])|" + base64.b64encode(b"SYM-SEC-1\n")[:12].decode()

@@ -11,7 +11,7 @@ import pytest
 from testbed.rings.installation import Installation
 from testbed.rings.observing import Leader, Object, admin_request, get_object, requests, wait_for_event
 from webhook.common.names.rings import Ring
-from webhook.rings import service
+from webhook.rings.core import service
 
 NAME = "habitat-ring-payments"
 LINGER = 1

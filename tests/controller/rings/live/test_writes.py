@@ -15,9 +15,9 @@ from tests.controller.rings.harness import Harness
 from webhook.common.kube.client import Client
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.names.keys import CONFIG_GENERATION, PEERS
-from webhook.controller.rings.reconcile.writes import AnnotationChange
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
+from webhook.controller.core.writes import AnnotationChange
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 
 OLD, NEW = ("192.0.2.1", "192.0.2.2"), ("192.0.2.3",)
 GENERATION = "0123456789abcdef"

@@ -15,7 +15,7 @@ from testbed.rings.observing import get_object, leaked_key_parts, wait_for_event
 from testbed.rings.simulated import Simulated
 from testbed.rings.trials import Ring
 from tests.controller.rings.simulated.test_trials import labeled_pods, wait_for_another_leader, wait_for_labeled_leader
-from webhook.rings.keys import RingKey
+from webhook.rings.core.keys import RingKey
 
 
 def store_key(ring: Ring, **fields: object) -> None:

@@ -28,10 +28,10 @@ from testbed.simulation.nodes import BLOCKED
 from testbed.simulation.pod import BEHAVIOR
 from webhook.common.names.keys import SWITCHOVER
 from webhook.inject.membership import FOLLOWER_LABEL, LEADER_LABEL
-from webhook.rings.leadership import record
-from webhook.rings.leadership.effects.leader_label import LEADER_COST
-from webhook.rings.pods import DELETION_COST, LEADS
-from webhook.rings.service import LEADER_RECORDS
+from webhook.rings.core.pods import DELETION_COST, LEADS
+from webhook.rings.core.service import LEADER_RECORDS
+from webhook.rings.leaders import record
+from webhook.rings.leaders.effects.leader_label import LEADER_COST
 
 _STDOUT = threading.Lock()
 

@@ -19,8 +19,8 @@ from webhook.diagnosis.cluster.connection import connection_arguments
 from webhook.diagnosis.status.causes import UnreadyReason
 from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.diagnosis.web.dashboard.events import CONTROLLERS, newest_first, parse_event
-from webhook.rings.pod_parser import ring_pod
-from webhook.rings.pods import RingPod
+from webhook.rings.core.pod_parser import ring_pod
+from webhook.rings.core.pods import RingPod
 
 
 def part(name: str, *members: RingPod, **more: Any) -> dict[str, Any]:

@@ -8,7 +8,7 @@ The gunicorn worker and `background` create a `Port` from a `PortConfig`. A requ
 | `slots`      | limits the number of connections, and shares them among clients  |
 | `connection` | reads requests and writes responses, each within its deadline    |
 | `parser`     | parses requests with httptools                                   |
-| `gateway`    | calls the application, in the event loop or in a thread          |
+| `wsgi`       | calls the application, in the event loop or in a thread          |
 | `deferral`   | lets an application move to a thread, or wait without one        |
 | `buffers`    | limits the memory of large requests and of unread responses      |
 | `stream`     | reads and writes a socket, with or without TLS                   |

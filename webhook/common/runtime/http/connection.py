@@ -18,10 +18,10 @@ from weakref import WeakValueDictionary
 from webhook.common.runtime.http.buffers import SMALL_BODY_BYTES, RequestBuffers, ResponseBuffers
 from webhook.common.runtime.http.config import PortConfig
 from webhook.common.runtime.http.errors import Failure, HttpError
-from webhook.common.runtime.http.gateway import Gateway, Response
 from webhook.common.runtime.http.parser import Request, RequestParser
 from webhook.common.runtime.http.slots import Slots
 from webhook.common.runtime.http.stream import Stream
+from webhook.common.runtime.http.wsgi import Application, Response
 
 Phase = Literal["queue", "handshake", "idle", "head", "body", "processing", "response", "closing"]
 
@@ -45,7 +45,7 @@ class SharedState:
     """The state that the connections of a port share."""
 
     config: PortConfig
-    gateway: Gateway
+    application: Application
     slots: Slots
     connections: set[Connection] = field(default_factory=set)
     request_buffers: RequestBuffers = field(default_factory=RequestBuffers)
@@ -136,7 +136,7 @@ class Connection:
             self._enter_phase("processing", math.inf)
             self._served = True
             self._shared.slots.establish(self)
-            response = await self._shared.gateway.respond(request, self.address, lambda: self._reserve(request))
+            response = await self._shared.application.respond(request, self.address, lambda: self._reserve(request))
         finally:
             self._shared.request_buffers.release(self)
         keep_alive = request.keep_alive and not self._shared.draining

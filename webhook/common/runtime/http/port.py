@@ -9,8 +9,8 @@ import time
 
 from webhook.common.runtime.http.config import PortConfig
 from webhook.common.runtime.http.connection import Connection, SharedState
-from webhook.common.runtime.http.gateway import Gateway
 from webhook.common.runtime.http.slots import Slots
+from webhook.common.runtime.http.wsgi import Application
 
 _MAX_ACCEPTS_PER_TURN = 128
 """How many connections are accepted before open ones are served again.
@@ -41,7 +41,7 @@ class Port:
         self._listener = listener
         self._listening = True
         slots = Slots(config.max_connections, config.client_timeout * _STALL_FRACTION, config.reporter.evicted)
-        self._shared = SharedState(config, Gateway(config, self.address), slots)
+        self._shared = SharedState(config, Application(config, self.address), slots)
         self._loop = asyncio.get_running_loop()
         listener.setblocking(False)
         self._resume_accepting()
@@ -111,4 +111,4 @@ class Port:
         self._next_sweep.cancel()
         for connection in list(self._shared.connections):
             connection.abort()
-        self._shared.gateway.close()
+        self._shared.application.close()

@@ -8,7 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from webhook.common.objects.raw import mapping
-from webhook.rings import service
+from webhook.rings.core import service
 
 CONTROLLERS = tuple(f"habitat.sh/{part}-controller" for part in ("ring", "follow", "injection", "certificate"))
 """The reportingComponent of the Events that the page shows, as in webhook/controller/."""

@@ -11,7 +11,7 @@ from webhook.common.findings.model import Finding, Severity
 from webhook.common.findings.ring_codes import BY_CONTROLLER
 from webhook.diagnosis.status.report import PodState, PodStatus
 from webhook.diagnosis.status.startup import UnreadyContainer
-from webhook.rings.pods import RingPod, full_name
+from webhook.rings.core.pods import RingPod, full_name
 
 _DESCRIPTIONS = {
     PodState.RUNNING: "The pod is Ready.",

@@ -23,8 +23,8 @@ from webhook.diagnosis.status.report import KeyStatus, PodState, PodStatus, Pres
 from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.diagnosis.web.dashboard.events import ControllerEvent, newest_first
 from webhook.diagnosis.web.dashboard.members import member_json, next_command, short_labels, state_of
-from webhook.rings.leadership.record import Phase
-from webhook.rings.pods import LEADS, full_name, short_name
+from webhook.rings.core.pods import LEADS, full_name, short_name
+from webhook.rings.leaders.record import Phase
 
 OVERVIEW = "overview"
 OUTSIDE = "outside"

@@ -1,0 +1,187 @@
+{{- $name := include "habitat-webhook.fullname" . }}
+{{- $scope := dict "root" . "component" "controller" }}
+{{- if or .Values.follow.enabled .Values.rings.startRollouts }}
+# RBAC cannot restrict fields, and permission to patch workloads is enough to run anything in the cluster. This policy allows
+# the controller two changes. With follow.enabled, it may replace one release of a package by another: the tag
+# <version>-<release> of one image, in workloads with the annotation habitat.sh/follow. With rings.startRollouts, it may set
+# the annotation checksum/habitat-config of a pod template. confinement.yaml explains the other policies of the controller.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}-controller-workloads
+  {{- include "habitat-webhook.metadata" $scope | nindent 2 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: ["*"]
+        scope: "*"
+        resources: [deployments, statefulsets, daemonsets, deployments/*, statefulsets/*, daemonsets/*]
+  matchConditions:
+    - name: controller
+      expression: >-
+        has(request.userInfo.username) &&
+        request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "habitat-webhook.controllerAccount" . }}'
+  variables:
+    - name: target
+      expression: >-
+        request.resource.resource +
+        (has(request.subResource) && request.subResource != '' ? '/' + request.subResource : '')
+    - name: update
+      expression: >-
+        request.operation == 'UPDATE' && variables.target in ['deployments', 'statefulsets', 'daemonsets']
+    # Which of the two changes the request has to be.
+    - name: checksum
+      {{- if and .Values.follow.enabled .Values.rings.startRollouts }}
+      expression: >-
+        variables.update && has(request.options.fieldManager) && request.options.fieldManager == 'habitat-webhook-config'
+      {{- else }}
+      expression: {{ .Values.rings.startRollouts | default false | ternary "variables.update" "false" | quote }}
+      {{- end }}
+    - name: release
+      expression: variables.update && !variables.checksum
+    - name: annotations
+      expression: "has(object.metadata.annotations) ? object.metadata.annotations : {}"
+    - name: oldAnnotations
+      expression: "has(oldObject.metadata.annotations) ? oldObject.metadata.annotations : {}"
+    - name: labels
+      expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
+    - name: oldLabels
+      expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+    # Names of fields that the request changes but must not. The API server maintains deprecated.daemonset.template.generation,
+    # managedFields, resourceVersion and generation.
+    - name: foreignAnnotations
+      expression: >-
+        (variables.annotations.filter(k, !(k in variables.oldAnnotations) ||
+        variables.annotations[k] != variables.oldAnnotations[k]) +
+        variables.oldAnnotations.filter(k, !(k in variables.annotations)))
+        .filter(k, !(k in ['habitat.sh/follow-status', 'deprecated.daemonset.template.generation'])){{ include "habitat-webhook.withoutAllowedKeys" . }}
+    - name: foreignLabels
+      expression: >-
+        (variables.labels.filter(k, !(k in variables.oldLabels) || variables.labels[k] != variables.oldLabels[k]) +
+        variables.oldLabels.filter(k, !(k in variables.labels)))
+        .filter(k, k != 'habitat.sh/followed'){{ include "habitat-webhook.withoutAllowedKeys" . }}
+    - name: foreignMetadata
+      expression: >-
+        (dyn(object.metadata).filter(f, !(f in dyn(oldObject.metadata)) ||
+        dyn(object.metadata)[f] != dyn(oldObject.metadata)[f]) +
+        dyn(oldObject.metadata).filter(f, !(f in dyn(object.metadata))))
+        .filter(f, !(f in ['annotations', 'labels', 'managedFields', 'resourceVersion', 'generation']))
+    - name: foreignFields
+      expression: >-
+        (dyn(object).filter(f, !(f in dyn(oldObject)) || dyn(object)[f] != dyn(oldObject)[f]) +
+        dyn(oldObject).filter(f, !(f in dyn(object)))).filter(f, !(f in ['metadata', 'spec'])) +
+        (dyn(object.spec).filter(f, !(f in dyn(oldObject.spec)) || dyn(object.spec)[f] != dyn(oldObject.spec)[f]) +
+        dyn(oldObject.spec).filter(f, !(f in dyn(object.spec)))).filter(f, f != 'template')
+    - name: pod
+      expression: object.spec.template
+    - name: oldPod
+      expression: oldObject.spec.template
+    - name: foreignPodFields
+      expression: >-
+        (dyn(variables.pod).filter(f, !(f in dyn(variables.oldPod)) ||
+        dyn(variables.pod)[f] != dyn(variables.oldPod)[f]) +
+        dyn(variables.oldPod).filter(f, !(f in dyn(variables.pod)))).filter(f, f != 'spec') +
+        (dyn(variables.pod.spec).filter(f, !(f in dyn(variables.oldPod.spec)) ||
+        dyn(variables.pod.spec)[f] != dyn(variables.oldPod.spec)[f]) +
+        dyn(variables.oldPod.spec).filter(f, !(f in dyn(variables.pod.spec))))
+        .filter(f, !(f in ['containers', 'initContainers']))
+    - name: containers
+      expression: >-
+        variables.pod.spec.containers +
+        (has(variables.pod.spec.initContainers) ? variables.pod.spec.initContainers : [])
+    - name: oldContainers
+      expression: >-
+        variables.oldPod.spec.containers +
+        (has(variables.oldPod.spec.initContainers) ? variables.oldPod.spec.initContainers : [])
+    # Names of containers are unique in a pod.
+    - name: changed
+      expression: >-
+        variables.containers.filter(new, !variables.oldContainers.exists(old, old.name == new.name && old == new))
+    - name: podAnnotations
+      expression: "has(variables.pod.metadata.annotations) ? variables.pod.metadata.annotations : {}"
+    - name: oldPodAnnotations
+      expression: "has(variables.oldPod.metadata.annotations) ? variables.oldPod.metadata.annotations : {}"
+  validations:
+    - expression: variables.update
+      reason: Forbidden
+      message: the controller of habitat-webhook may only update Deployments, StatefulSets and DaemonSets
+      messageExpression: >-
+        'the controller of habitat-webhook may only update Deployments, StatefulSets and DaemonSets; ' +
+        'this is ' + request.operation + ' ' + variables.target
+    - expression: "!variables.release || 'habitat.sh/follow' in variables.oldAnnotations"
+      reason: Forbidden
+      message: >-
+        the controller of habitat-webhook may change only workloads with the annotation habitat.sh/follow
+    - expression: "!variables.release || size(variables.foreignFields) == 0 && size(variables.foreignPodFields) == 0"
+      reason: Forbidden
+      message: the controller of habitat-webhook may change only the images of a workload
+      messageExpression: >-
+        'the controller of habitat-webhook may not change these fields of a workload: ' +
+        (variables.foreignFields + variables.foreignPodFields).join(', ')
+    - expression: "!variables.release || size(variables.foreignMetadata) == 0"
+      reason: Forbidden
+      message: the controller of habitat-webhook may change only its own annotation and label
+      messageExpression: >-
+        'the controller of habitat-webhook may not change these fields of a workload\'s metadata: ' +
+        variables.foreignMetadata.join(', ')
+    - expression: "!variables.release || size(variables.foreignAnnotations) == 0 && size(variables.foreignLabels) == 0"
+      reason: Forbidden
+      message: the controller of habitat-webhook may change only its own annotation and label
+      messageExpression: >-
+        'besides the keys in the Helm value controller.allowedMetadataKeys, ' +
+        'the controller of habitat-webhook may change the annotation habitat.sh/follow-status and the label ' +
+        'habitat.sh/followed of a workload, and not these: ' +
+        (variables.foreignAnnotations + variables.foreignLabels).join(', ')
+    # The same containers in the same order, of which some get another release of one image.
+    - expression: >-
+        !variables.release || variables.containers.map(c, c.name) == variables.oldContainers.map(c, c.name) &&
+        variables.changed.all(new, new.image == variables.changed[0].image &&
+        variables.oldContainers.exists(old, old.name == new.name &&
+        dyn(new).all(f, f == 'image' || f in dyn(old) && dyn(new)[f] == dyn(old)[f]) &&
+        dyn(old).all(f, f in dyn(new)) &&
+        [old.image, new.image].all(i, i.matches('^[^@]+:[A-Za-z0-9_][A-Za-z0-9_.-]*-[0-9]{14}$')) &&
+        new.image.substring(0, new.image.lastIndexOf(':')) == old.image.substring(0, old.image.lastIndexOf(':'))))
+      reason: Forbidden
+      message: >-
+        the controller of habitat-webhook may change the tag <version>-<release> of one image to another release, and
+        nothing else of containers
+    - expression: >-
+        !variables.checksum || ['habitat.sh/config-map', 'habitat.sh/config-secret', 'habitat.sh/files-secret']
+        .exists(k, k in variables.oldPodAnnotations)
+      reason: Forbidden
+      message: >-
+        the controller of habitat-webhook may start a rollout only if the pod template has the annotation
+        habitat.sh/config-map, habitat.sh/config-secret or habitat.sh/files-secret
+    - expression: >-
+        !variables.checksum || size(variables.foreignFields + variables.foreignMetadata) == 0 &&
+        size(variables.foreignLabels + variables.foreignAnnotations) == 0 &&
+        variables.labels[?'habitat.sh/followed'] == variables.oldLabels[?'habitat.sh/followed'] &&
+        variables.annotations[?'habitat.sh/follow-status'] == variables.oldAnnotations[?'habitat.sh/follow-status'] &&
+        variables.pod.spec == variables.oldPod.spec &&
+        dyn(variables.pod.metadata).all(f, f == 'annotations' || f in dyn(variables.oldPod.metadata) &&
+        dyn(variables.pod.metadata)[f] == dyn(variables.oldPod.metadata)[f]) &&
+        dyn(variables.oldPod.metadata).all(f, f in dyn(variables.pod.metadata)) &&
+        variables.oldPodAnnotations.all(k, k in variables.podAnnotations) &&
+        variables.podAnnotations.all(k, k == 'checksum/habitat-config' ?
+        variables.podAnnotations[k].matches('^[0-9a-f]{16}$') :
+        k in variables.oldPodAnnotations && variables.podAnnotations[k] == variables.oldPodAnnotations[k])
+      reason: Forbidden
+      message: >-
+        the controller of habitat-webhook may set the annotation checksum/habitat-config of a pod template to 16
+        hexadecimal digits, and change nothing else with it
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $name }}-controller-workloads
+  {{- include "habitat-webhook.metadata" $scope | nindent 2 }}
+spec:
+  policyName: {{ $name }}-controller-workloads
+  validationActions: [Deny, Audit]
+{{- end }}

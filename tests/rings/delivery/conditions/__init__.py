@@ -1,1 +1,0 @@
-"""Small tests that say why each condition of webhook/rings/delivery is needed. See testbed/rings/conditions."""

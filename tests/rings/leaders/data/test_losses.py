@@ -1,0 +1,83 @@
+"""Test with which copy a group continues after a loss, and that the loss is reported (rule 5)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from testbed.rings.model.client import pod
+from testbed.rings.model.pods import NOW
+from tests.rings.leaders.groups import (
+    ended,
+    group,
+    in_sync_after,
+    leader_of,
+    leading,
+    member,
+    names,
+    new,
+    silent,
+    state,
+    view,
+)
+from webhook.rings.leaders.machine import decide
+
+
+def test_leader_that_has_followed_an_empty_winner_loses_its_copy_even_if_that_one_is_held_first() -> None:
+    held = view(1, 2, 3, leader=None, term=20)
+    members = leading(1, view(1, 2, 3, leader=3, term=11)), member(2, held, ready=False), new(3, held)
+    assert in_sync_after(0, *members, before=state(1, 2)) == [2]
+
+
+def test_container_whose_service_has_crashed_stays_the_last_resort_while_the_group_waits_for_an_older_copy() -> None:
+    crashed = leading(1, view(1, 3, dead=[2], leader=None), crashed_at=NOW - 2, ready=False)
+    empty = new(3, view(1, 3, dead=[2], leader=None))
+    waiting = decide(group(crashed, silent(2, 20), empty), state(1, behind=[2])).state
+    assert names(waiting.record.in_sync) == [2]
+    decision = decide(group(crashed, ended(2), empty), waiting)
+    assert (names([decision.state.record.leader]), names(decision.state.record.in_sync)) == ([1], [1])
+
+
+def test_member_that_has_become_ready_too_late_for_the_record_leads_before_the_group_starts_empty() -> None:
+    members = ended(1), member(2, view(2, dead=[3], leader=None)), new(3, view(2, 3, leader=None), age=5)
+    decision = decide(group(*members), state(1))
+    assert (names(decision.state.record.in_sync), [notice.kind.code for notice in decision.notices]) == (
+        [2],
+        ["DataLost"],
+    )
+
+
+@pytest.mark.parametrize(
+    ("behind", "leader", "outcome"), [([3, 2], 3, "continues with the data of pod web-3"), ([], 2, "starts empty")]
+)
+def test_group_whose_last_copy_is_gone_continues_with_a_warning(behind, leader: int, outcome: str) -> None:
+    decision = decide(group(ended(1), member(2, ready=False), member(3, ready=False)), state(1, behind=behind))
+    [notice] = decision.notices
+    assert (leader_of(decision), notice.kind.code, outcome in notice.note) == (leader, "DataLost", True)
+
+
+def test_container_whose_service_has_crashed_is_preferred_to_an_empty_one() -> None:
+    members = ended(1), member(2, ready=False, crashed_at=NOW - 3), new(3)
+    decision = decide(group(*members), state(1, 2))
+    assert (leader_of(decision), names(decision.state.record.in_sync)) == (2, [2])
+    assert [notice.kind.code for notice in decision.notices] == ["DataLost"]
+
+
+def test_empty_leader_that_the_members_elect_before_an_appointment_arrives_is_reported() -> None:
+    appointed = decide(group(ended(1), member(2), member(3)), state())
+    elected = view(2, 3, 4, leader=4)
+    decision = decide(group(member(2, elected), member(3, elected), new(4, elected), after=1), appointed.state)
+    assert [notice.kind.code for notice in decision.notices] == ["DataLost"]
+
+
+def test_crash_that_was_noticed_too_late_is_reported() -> None:
+    decision = decide(group(leading(crashed_at=NOW - 90), member(2), member(3)), state())
+    assert (decision.leader, [notice.kind.code for notice in decision.notices]) == (pod(1).uid, ["DataLost"])
+
+
+@pytest.mark.parametrize(("term", "notices"), [(11, ["DataLost"]), (20, [])], ids=["elected", "named in a handover"])
+def test_last_copy_is_lost_if_it_follows_an_unknown_container_that_the_members_have_elected(term, notices) -> None:
+    restarted = replace(silent(4, 30), member_id="before the restart")
+    decision = decide(group(leading(1, view(1, 4, leader=4, term=term)), restarted), state(1))
+    assert [notice.kind.code for notice in decision.notices] == notices

@@ -1,0 +1,332 @@
+"""Test why each condition of the six rules is needed. `make test-mutations` checks that none lacks a test."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from testbed.rings.model.pods import NOW
+from tests.rings.leaders.groups import ALL, FENCING, HELD, WITHOUT_1, ended, group, member, new, silent, state, view
+from webhook.rings.gossip.reported import Position
+from webhook.rings.leaders import rules, timings
+from webhook.rings.leaders.evidence.member import Member
+from webhook.rings.leaders.record import Phase, Record
+from webhook.rings.leaders.state import ChangeReason, Handover
+from webhook.rings.observation.census import Census
+from webhook.rings.observation.roles import Adoption
+
+RECORD = state().record
+FAR, DELETED = {"node": "far"}, {"terminating_or_finished": True}
+LOST = timings.NODE_LOST
+STEP_DOWN = timings.step_down_seconds(3, 3)
+FOLLOWERS = member(2, WITHOUT_1), member(3, WITHOUT_1)
+DETACHED = [member(n, WITHOUT_1, position=Position(7, synchronous=True, fencing=True, detached=True)) for n in (2, 3)]
+
+
+# -- Rule 1: only a member that has the data leads --------------------------------------------------------------------
+def test_only_a_member_in_sync_has_the_data() -> None:
+    members = member(2), new(3)
+    assert [rules.has_the_data(group(*members), RECORD, m) for m in members] == [True, False]
+
+
+def test_any_member_may_lead_a_group_that_has_no_data_yet() -> None:
+    assert rules.has_the_data(group(empty := new(3)), Record(), empty)
+
+
+# -- Rule 2: the members never finish an election ---------------------------------------------------------------------
+def test_election_is_held_while_there_is_no_leader_to_follow() -> None:
+    assert rules.needs_hold(member(2), None)
+
+
+def test_election_is_held_only_for_a_member_that_does_not_see_the_leader() -> None:
+    assert [rules.needs_hold(member(2, report), member(1)) for report in (WITHOUT_1, ALL)] == [True, False]
+
+
+# -- Rule 3: no majority can run elsewhere ----------------------------------------------------------------------------
+ALONE = member(2, view(2))
+THREE = [member(n, view(2, 3, 4, suspect=[1])) for n in (2, 3, 4)]
+
+
+def has_majority(successor: Member, *others: Member, **fields: Any) -> bool:
+    """Return whether the first member may succeed member 1. Keywords are fields of the record."""
+    return rules.has_majority(group(successor, *others), replace(RECORD, **fields), successor)
+
+
+def test_two_members_that_see_each_other_outnumber_a_silent_leader() -> None:
+    assert has_majority(*FOLLOWERS, silent(1, 5, **FAR))
+
+
+def test_person_can_overrule_a_missing_majority() -> None:
+    others = silent(1, 5, **FAR), silent(3, 5, **FAR)
+    assert has_majority(member(2, view(2), switchover="force:web-2"), *others)
+    assert not has_majority(ALONE, *others)
+
+
+def test_members_that_have_ended_cannot_form_a_majority_elsewhere() -> None:
+    assert has_majority(ALONE, ended(1), ended(3))
+
+
+def test_ended_container_on_an_unreachable_node_counts_because_it_may_have_restarted() -> None:
+    assert not has_majority(ALONE, ended(1, **FAR), silent(3, LOST, **FAR))
+
+
+def test_ended_container_of_a_deleted_pod_does_not_count_because_no_kubelet_restarts_it() -> None:
+    assert has_majority(ALONE, ended(1, **FAR, **DELETED), silent(3, LOST, **FAR))
+
+
+def test_pods_deleted_on_a_lost_node_do_not_block_the_group_for_good() -> None:
+    assert has_majority(ALONE, silent(1, LOST, **FAR, **DELETED), silent(3, LOST, **FAR, **DELETED))
+
+
+def test_silent_member_does_not_support_a_successor_that_has_not_missed_it_yet() -> None:
+    assert not has_majority(member(2, view(2, 3)), ended(1), silent(3, 1, **FAR))
+
+
+def test_member_that_answers_only_the_controller_does_not_support_a_successor() -> None:
+    assert not has_majority(ALONE, ended(1), member(3, view(3)))
+
+
+def test_one_of_two_leads_only_when_the_other_has_been_given_up() -> None:
+    assert [has_majority(ALONE, silent(1, seconds, **FAR), voters=2) for seconds in (LOST - 1, LOST)] == [False, True]
+
+
+def test_minority_does_not_lead_although_all_others_have_been_given_up() -> None:
+    assert not has_majority(ALONE, ended(1), silent(3, LOST, **FAR), silent(4, LOST, **FAR))
+
+
+def test_tie_does_not_wait_for_an_ended_container_which_can_never_be_given_up() -> None:
+    assert has_majority(*FOLLOWERS, ended(1, **FAR), silent(4, LOST, **FAR))
+
+
+def starting(**fields: Any) -> Member:
+    return new(3, view(3), age=5, **fields)
+
+
+def test_new_member_that_has_not_joined_yet_does_not_delay_a_failover() -> None:
+    assert has_majority(ALONE, ended(1), starting())
+
+
+def test_new_container_that_has_never_answered_does_not_delay_a_failover() -> None:
+    assert has_majority(ALONE, ended(1), Member(starting().pod, unreachable_since=NOW))
+
+
+def test_member_that_is_no_longer_new_may_have_joined_others_without_being_ready() -> None:
+    assert not has_majority(ALONE, ended(1), new(3, view(3), age=timings.POD_START))
+
+
+def test_new_member_that_has_been_ready_has_joined_others() -> None:
+    assert not has_majority(ALONE, ended(1), starting(ready=True))
+
+
+def test_new_member_that_has_stopped_answering_may_have_joined_others_behind_a_cut() -> None:
+    assert not has_majority(ALONE, ended(1), Member(starting(**FAR).pod, None, "id3", unreachable_since=NOW))
+
+
+def test_new_member_that_leads_has_joined() -> None:
+    assert not has_majority(ALONE, ended(1), starting(), leader=starting().copy(NOW))
+
+
+def test_silent_leader_that_keeps_most_of_its_voters_blocks_a_majority_of_newer_members() -> None:
+    cut_off = silent(1, 5, **FAR), silent(5, 5, **FAR)
+    assert [has_majority(*THREE, *cut_off, voters=voters) for voters in (3, 5)] == [False, True]
+
+
+def test_copies_in_sync_stand_in_for_an_unknown_number_of_voters() -> None:
+    assert has_majority(*FOLLOWERS, silent(1, 5, **FAR), voters=0)
+
+
+def test_leader_that_answers_blocks_no_majority_because_it_can_be_told_to_step_down() -> None:
+    assert has_majority(*FOLLOWERS, member(1, view(1)), voters=1)
+
+
+def test_leader_that_its_followers_have_fenced_blocks_no_majority() -> None:
+    assert has_majority(*DETACHED, silent(1, 5, **FAR), voters=1, synchronous=True, in_sync=FENCING.record.in_sync)
+
+
+def test_pod_deleted_on_the_lost_node_of_the_leader_still_counts_for_its_quorum() -> None:
+    assert not has_majority(*FOLLOWERS, silent(1, LOST, **FAR), silent(4, LOST, **FAR, **DELETED))
+
+
+def test_pod_deleted_on_another_lost_node_does_not_count_for_the_quorum_of_the_leader() -> None:
+    assert has_majority(*FOLLOWERS, silent(1, LOST, **FAR), silent(4, LOST, node="other", **DELETED))
+
+
+def test_pod_that_has_ended_on_the_node_of_the_leader_does_not_count_for_its_quorum() -> None:
+    assert has_majority(*FOLLOWERS, silent(1, LOST, **FAR), ended(4, **FAR, **DELETED))
+
+
+def test_member_that_still_reaches_a_silent_leader_keeps_up_its_quorum() -> None:
+    assert not has_majority(member(2, WITHOUT_1), member(3, ALL), silent(1, 5, **FAR))
+
+
+def test_leader_that_was_told_to_hand_over_keeps_no_quorum_through_members_that_reach_it() -> None:
+    assert has_majority(member(2), member(3), silent(1, 5, **FAR), phase=Phase.HANDING_OVER)
+
+
+def test_departure_that_lowers_the_quorum_waits_until_the_next_controller_can_know_that() -> None:
+    groups = (group(member(1), stored_voters=4, record_stored=is_stored) for is_stored in (False, True))
+    assert [rules.dead_members_may_depart(observed, RECORD) for observed in groups] == [False, True]
+
+
+def test_departure_needs_no_api_server_if_the_stored_quorum_is_low_enough() -> None:
+    assert rules.dead_members_may_depart(group(member(1), stored_voters=3, record_stored=False), RECORD)
+
+
+# -- Rule 3: the last leader has stepped down -------------------------------------------------------------------------
+def seconds_left(leader: Member, followers: Any = FOLLOWERS, **fields: Any) -> Any:
+    """Return the time that a leader still gets to step down. Keywords are fields of the state."""
+    seconds = rules.time_to_step_down(group(leader, *followers), replace(state(), **fields), leader)
+    return pytest.approx(seconds, abs=0.001)
+
+
+def test_leader_that_answers_needs_no_time_to_step_down() -> None:
+    assert seconds_left(member(1)) == 0
+
+
+def test_time_to_step_down_counts_from_the_last_answer() -> None:
+    assert seconds_left(silent(1, 9), doubted_since=NOW) == STEP_DOWN - 9
+
+
+def test_fenced_leader_needs_no_time_to_step_down() -> None:
+    assert seconds_left(silent(1, 1), DETACHED, record=FENCING.record) == 0
+
+
+def test_service_without_a_supervisor_cannot_step_down_and_is_awaited_like_a_lost_node() -> None:
+    assert seconds_left(replace(silent(1, 20), is_down=True)) == LOST - 20
+
+
+def test_service_without_a_supervisor_is_no_longer_awaited_when_its_node_is_lost() -> None:
+    assert seconds_left(replace(silent(1, 20, node_lost=True), is_down=True)) == 0
+
+
+def test_time_counts_from_the_suspicion_if_the_members_reached_the_leader_for_longer() -> None:
+    assert seconds_left(silent(1, 10), reached_at=NOW - 5, doubted_since=NOW) == STEP_DOWN - timings.SUSPICION
+
+
+def test_time_counts_from_the_last_contact_of_the_members_while_they_suspect_nothing() -> None:
+    assert seconds_left(silent(1, 10), reached_at=NOW - 1) == STEP_DOWN - timings.SUSPICION - 1
+
+
+def test_members_that_lose_the_leader_much_later_than_the_controller_may_have_noticed_it_at_once() -> None:
+    assert seconds_left(silent(1, 40), reached_at=NOW - 1, doubted_since=NOW) == STEP_DOWN - timings.FIRST_SUSPICION
+
+
+FOLLOWS_2 = view(1, 2, 3, leader=2)
+
+
+def has_stepped_down(former: Member, notified_at: float | None = NOW - 60) -> bool:
+    return rules.has_stepped_down(group(former, *FOLLOWERS), former, notified_at)
+
+
+def test_leader_that_answers_has_stepped_down_only_if_it_follows_another_however_long_ago_it_was_told() -> None:
+    assert [has_stepped_down(member(1, report)) for report in (ALL, HELD, FOLLOWS_2)] == [False, False, True]
+
+
+def test_leader_with_a_stale_census_has_not_stepped_down_because_its_service_follows_the_census() -> None:
+    assert not has_stepped_down(member(1, FOLLOWS_2, census=Census.STALE))
+
+
+def test_leader_whose_restarted_supervisor_has_skipped_the_hook_has_not_stepped_down() -> None:
+    assert not has_stepped_down(member(1, FOLLOWS_2, adoption=Adoption("id1", skipped="id2")))
+
+
+def test_silent_leader_that_was_never_told_has_not_stepped_down() -> None:
+    assert not has_stepped_down(silent(1, 30), notified_at=None)
+
+
+def test_silent_leader_that_was_told_gets_the_time_of_one_that_is_cut_off() -> None:
+    assert [has_stepped_down(silent(1, 1), NOW - STEP_DOWN + early) for early in (1, -1)] == [False, True]
+
+
+def test_leader_whose_supervisor_is_down_never_steps_down_by_waiting() -> None:
+    assert not has_stepped_down(replace(silent(1, 30), is_down=True))
+
+
+def must_step_down(other: Member, *, is_former: bool) -> bool:
+    successor = member(2, FOLLOWS_2)
+    return other in rules.leaders_to_step_down(group(other, successor), successor, other if is_former else None)
+
+
+def test_successor_does_not_wait_for_itself_to_step_down() -> None:
+    assert rules.leaders_to_step_down(group(successor := member(2, FOLLOWS_2)), successor, None) == []
+
+
+def test_any_member_that_claims_to_lead_must_step_down() -> None:
+    assert must_step_down(member(1), is_former=False)
+
+
+def test_former_leader_must_follow_the_successor_because_a_hold_leaves_its_service_in_its_role() -> None:
+    assert [must_step_down(member(1, report), is_former=True) for report in (HELD, FOLLOWS_2)] == [True, False]
+
+
+def test_held_follower_has_no_role_to_give_up() -> None:
+    assert not must_step_down(member(3, HELD), is_former=False)
+
+
+def test_held_former_leader_is_not_awaited_if_it_cannot_follow_the_successor() -> None:
+    assert not must_step_down(member(1, view(1, 3, suspect=[2], leader=None)), is_former=True)
+
+
+# -- Rule 4: never take away what cannot be given back ----------------------------------------------------------------
+def test_handover_needs_a_leader_that_sees_the_successor_in_order_to_follow_it() -> None:
+    assert rules.can_complete_handover(member(1), member(2))
+    assert not rules.can_complete_handover(member(1, view(1, 3, suspect=[2])), member(2))
+
+
+def test_handover_needs_a_successor_that_sees_the_leader_in_order_to_get_its_last_writes() -> None:
+    assert not rules.can_complete_handover(member(1), member(2, WITHOUT_1))
+
+
+def test_handover_needs_a_successor_with_a_quorum_because_it_would_reopen_its_election() -> None:
+    assert not rules.can_complete_handover(member(1), member(2, view(1, 2, suspect=[3, 4])))
+
+
+def test_handover_needs_a_leader_whose_supervisor_will_run_the_hook() -> None:
+    assert not rules.can_complete_handover(member(1, adoption=Adoption("id1")), member(2))
+
+
+def is_overdue(leader: Member, notified_at: float | None) -> bool:
+    handover = Handover("", ChangeReason.SWITCHOVER, NOW - timings.CONFIRMATION - 1, 0, notified_at=notified_at)
+    return rules.is_handover_overdue(group(leader, *FOLLOWERS), handover, leader)
+
+
+def test_handover_waits_for_a_silent_leader_that_was_told_because_it_cannot_be_appointed_again() -> None:
+    assert not is_overdue(silent(1, 1), notified_at=NOW - 2)
+
+
+def test_handover_does_not_wait_for_a_silent_leader_that_was_never_told() -> None:
+    assert is_overdue(silent(1, 1), notified_at=None)
+
+
+def test_handover_does_not_wait_for_a_leader_that_answers_and_ignores_the_message() -> None:
+    assert is_overdue(member(1), notified_at=NOW - 2)
+
+
+# -- Rule 5: nothing is lost in silence -------------------------------------------------------------------------------
+def loss_note(before: Record, *kept: int) -> str:
+    after = Record(in_sync=state(*kept).record.in_sync if kept else (), data_lost_at=NOW)
+    notice = rules.data_loss_notice(group(member(2)), before, after)
+    return notice.note if notice else ""
+
+
+def test_loss_is_reported_only_once() -> None:
+    assert loss_note(replace(RECORD, data_lost_at=NOW), 2) == ""
+
+
+def test_loss_says_with_which_data_the_group_continues_and_where_the_latest_was() -> None:
+    note = loss_note(state(1).record, 2)
+    assert "continues with the data of pod web-2 " in note
+    assert "Its latest data was in pod web-1 " in note
+
+
+def test_doubt_is_reported_only_once() -> None:
+    doubted = replace(RECORD, unverified_at=NOW)
+    assert rules.data_loss_notice(group(member(2)), RECORD, doubted).kind.code == "DataNotVerified"
+    assert rules.data_loss_notice(group(member(2)), doubted, doubted) is None
+
+
+def test_loss_names_no_places_if_there_are_none() -> None:
+    assert loss_note(Record()).startswith("web.default starts empty. ")
+    assert "Its latest data" not in loss_note(Record())

@@ -1,0 +1,142 @@
+"""Test since when the observer regards a member as unreachable, because a failover waits from that time."""
+
+from __future__ import annotations
+
+from unittest.mock import Mock
+
+import pytest
+
+from testbed.rings.model.client import ScriptedClient, pod, reported
+from testbed.rings.model.pods import NOW
+from webhook.rings.core.pods import RingPod
+from webhook.rings.gossip.reported import Process, SupervisorIdentity
+from webhook.rings.leaders.evidence.votes import VoteCache
+from webhook.rings.observation.client import Disconnect, ProbeError
+from webhook.rings.observation.containers import ContainerHistory
+from webhook.rings.observation.registry import SupervisorRegistry
+from webhook.rings.observation.roles import Adoption
+from webhook.rings.rounds.observer import SILENCE_SECONDS, Observer
+from webhook.rings.rounds.schedule import ProbeSchedule
+
+
+@pytest.mark.parametrize("probe_fails_first", [False, True])
+@pytest.mark.parametrize(("seconds_ago", "counted"), [(0, 0), (1.5, 1.5), (8, 2)])
+def test_silence_counts_from_the_closed_connection(probe_fails_first: bool, seconds_ago: float, counted: float) -> None:
+    client, pods = ScriptedClient(reported(1, leader=1)), [pod(1, leader_label="true")]
+    registry, uid = SupervisorRegistry(client, map), pods[0].uid
+    observer = Observer(registry, ContainerHistory(), ProbeSchedule(VoteCache()))
+    observer.observe(pods, {}, NOW)
+    client.blocked.add(uid)
+    if probe_fails_first:
+        assert observer.observe(pods, {}, NOW + 10).probes_failed
+    observer.observe(pods, {uid: Disconnect(seconds_ago, by_peer=False)}, NOW + 10.5)
+    assert registry.last_known(uid).unreachable_since == NOW + 10.5 - counted - SILENCE_SECONDS
+
+
+@pytest.mark.parametrize("error", [ProbeError.UNREACHABLE, ProbeError.CLOSED])
+def test_all_silent_members_are_probed_in_the_round_in_which_one_is_back(error: ProbeError) -> None:
+    client, pods = Mock(wraps=ScriptedClient(reported(1, 2))), [pod(1), pod(2)]
+    registry = SupervisorRegistry(client, map)
+    client.identify.side_effect = lambda _: error
+    registry.identify_new(pods[:1], NOW)
+    registry.identify_new(pods, NOW + 30)
+    client.identify.side_effect = None
+    registry.identify_new(pods, NOW + 60)
+    assert len(registry.supervisors) == 2
+
+
+@pytest.mark.parametrize(("started", "returned_at"), [(2, NOW + 30), (19, 0)], ids=["late", "in time"])
+def test_container_that_kubernetes_reports_late_is_back_from_a_cut(started: int, returned_at: float) -> None:
+    registry, pods = SupervisorRegistry(ScriptedClient(reported(1, 2)), map), [pod(1, running_since=NOW - 900)]
+    registry.identify_new(pods, NOW + 20)
+    registry.identify_new([*pods, pod(2, running_since=NOW + started)], NOW + 30)
+    assert [registry.last_known(pod(n).uid).returned_at for n in (1, 2)] == [0, returned_at]
+
+
+def test_lost_probe_does_not_bring_back_a_member_that_has_ended() -> None:
+    client, target = ScriptedClient(reported(1)), pod(1, service_ports=(6379,))
+    registry, client.refusing = SupervisorRegistry(client, map), {target.uid}
+    registry.identify_new([target], NOW)
+    registry.record_exit(target.uid, NOW + 1)
+    registry.mark_unreachable(target.uid, ProbeError.CLOSED, NOW + 1)
+    assert registry.find_ended() == [target]
+    registry.mark_unreachable(target.uid, ProbeError.UNREACHABLE, NOW + 2)
+    known = registry.last_known(target.uid)
+    assert (known.member_id in ("", "id1"), known.unreachable_since) == (False, NOW + 1)
+
+
+@pytest.mark.parametrize(("lost_at", "since"), [(0, 60), (30, 0)], ids=["in the same cut", "later"])
+def test_silence_begins_again_when_a_member_is_back_that_was_lost_in_the_same_cut(lost_at: int, since: int) -> None:
+    client, pods = ScriptedClient(reported(1, 2)), [pod(1), pod(2)]
+    registry = SupervisorRegistry(client, map)
+    registry.identify_new(pods, NOW)
+    registry.mark_unreachable(pod(1).uid, ProbeError.UNREACHABLE, NOW)
+    registry.mark_unreachable(pod(2).uid, ProbeError.UNREACHABLE, NOW + lost_at)
+    client.blocked = {pod(1).uid}
+    registry.identify_new(pods, NOW + 60)
+    assert registry.last_known(pod(1).uid).unreachable_since == NOW + since
+
+
+@pytest.mark.parametrize("was_cut_off", [False, True])
+@pytest.mark.parametrize("answers_first", [False, True])
+def test_role_is_unknown_after_a_restart_that_follows_a_cut(was_cut_off: bool, answers_first: bool) -> None:
+    """Behind the cut, the members may have elected a leader that the service still follows."""
+    client, pods = Mock(wraps=ScriptedClient(reported(1, 2, leader=2))), [pod(1)]
+    registry = SupervisorRegistry(client, map)
+    observer = Observer(registry, ContainerHistory(), ProbeSchedule(VoteCache()))
+    client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=Process(30, NOW - 900, False))
+    observer.observe(pods, {}, NOW)
+    error = ProbeError.UNREACHABLE if was_cut_off else ProbeError.CLOSED
+    if not was_cut_off:
+        registry.record_exit(pods[0].uid, NOW + 10)
+    registry.mark_unreachable(pods[0].uid, error, NOW + 10)
+    client.identify.return_value = error
+    observer.observe(pods, {}, NOW + 30)
+    client.fetch_state.return_value = reported(1, 2, term=2)
+    for seconds, since in ((40, -900), (45, 44))[not answers_first :]:
+        process = Process(30, NOW + since, False)
+        client.identify.return_value = SupervisorIdentity("id1", hooks=frozenset(), process=process)
+        observer.observe(pods, {}, NOW + seconds)
+        registry.verify(pods, NOW + seconds)
+    assert registry.last_known(pods[0].uid).adoption == Adoption(follows="" if was_cut_off else "id2")
+
+
+def refusing_leader(**fields: object) -> tuple[Observer, list[RingPod]]:
+    """Return an observer whose probes of a known leader have been refused since NOW, and the pods."""
+    client = Mock(wraps=ScriptedClient(reported(1, leader=1)))
+    pods = [pod(1, leader_label="true", service_ports=(6379,), **fields)]
+    observer = Observer(SupervisorRegistry(client, map), ContainerHistory(), ProbeSchedule(VoteCache()))
+    observer.observe(pods, {}, NOW - 5)
+    client.identify.return_value = client.fetch_state.return_value = ProbeError.CLOSED
+    client.refuses_ports.return_value = True
+    observer.observe(pods, {}, NOW)
+    return observer, pods
+
+
+@pytest.mark.parametrize(
+    ("seconds", "by_peer", "has_ended"),
+    [(0.1, True, True), (0.1, False, False), (20, True, False)],
+    ids=["closed just after the probe", "reset", "closed long after the first refusal"],
+)
+def test_refusal_ends_a_member_only_with_its_idle_connection(seconds: float, by_peer: bool, has_ended: bool) -> None:
+    observer, pods = refusing_leader()
+    assert observer.registry.unreachable == {pods[0].uid: ProbeError.UNREACHABLE}
+    observer.observe(pods, {pods[0].uid: Disconnect(0, by_peer)}, NOW + seconds)
+    assert (observer.registry.last_known(pods[0].uid).unreachable_since is None) is has_ended
+
+
+@pytest.mark.parametrize("ready", [False, True])
+def test_member_that_stays_ready_long_after_its_exit_has_not_ended(ready: bool) -> None:
+    observer, pods = refusing_leader(ready=ready)
+    observer.observe(pods, {pods[0].uid: Disconnect(0, by_peer=True)}, NOW + 1)
+    observer.observe(pods, {}, NOW + 70)
+    known = observer.registry.last_known(pods[0].uid)
+    assert (known.member_id, known.unreachable_since is not None) == ("id1", ready)
+
+
+def test_known_supervisor_that_refuses_connections_may_be_alive() -> None:
+    """It would otherwise depart with the container that has ended before it at the same address."""
+    registry, target = SupervisorRegistry(ScriptedClient(reported(1)), map), pod(1, has_leader_topology=False)
+    registry.identify_new([target], NOW)
+    registry.mark_unreachable(target.uid, ProbeError.CLOSED, NOW + 1)
+    assert registry.unidentified_addresses(NOW + 1) == {target.address}

@@ -1,0 +1,8 @@
+"""Give the pods of each ring their peers, their key, their token, and a headless Service.
+
+`controller` watches pods into `index`, and queues the rings that have changed. For each of them, `reconciler` runs a
+list of steps, such as those of `peers`, `keys`, `tokens`, and `services`. `reconciliation` has what the steps share,
+`writes` patches pods in parallel, and `secrets` creates Secrets. `keyless` tells the webhook which rings have no key.
+
+The core imports no feature. `../features.py` adds those that are on.
+"""

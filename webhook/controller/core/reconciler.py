@@ -1,0 +1,82 @@
+"""List the steps that reconcile one ring, the most urgent first."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from webhook.common.names.rings import Ring
+from webhook.controller.core.context import RingContext
+from webhook.controller.core.keys import KeyReconciler
+from webhook.controller.core.peers import PeerReconciler
+from webhook.controller.core.reconciliation import Failure, Reconciliation, Step
+from webhook.controller.core.services import ServiceReconciler
+from webhook.controller.core.tokens import TokenReconciler
+from webhook.controller.core.writes import PodWriter
+from webhook.controller.refusals import RETRY_SECONDS
+
+
+@dataclass(frozen=True, slots=True)
+class AddedSteps:
+    """The places at which features add their own steps."""
+
+    first: list[Step] = field(default_factory=list)
+    """For writes on which the clients of a service wait."""
+    before_peers: list[Step] = field(default_factory=list)
+    after_peers: list[Step] = field(default_factory=list)
+    last: list[Step] = field(default_factory=list)
+    without_ring: list[Step] = field(default_factory=list)
+    """For the pods of a namespace that are in no ring."""
+    standby: list[Step] = field(default_factory=list)
+    """For a controller without the Lease, which runs no other step."""
+
+
+class Reconciler:
+    """Runs the steps. `services` is the cache of a watch, and `on_tokens` gets a ring whose tokens have changed."""
+
+    def __init__(
+        self, context: RingContext, services: Mapping[str, dict[str, Any]], on_tokens: Callable[[Ring], None]
+    ) -> None:
+        self.context, self.added = context, AddedSteps()
+        self.writer = PodWriter(context)
+        self.services = ServiceReconciler(context, services)
+        self.peers = PeerReconciler(context, self.writer)
+        self.keys = KeyReconciler(context, self.services)
+        self.tokens = TokenReconciler(context, self.keys, on_tokens)
+        self._failed: dict[Ring, dict[str, Failure]] = {}  # Only one worker has a ring at a time.
+
+    def _steps(self, run: Reconciliation) -> list[Step]:
+        added, peers, keys, tokens, services = self.added, self.peers, self.keys, self.tokens, self.services
+        if run.ring.is_placeholder:
+            return [peers.report_unshared_rings, *added.without_ring]
+        if run.active:
+            steps = [peers.reconcile, *added.after_peers, services.await_restore, keys.reconcile, tokens.reconcile]
+            steps.append(peers.report_stranded_pods)
+        else:
+            steps = [keys.release, tokens.reconcile, services.delete_if_unused]
+        return [*added.first, *added.before_peers, *steps, *added.last]
+
+    def clear(self) -> None:
+        """Forget everything, because this process has got or lost the Lease."""
+        for part in (self.keys, self.tokens, self.services, self.context.refusals, self._failed):
+            part.clear()
+
+    def reconcile(self, ring: Ring) -> Reconciliation:
+        """Run all steps for a ring. Raise NotLeadingError."""
+        refusals, previous = self.context.refusals, self._failed.get(ring, {})
+        max_backoff = RETRY_SECONDS if refusals.expire(ring) else math.inf
+        run = Reconciliation(ring, self.context.index.pods(ring), previous, max_backoff)
+        for step in self._steps(run):
+            step(run)
+        if refusals.expire(ring):
+            run.requeue_delays.append(RETRY_SECONDS)
+        if run.failed:
+            self._failed[ring] = run.failed
+        else:
+            self._failed.pop(ring, None)
+        if run.errors and not run.error:
+            message = "the namespace is missing or terminating"
+            self.context.log("debug", message, ring=str(ring), error=str(run.errors[0]))
+        return run

@@ -1,0 +1,50 @@
+"""Declare the settings that the core uses. `../settings.py` adds all others."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from webhook.common.names.rings import shared_rings
+from webhook.common.runtime.settings import SettingError, setting
+
+
+@dataclass(frozen=True, slots=True)
+class CoreSettings:
+    shared_rings: str = setting(
+        "",
+        "Rings that pods in other namespaces may join, as a comma-separated list of name.namespace. To admit only some "
+        "namespaces, write name.namespace:guest for each of them.",
+    )
+    ring_keys_secret: str = setting(
+        "habitat-webhook-ring-keys",
+        "Secret from which all ring keys are derived, in the namespace of the Lease. Created if it does not exist.",
+    )
+    adopt_keys: str = setting(
+        "default",
+        "Comma-separated names of rings whose existing keys the controller may read if they are not derived from "
+        "--ring-keys-secret. Requires permission to read the Secrets habitat-ring-NAME-key.",
+    )
+    keyless_rings: str = setting(
+        "habitat-webhook-keyless-rings",
+        "ConfigMap that lists the rings that run without a key. It must exist in the namespace of the Lease.",
+    )
+    ring_linger: float = setting(
+        300.0, "Seconds after which the Service of an empty ring without a managed key is deleted."
+    )
+    resync: float = setting(600.0, "Seconds after which every ring is reconciled, even if nothing has changed.")
+    key_check: float = setting(
+        60.0,
+        "Seconds between two checks that a ring's managed key still exists. Less often with hundreds of rings.",
+    )
+    workers: int = setting(16, "Maximum number of concurrent writes to the pods of one ring.")
+
+    def shared(self) -> frozenset[str]:
+        """Return the shared rings. Raises SettingError."""
+        try:
+            return shared_rings(self.shared_rings)
+        except ValueError as error:
+            raise SettingError(f"--shared-rings: {error}") from None
+
+    def adopted(self) -> frozenset[str]:
+        """Return the names of the rings whose keys may be read."""
+        return frozenset(self.adopt_keys.replace(",", " ").split())

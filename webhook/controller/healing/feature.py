@@ -1,0 +1,43 @@
+"""Publish what the rounds find on each ring's Service, or remove that if no rounds run."""
+
+from __future__ import annotations
+
+from webhook.controller.core.controller import RingController
+from webhook.controller.core.feature import Feature
+from webhook.controller.core.reconciliation import Reconciliation
+from webhook.controller.healing.states import StateReconciler
+from webhook.controller.metrics import ControllerMetrics
+from webhook.controller.rounds.feature import Rounds
+from webhook.rings.core import service
+from webhook.rings.core.pods import RingPod
+
+
+class Healing(Feature):
+    def __init__(self, core: RingController, rounds: Rounds, metrics: ControllerMetrics) -> None:
+        self.states = StateReconciler(core.reconciler.services, rounds.keys, metrics, rounds.request)
+        self.crash_looping, self.not_listening = self.states.crash_looping, self.states.not_listening
+        rounds.listeners.append(self.states.on_round)
+        core.reconciler.added.last.append(self.states.reconcile)
+
+    def clear(self) -> None:
+        self.states.clear()
+
+
+class HealingOff(Feature):
+    """Removes the state that an earlier controller has published, because `status` would take it for current."""
+
+    def __init__(self, core: RingController) -> None:
+        self._services = core.reconciler.services
+        core.reconciler.added.last.append(self._remove_state)
+
+    def crash_looping(self) -> list[RingPod]:
+        return []
+
+    not_listening = crash_looping
+
+    def _remove_state(self, run: Reconciliation) -> None:
+        def remove() -> None:
+            self._services.annotate(run.ring, dict.fromkeys((service.RING_STATE, service.SERVICE_STATE), ""))
+
+        if run.active:
+            run.attempt("state", remove)

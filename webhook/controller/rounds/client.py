@@ -1,0 +1,299 @@
+"""Probe the HTTP gateway of Supervisors, and send messages to their gossip port.
+
+A pod can respond with anything, as slowly as it likes, so size and time are limited. That is why this module has its
+own HTTP client: libraries limit the time of each read, and not that of the whole response.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import socket
+import ssl
+import threading
+import time
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Generic, TypeVar
+from urllib.parse import quote
+from weakref import WeakValueDictionary
+
+from webhook.controller.rounds.rejections import open_connection
+from webhook.rings.core.pods import RingPod
+from webhook.rings.gossip.large_response import (
+    TooLargeError,
+    decode_census_identity,
+    decode_census_leader,
+    decode_state,
+    decode_whole,
+)
+from webhook.rings.gossip.reported import (
+    NO_FOCUS,
+    Focus,
+    Position,
+    ReportedState,
+    SupervisorIdentity,
+    parse_identity,
+    parse_position,
+)
+from webhook.rings.gossip.rumors import Rumor, endpoint, frame
+from webhook.rings.observation.client import ProbeError
+
+CONNECT_SECONDS = 1.0
+RESPONSE_SECONDS = 3.0
+MAX_RESPONSE_BYTES = 4 * 1024 * 1024
+"""This limits a response that is decoded whole."""
+
+MAX_OLD_RING_BYTES = 32 * 1024 * 1024
+"""This limits the responses that list former members. Each takes up to 1.4 KB (testbed/supervisor.md#age)."""
+
+_MAX_HUGE_RESPONSES = 2
+"""This many responses above MAX_RESPONSE_BYTES are in memory at a time, and only one for each namespace."""
+
+_MAX_LARGE_RESPONSES = 8
+"""This many responses of more than one chunk are in memory at a time, because each may take MAX_RESPONSE_BYTES."""
+
+_MAX_LARGE_RESPONSES_PER_NAMESPACE = 2
+"""Pods that never finish a large response must not block the Supervisors of other namespaces."""
+
+_CHUNK_BYTES = 64 * 1024
+
+_MAX_HEAD_BYTES = 16 * 1024
+_CONTENT_LENGTH = re.compile(rb"\r\ncontent-length: *([0-9]{1,20})\r\n", re.IGNORECASE)
+
+_HEALTH_STATUSES = (b"200", b"500", b"503")
+"""The gateway sends the output of a health check with each of these."""
+
+# The gossip port is a ZeroMQ PULL socket (ZMTP 3.0, mechanism NULL).
+_GREETING = b"\xff" + bytes(8) + b"\x7f" + b"\x03\x00" + b"NULL".ljust(20, b"\0") + bytes(32)
+_READY = b"\x05READY\x0bSocket-Type\x00\x00\x00\x04PUSH"
+_COMMAND, _LONG = 4, 2
+_MAX_SHORT_FRAME_BYTES = 255
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class _Query(Generic[T]):
+    """A GET request, and how its response is decoded."""
+
+    path: str
+    decode: Callable[[bytearray], T]
+    max_bytes: int
+    statuses: Collection[bytes] = (b"200",)
+
+
+class NamespaceLimiter:
+    """Gives each namespace a limited share of a resource, so that one namespace cannot block the others."""
+
+    def __init__(self, limit: int) -> None:
+        self._limit = limit
+        self._lock = threading.Lock()
+        self._semaphores: WeakValueDictionary[str, threading.BoundedSemaphore] = WeakValueDictionary()
+
+    def semaphore(self, namespace: str) -> threading.BoundedSemaphore:
+        """Return the semaphore of a namespace. Keep a reference while you hold it, because unused ones are dropped."""
+        with self._lock:
+            return self._semaphores.setdefault(namespace, threading.BoundedSemaphore(self._limit))
+
+
+class HttpGossipClient:
+    """Implements `SupervisorClient` over the network.
+
+    `key_of` returns a pod's ring key, or None if it is unknown. `on_probe` receives the result of each probe.
+    `tokens_of` returns the tokens that may be sent to a pod's gateway, in the order in which to try them.
+    """
+
+    def __init__(
+        self,
+        key_of: Callable[[RingPod], bytes | None],
+        on_probe: Callable[[object], None] = lambda _: None,
+        tokens_of: Callable[[RingPod], Sequence[str]] = lambda _: (),
+    ) -> None:
+        self._key_of = key_of
+        self._on_probe = on_probe
+        self._tokens_of = tokens_of
+        self._slots = (
+            (
+                _CHUNK_BYTES,
+                NamespaceLimiter(_MAX_LARGE_RESPONSES_PER_NAMESPACE),
+                threading.BoundedSemaphore(_MAX_LARGE_RESPONSES),
+            ),
+            (MAX_RESPONSE_BYTES, NamespaceLimiter(1), threading.BoundedSemaphore(_MAX_HUGE_RESPONSES)),
+        )
+        self._decoding = threading.Lock()  # A decoded response takes ten times as much memory.
+        # The gateway's certificate is for the clients of the service, and has names that the controller does not know.
+        self._tls = ssl._create_unverified_context()  # noqa: S323, SLF001
+
+    def identify(self, pod: RingPod) -> SupervisorIdentity | ProbeError:
+        services = _Query("/services", partial(decode_whole, parse=parse_identity), MAX_RESPONSE_BYTES)
+        census = _Query("/census", decode_census_identity, MAX_OLD_RING_BYTES)
+        response = self._query(pod, services)
+        if response is None:
+            response = self._query(pod, census)
+        self._on_probe(response or ProbeError.INVALID_RESPONSE)
+        return response or ProbeError.INVALID_RESPONSE
+
+    def fetch_state(self, pod: RingPod, focus: Focus = NO_FOCUS) -> ReportedState | ProbeError:
+        response = self._query(pod, _Query("/butterfly", partial(decode_state, focus=focus), MAX_OLD_RING_BYTES))
+        self._on_probe(response)
+        return response
+
+    def fetch_census_leader(self, pod: RingPod, group: str) -> str | ProbeError:
+        response = self._query(pod, _Query("/census", partial(decode_census_leader, group=group), MAX_OLD_RING_BYTES))
+        self._on_probe(response)
+        return response
+
+    def fetch_position(self, pod: RingPod, group: str) -> Position | ProbeError | None:
+        path = f"/services/{'/'.join(quote(part, safe='') for part in re.split('[.@]', group))}/health"
+        decode = partial(decode_whole, parse=parse_position)
+        response = self._query(pod, _Query(path, decode, MAX_RESPONSE_BYTES, _HEALTH_STATUSES))
+        self._on_probe(response)
+        return response
+
+    def refuses_ports(self, pod: RingPod, ports: Collection[int]) -> bool:
+        return all(_refuses(pod.address.partition(":")[0], port) for port in ports)
+
+    def key_of(self, pod: RingPod) -> bytes | None:
+        return self._key_of(pod)
+
+    def can_send(self, pod: RingPod) -> bool:
+        return not pod.key.present or self.key_of(pod) is not None
+
+    def send(self, pod: RingPod, *rumors: Rumor) -> ProbeError | None:
+        key = self.key_of(pod)
+        if pod.key.present and key is None:
+            return ProbeError.KEY
+        try:
+            push(endpoint(pod.address), *(frame(rumor, key) for rumor in rumors), timeout=CONNECT_SECONDS)
+        except OSError:
+            return ProbeError.UNREACHABLE
+        return None
+
+    def _query(self, pod: RingPod, query: _Query[T]) -> T | ProbeError:
+        """Return the parsed response to a GET request, or the reason why there is none."""
+        for token in self._tokens_of(pod) or ("",):
+            if (response := self._query_with(token, pod, query)) is not ProbeError.TOKEN:
+                return response
+        return ProbeError.TOKEN
+
+    def _query_with(self, token: str, pod: RingPod, query: _Query[T]) -> T | ProbeError:
+        try:
+            with contextlib.ExitStack() as held:
+                received = self._get(pod, query.path, token, query.max_bytes, held)
+                head, separator, _ = bytes(received[:_MAX_HEAD_BYTES]).partition(b"\r\n\r\n")
+                status = head.split(b" ", 2)[1:2]
+                if status and status[0] in query.statuses:
+                    del received[: len(head) + len(separator)]
+                    if len(received) > _CHUNK_BYTES:
+                        held.enter_context(self._decoding)
+                    return query.decode(received)
+        except TooLargeError:
+            return ProbeError.TOO_LARGE
+        except ConnectionRefusedError:
+            return ProbeError.CLOSED
+        # After an SSLError, the gateway may require a client certificate. The other errors mean it is no Supervisor.
+        except (ssl.SSLError, ValueError, RecursionError):
+            return ProbeError.INVALID_RESPONSE
+        except OSError:
+            return ProbeError.UNREACHABLE
+        return ProbeError.TOKEN if status == [b"401"] else ProbeError.INVALID_RESPONSE
+
+    def _get(self, pod: RingPod, path: str, token: str, limit: int, held: contextlib.ExitStack) -> bytearray:
+        """Return the head and the body of a response. Raise OSError, or TooLargeError if it exceeds the limit.
+
+        A large response adds its semaphores to `held`, so that they are held until it is decoded. The request uses
+        HTTP/1.0, so the response ends with the connection.
+        """
+        address = pod.address.partition(":")[0]
+        received = bytearray()
+        with contextlib.ExitStack() as stack:
+            connection = stack.enter_context(open_connection(address, pod.gateway.port, CONNECT_SECONDS))
+            deadline = time.monotonic() + RESPONSE_SECONDS
+            if pod.gateway.tls:
+                connection = stack.enter_context(self._tls.wrap_socket(connection))
+            authorization = f"Authorization: Bearer {token}\r\n" if token else ""
+            connection.sendall(f"GET {path} HTTP/1.0\r\nHost: {address}\r\n{authorization}\r\n".encode())
+            slots = list(self._slots)
+            while chunk := connection.recv(_CHUNK_BYTES):
+                announced = 0 if received else _content_length(chunk)
+                received += chunk
+                if max(announced, len(received)) > limit:
+                    raise TooLargeError
+                if slots and len(received) > slots[0][0]:
+                    (_, by_namespace, shared), waiting_since = slots.pop(0), time.monotonic()
+                    held.enter_context(by_namespace.semaphore(pod.namespace))
+                    held.enter_context(shared)
+                    deadline += time.monotonic() - waiting_since
+                remaining = deadline - time.monotonic()
+                if remaining <= 0:
+                    raise TimeoutError
+                connection.settimeout(remaining)
+        return received
+
+
+def _content_length(beginning: bytes) -> int:
+    """Return the length that a response announces, or 0 if it announces none."""
+    header = _CONTENT_LENGTH.search(beginning.partition(b"\r\n\r\n")[0] + b"\r\n")
+    return int(header[1]) if header else 0
+
+
+def _refuses(host: str, port: int) -> bool:
+    try:
+        open_connection(host, port, CONNECT_SECONDS).close()
+    except OSError as error:
+        return isinstance(error, ConnectionRefusedError)
+    return False
+
+
+def push(address: tuple[str, int], *frames: bytes, timeout: float) -> None:
+    """Deliver frames in order, or raise OSError. A Supervisor never confirms that it has understood a frame.
+
+    The timeout applies to the connection, and again to everything after it, because a pod could respond forever.
+    """
+    with connect(address, timeout=timeout) as connection:
+        deadline = time.monotonic() + timeout
+        connection.sendall(b"".join(_zmtp_frame(0, frame) for frame in frames))
+        connection.shutdown(socket.SHUT_WR)
+        while _receive(connection, 4096, deadline):  # The peer closes once it has read everything.
+            pass
+
+
+def connect(address: tuple[str, int], *, timeout: float) -> socket.socket:
+    """Return a connection on which frames can be sent. Raise OSError if the peer does not accept frames."""
+    connection = socket.create_connection(address, timeout=timeout)
+    try:
+        deadline = time.monotonic() + timeout
+        connection.sendall(_GREETING + _zmtp_frame(_COMMAND, _READY))
+        if not _read_exactly(connection, len(_GREETING), deadline).startswith(_GREETING[:1]):
+            raise ConnectionError("the peer is not a ZeroMQ socket")
+        _, size = _read_exactly(connection, 2, deadline)  # Its READY command has less than 256 bytes.
+        _read_exactly(connection, size, deadline)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+def _receive(connection: socket.socket, max_bytes: int, deadline: float) -> bytes:
+    remaining = deadline - time.monotonic()
+    if remaining <= 0:
+        raise TimeoutError
+    connection.settimeout(remaining)
+    return connection.recv(max_bytes)
+
+
+def _read_exactly(connection: socket.socket, size: int, deadline: float) -> bytes:
+    received = b""
+    while len(received) < size:
+        if not (chunk := _receive(connection, size - len(received), deadline)):
+            raise ConnectionError("the peer closed the connection during the ZeroMQ handshake")
+        received += chunk
+    return received
+
+
+def _zmtp_frame(flags: int, body: bytes) -> bytes:
+    if len(body) <= _MAX_SHORT_FRAME_BYTES:
+        return bytes((flags, len(body))) + body
+    return bytes((flags | _LONG,)) + len(body).to_bytes(8) + body

@@ -1,0 +1,4 @@
+"""Decide which pods get a changed ConfigMap or Secret, and when.
+
+`sources` describes these objects. `waves` plans for the pods that mount one, and `copies` finds outdated copies.
+"""

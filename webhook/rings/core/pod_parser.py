@@ -1,0 +1,316 @@
+"""Reduce a pod from the API server to a RingPod.
+
+Tenants can write a megabyte into most fields, so strings that are too long for their purpose are dropped. `ring_pod`
+accepts any object, and never raises an exception.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime
+from typing import Any
+
+from webhook.admission.protection import read_protection
+from webhook.common.names.keys import CONFIG_GENERATION, PEERS, PREFIX, SWITCHOVER, SWITCHOVER_REFUSED
+from webhook.common.names.rings import Ring
+from webhook.common.objects.owners import template_label
+from webhook.common.objects.raw import containers_of, controller_of, mapping, sequence
+from webhook.inject import copy_script, record
+from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, ServiceBind, service_binds
+from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
+from webhook.inject.annotations.kinds import BIND
+from webhook.inject.env import RING_KEY, RING_SERVICE_VARIABLE
+from webhook.inject.files import CONFIG_COPY_VOLUME, CONFIG_VOLUME, COPIER, FILES_VOLUME
+from webhook.inject.membership import (
+    APPOINTMENT_LABEL,
+    DISCOVERY_LABEL,
+    FOLLOWER_LABEL,
+    JOINS_LABEL,
+    LEADER_LABEL,
+    PEERS_VOLUME,
+    RING_LABEL,
+    UNHEALTHY_AFTER_LABEL,
+)
+from webhook.inject.probes import GATEWAY_TOKEN_VARIABLE
+from webhook.inject.startup import checked_ports
+from webhook.rings.core.data_volume import data_volume
+from webhook.rings.core.pods import (
+    DELETION_COST,
+    LEADER_MANAGER,
+    LEADS,
+    PEERS_MANAGER,
+    RESTORE_LABEL,
+    SELECTOR,
+    UNKNOWN,
+    Gateway,
+    KeyUse,
+    MountedConfig,
+    Owner,
+    RingPod,
+)
+from webhook.rings.core.selectable import selectable
+from webhook.rings.core.service import GOSSIP_PORT, HTTP_PORT
+
+_MAX_ANNOTATION_LENGTH = 1024
+"""deploy/chart/templates/confinement.yaml allows the controller to write no longer annotation."""
+
+_MAX_NAME_LENGTH = 253
+"""The API server limits the names of objects, but not all references to them."""
+
+_MAX_CHECKED_PORTS = 8
+_MAX_PORT_DIGITS = 5
+_PORT_FALLBACKS = {
+    "gossip_port": ("hab-gossip-udp", "HAB_LISTEN_GOSSIP", GOSSIP_PORT),
+    "http_port": ("hab-http", "HAB_LISTEN_HTTP", HTTP_PORT),
+}
+"""Where to look for a port that is not in the record: the name of the container port, the variable, the default."""
+_MAX_HOSTNAME_LENGTH = 63
+_FINISHED_PHASES = ("Succeeded", "Failed")
+_CONFIG_ERROR = "CreateContainerConfigError"
+
+
+def ring_pod(pod: Mapping[str, Any]) -> RingPod:
+    """Return the fields to keep of a pod that the API server has sent."""
+    metadata, spec, status = mapping(pod, "metadata"), mapping(pod, "spec"), mapping(pod, "status")
+    labels, annotations = mapping(metadata, "labels"), mapping(metadata, "annotations")
+    injection = record.read(annotations)
+    container = injection.container if injection else ""
+    volumes = {v.get("name"): v for v in sequence(spec, "volumes")}
+    target = _find_by_name(containers_of(pod), container)
+    container_status = _container_status(status, container)
+    running, started = _container_start(container_status)
+    namespace = sys.intern(str(metadata.get("namespace") or ""))
+    label = labels.get(RING_LABEL) or labels.get(JOINS_LABEL) or ""
+    peers = _bounded_annotation(annotations.get(PEERS))
+    conditions = {str(condition.get("type")): condition for condition in sequence(status, "conditions")}
+    condition, containers_ready = mapping(conditions, "Ready"), mapping(conditions, "ContainersReady").get("status")
+    has_leader_topology = labels.get(PREFIX + "topology") == "leader"
+    ready, transition = condition.get("status") == "True", _parse_time(condition.get("lastTransitionTime"))
+    key = mapping(mapping(_find_by_name(sequence(target, "env"), RING_KEY[0]), "valueFrom"), "secretKeyRef")
+    ring, token = (
+        _parse_ring(label, namespace),
+        _find_by_name(reversed(sequence(target, "env")), GATEWAY_TOKEN_VARIABLE),
+    )
+    token_secret = mapping(mapping(token, "valueFrom"), "secretKeyRef").get("name")
+    binds = _service_binds(target, namespace)
+    owner = pod_owner(metadata)
+    hash_label, template_hash = template_label(labels, owner.name)
+    return RingPod(
+        namespace=namespace,
+        name=str(metadata.get("name") or ""),
+        uid=str(metadata.get("uid") or ""),
+        ring=ring,
+        ring_label=sys.intern(label),
+        has_peers_file=PEERS_VOLUME in volumes,
+        gossips=labels.get(DISCOVERY_LABEL) != "services" or PEERS_VOLUME in volumes or has_leader_topology,
+        injected=injection is not None,
+        is_restored=RESTORE_LABEL in labels,
+        service_group=sys.intern(f"{labels.get(SELECTOR, '')}.{labels.get(PREFIX + 'group', '')}"),
+        has_leader_topology=has_leader_topology,
+        address=_address(status, _port("gossip_port", injection, target)),
+        created=_parse_time(metadata.get("creationTimestamp")) or 0.0,
+        terminating_or_finished=metadata.get("deletionTimestamp") is not None
+        or status.get("phase") in _FINISHED_PHASES,
+        deletion_deadline=_parse_time(metadata.get("deletionTimestamp")),
+        finished=status.get("phase") in _FINISHED_PHASES,
+        optional_ports=_ports_to_check(spec, checked_ports(mapping(target, "startupProbe")) or ()),
+        service_ports=_ports_to_check(spec, _service_ports(injection, target)) if has_leader_topology else (),
+        running_since=running,
+        has_started=started,
+        lacks_reference=mapping(mapping(container_status, "state"), "waiting").get("reason") == _CONFIG_ERROR,
+        ready=ready,
+        # The node controller changes only Ready (MarkPodsNotReady in Kubernetes' pkg/controller/util/node).
+        node_lost=condition.get("status") == "False" and containers_ready == "True" and not spec.get("readinessGates"),
+        node=sys.intern(_bounded_name(spec.get("nodeName"))),
+        # Blank lines are kept, because a write tests for the exact old value and must repair them.
+        peers=None if peers is None else tuple(peers.split("\n")) if peers else (),
+        peers_written_at=_parse_time(next(_managed_fields(metadata, PEERS_MANAGER), {}).get("time")) or 0.0,
+        config=_mounted_config(volumes, annotations, status),
+        key=KeyUse(
+            secret=_bounded_name(key.get("name")),
+            present=_has_ring_key(target),
+            declined=annotations.get(PREFIX + "ring-key") == "none",
+            entry=sys.intern(_bounded_name(key.get("key")) or RING_KEY[1]),
+        ),
+        service_binds=binds,
+        cluster_domain=_cluster_domain(target) if binds else "",
+        selectable=selectable(labels, containers_of(pod)),
+        owner=owner,
+        gateway=Gateway(
+            hostname=_hostname(metadata, spec),
+            port=_port("http_port", injection, target),
+            tls=any(str(word).startswith("--certs") for word in sequence(target, "args")),
+            has_token=bool(token.get("value") or token.get("valueFrom")),
+            managed_token=ring is not None and token_secret == ring.token_secret_in(namespace),
+        ),
+        leader_label=LEADS if labels.get(LEADER_LABEL) == LEADS else "",
+        has_stray_label=(labels.get(LEADER_LABEL) or LEADS) != LEADS,
+        has_deletion_cost=DELETION_COST in annotations,
+        owns_deletion_cost=DELETION_COST in annotations
+        and any(map(_owns_cost, _managed_fields(metadata, LEADER_MANAGER))),
+        template_hash=sys.intern(template_hash),
+        template_label=hash_label,
+        image=sys.intern(_bounded_name(target.get("image"))),
+        unready_since=None if ready else transition,
+        accepted_at=_parse_time(status.get("startTime")),
+        ready_since=transition if ready else None,
+        follower_label=sys.intern(labels.get(FOLLOWER_LABEL) or ""),
+        switchover=_bounded_annotation(annotations.get(SWITCHOVER)),
+        switchover_refused=_bounded_name(annotations.get(SWITCHOVER_REFUSED)),
+        controller_picks_leader=labels.get(APPOINTMENT_LABEL) != "none",
+        stateless=annotations.get(PREFIX + "stateless") == "true",
+        keeps_data=injection is not None and read_protection(pod, injection).keeps_data,
+        data_volume=data_volume(spec, target, labels.get(SELECTOR, "")),
+        unhealthy_after=_parse_int_label(labels.get(UNHEALTHY_AFTER_LABEL)),
+        resource_version=int(metadata.get("resourceVersion") or 0),
+    )
+
+
+def _mounted_config(
+    volumes: Mapping[str, Any], annotations: Mapping[str, Any], status: Mapping[str, Any]
+) -> MountedConfig:
+    config, by_rollout = mapping(volumes, CONFIG_VOLUME), CONFIG_COPY_VOLUME in volumes
+    copier = _find_by_name(sequence(status, "initContainerStatuses"), COPIER)
+    run = mapping(mapping(copier, "state"), "terminated")
+    # With `by_rollout`, a later run keeps the copies of the first one, whose time is no longer known.
+    copied_at = status.get("startTime") if by_rollout and copier.get("restartCount") else run.get("startedAt")
+    report = str(run.get("message") or "")[:_MAX_ANNOTATION_LENGTH]
+    return MountedConfig(
+        map=_bounded_name(mapping(config, "configMap").get("name")),
+        secret=_bounded_name(mapping(config, "secret").get("secretName")),
+        generation=_bounded_annotation(annotations.get(CONFIG_GENERATION)),
+        files=_bounded_name(mapping(mapping(volumes, FILES_VOLUME), "secret").get("secretName")),
+        by_rollout=by_rollout,
+        copied_at=_parse_time(copied_at) if run.get("exitCode") == 0 else None,
+        filled_at=_parse_time(copy_script.filled_at(report, CONFIG_VOLUME)),
+        files_filled_at=_parse_time(copy_script.filled_at(report, FILES_VOLUME)),
+    )
+
+
+def _bounded_annotation(text: Any) -> str | None:
+    return None if text is None else str(text) if len(str(text)) <= _MAX_ANNOTATION_LENGTH else UNKNOWN
+
+
+def _bounded_name(name: Any) -> str:
+    """Return the name of another object, or "" if the value is too long to be a name."""
+    text = str(name or "")
+    return text if len(text) <= _MAX_NAME_LENGTH else ""
+
+
+def _parse_ring(label: str, namespace: str) -> Ring | None:
+    try:
+        return Ring.from_label(label, namespace)
+    except ValueError:  # A user wrote the label. The webhook writes only valid names.
+        return None
+
+
+def _find_by_name(containers: Any, name: str) -> Mapping[str, Any]:
+    return next((c for c in containers if c.get("name") == name), {}) if name else {}
+
+
+def _variable(container: Mapping[str, Any], name: str) -> str:
+    return str(_find_by_name(reversed(sequence(container, "env")), name).get("value") or "")
+
+
+def _service_binds(container: Mapping[str, Any], namespace: str) -> tuple[ServiceBind, ...]:
+    texts = _variable(container, BINDS_VARIABLE).split(",", MAX_SERVICE_BINDS)[:MAX_SERVICE_BINDS]
+    binds = service_binds(text for text in texts if text and not BIND.describe_problem(text))
+    return tuple(replace(bind, namespace=bind.namespace or namespace) for bind in binds)
+
+
+def _cluster_domain(container: Mapping[str, Any]) -> str:
+    """Return the end of the name of the ring's Service, which is SERVICE.NAMESPACE.svc.DOMAIN."""
+    return sys.intern(_bounded_name(_variable(container, RING_SERVICE_VARIABLE).split(".", 3)[-1]))
+
+
+def _address(status: Mapping[str, Any], port: int) -> str:
+    """Return the IPv4 address, because the Supervisor panics on an IPv6 peer (testbed/supervisor.md#peers)."""
+    addresses = [entry.get("ip") or "" for entry in sequence(status, "podIPs")] or [status.get("podIP") or ""]
+    address = next((a for a in addresses if a and ":" not in a), "")
+    return f"{address}:{port}" if address and port != GOSSIP_PORT else address
+
+
+def _port(field: str, injection: record.InjectionRecord | None, container: Mapping[str, Any]) -> int:
+    """Return a port of the Supervisor.
+
+    The result is always valid, because other Supervisors exit if a peer's port is not (testbed/supervisor.md#peers).
+    Pods from the first release have no ports in their record.
+    """
+    if injection and field in injection.ports:
+        return injection.ports[field]
+    name, variable, default = _PORT_FALLBACKS[field]
+    declared = _find_by_name(sequence(container, "ports"), name).get("containerPort")
+    configured = _variable(container, variable).rpartition(":")[2]
+    listen_port = (
+        int(configured) if configured.isascii() and configured.isdigit() and len(configured) <= _MAX_PORT_DIGITS else 0
+    )
+    return next(filter(record.is_port, (declared, listen_port)), default)
+
+
+def _service_ports(injection: record.InjectionRecord | None, container: Mapping[str, Any]) -> list[Any]:
+    own = [_port(name, injection, container) for name in _PORT_FALLBACKS]
+    declared = (port for port in sequence(container, "ports") if port.get("protocol") in (None, "TCP"))
+    return [port.get("containerPort") for port in declared if port.get("containerPort") not in own]
+
+
+def _ports_to_check(spec: Mapping[str, Any], ports: Sequence[Any]) -> tuple[int, ...]:
+    """Return none on the node's network, where a tenant could make the controller scan the ports of the node."""
+    is_allowed = not spec.get("hostNetwork") and len(ports) <= _MAX_CHECKED_PORTS and all(map(record.is_port, ports))
+    return tuple(ports) if is_allowed else ()
+
+
+def _hostname(metadata: Mapping[str, Any], spec: Mapping[str, Any]) -> str:
+    if spec.get("hostNetwork"):
+        return ""
+    return str(spec.get("hostname") or metadata.get("name") or "")[:_MAX_HOSTNAME_LENGTH].rstrip("-.")
+
+
+def _container_status(status: Mapping[str, Any], container: str) -> Mapping[str, Any]:
+    found = _find_by_name(sequence(status, "containerStatuses"), container)
+    return found or _find_by_name(sequence(status, "initContainerStatuses"), container)
+
+
+def _container_start(container_status: Mapping[str, Any]) -> tuple[float | None, bool]:
+    """Return when the Supervisor's running container started, and whether it has ever started."""
+    state = mapping(container_status, "state")
+    since = _parse_time(mapping(state, "running").get("startedAt"))
+    started = (
+        since is not None or bool(container_status.get("restartCount")) or bool(mapping(container_status, "lastState"))
+    )
+    return since, started or "terminated" in state
+
+
+def _managed_fields(metadata: Mapping[str, Any], manager: str) -> Iterator[dict[str, Any]]:
+    return (entry for entry in sequence(metadata, "managedFields") if entry.get("manager") == manager)
+
+
+def _owns_cost(entry: Mapping[str, Any]) -> bool:
+    return f"f:{DELETION_COST}" in mapping(mapping(mapping(entry, "fieldsV1"), "f:metadata"), "f:annotations")
+
+
+def _parse_int_label(text: str | None) -> int | None:
+    """Return the number that the webhook has written into a label, or None for any other value."""
+    return int(text) if text and text.isascii() and text.isdigit() else None
+
+
+def _has_ring_key(container: Mapping[str, Any]) -> bool:
+    """Return whether the Supervisor gets a ring key, either a managed one or the user's own."""
+    return any(variable.get("name") in OWN_KEY_VARIABLES for variable in sequence(container, "env")) or any(
+        str(word).partition("=")[0] in OWN_KEY_FLAGS for word in sequence(container, "args")
+    )
+
+
+def pod_owner(metadata: Mapping[str, Any]) -> Owner:
+    """Return the owner of a pod with this metadata."""
+    if reference := controller_of({"metadata": metadata}):
+        return Owner(*(sys.intern(_bounded_name(reference.get(key))) for key in ("apiVersion", "kind", "name", "uid")))
+    return Owner("v1", "Pod", str(metadata.get("name") or ""), str(metadata.get("uid") or ""))
+
+
+def _parse_time(text: Any) -> float | None:
+    try:
+        return datetime.fromisoformat(text).timestamp()
+    except (TypeError, ValueError):
+        return None

@@ -1,0 +1,146 @@
+"""Recognize a leader that has failed, and replace it as far as the rules allow."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from webhook.rings.leaders import rules, timings
+from webhook.rings.leaders.changes import appointment
+from webhook.rings.leaders.data import comparison, in_sync, losses, order, replication
+from webhook.rings.leaders.evidence.group import Group
+from webhook.rings.leaders.evidence.member import Member
+from webhook.rings.leaders.record import NO_RECORD, Obstacle, Record
+from webhook.rings.leaders.state import ChangeReason, Failure, GroupState
+from webhook.rings.messages import MessageKind
+
+
+def with_failure(group: Group, state: GroupState) -> GroupState:
+    """Return the state with the failure of its leader, if there is one. Another reason is another failure."""
+    reason = None if state.record is NO_RECORD else _failure_of_leader(group, state)
+    if reason is (state.failure and state.failure.reason):
+        return state
+    return replace(state, failure=Failure(reason, group.now) if reason else None)
+
+
+def _failure_of_leader(group: Group, state: GroupState) -> ChangeReason | None:
+    """Return why the recorded leader cannot continue, or None if it can."""
+    record, leader = state.record, group.running(state.record.leader)
+    if leader is None:
+        return appointment.what_became_of_leader(group, record)
+    if leader.unreachable_since is not None:
+        # As long as its group reaches it, only the controller is cut off.
+        is_lost = state.doubted_since is not None or (not group.reporting and leader.is_node_lost)
+        return ChangeReason.UNREACHABLE if is_lost or rules.is_fenced(group, record, leader) else None
+    if leader.has_just_crashed(record.leader, group.now):
+        return ChangeReason.CRASH_LOOP if leader.crash_looping else ChangeReason.SERVICE_CRASHED
+    can_continue = not _is_cut_off(group, state, leader) and _has_data(group, record, leader)
+    return None if can_continue else ChangeReason.QUORUM_LOST
+
+
+def _is_cut_off(group: Group, state: GroupState, leader: Member) -> bool:
+    """Return whether a leader that answers the controller has lost most of its group.
+
+    The larger its ring, the later it notices that. The verdict of the others therefore counts, too. It comes before
+    the controller introduces them to the leader again, which would hide the partition. A leader that is just back from
+    a cut has had no chance to refute it.
+    """
+    is_doubted = state.doubted_since is not None and group.now - state.doubted_since >= timings.REFUTATION
+    if not is_doubted or leader.report is None or not group.has_majority_of_followers:
+        return False
+    if replication.of(state.record).keeps_acknowledging(group, leader) and group.forced is None:
+        return False
+    return not leader.has_quorum or (group.is_confirmed_dead(leader) and not leader.is_back_from_cut(group.now))
+
+
+def _has_data(group: Group, record: Record, leader: Member) -> bool:
+    """Return whether the recorded leader has every write, or can still fetch those that it lacks."""
+    has_last_writes = not record.is_fetching or rules.has_every_acknowledged_write(group, record, leader)
+    return has_last_writes and rules.has_the_data(group, record, leader)
+
+
+def doubted_members(group: Group, state: GroupState) -> frozenset[str]:
+    """Return the ids of a leader that has just lost most members, and of those it suspects, if it could be replaced.
+
+    Members that are just back from a cut have lost it long ago, and need only an introduction. So do the first
+    followers of a leader, which would otherwise join it `timings.ISOLATION` later.
+    """
+    record, since, leader = state.record, state.doubted_since, group.running(state.record.leader)
+    if leader is None or since is None or group.now - since >= timings.ISOLATION:
+        return frozenset()
+    has_cut_ended = any(member.is_back_from_cut(group.now) for member in group.members)
+    has_only_copy = len(record.in_sync) == 1 and in_sync.keeps_data(group, record)
+    has_one_follower = len(group.members) <= 2  # That is no majority.
+    if has_cut_ended or has_only_copy or has_one_follower:
+        return frozenset()
+    return frozenset(member.member_id for member in group.members if member is leader or leader.suspects(member))
+
+
+def replace_leader(group: Group, state: GroupState, failure: Failure) -> tuple[GroupState, Obstacle]:
+    """Return the state with the best member that may lead, or else the obstacle."""
+    former, forced, reason = group.running(state.record.leader), group.forced, failure.reason
+    if former and rules.time_to_step_down(group, state, former):
+        return state, Obstacle.LEADER_UNREACHABLE
+    if forced and forced.report and (forced is not former or not _has_data(group, state.record, forced)):
+        return appointment.with_leader(group, state, forced, ChangeReason.FORCED), Obstacle.NONE
+
+    record = losses.without_last_writes(group, losses.with_next_best_copies(group, state.record))
+    record = in_sync.with_advanced_copies(group, record)
+    state = replace(state, record=record)
+    with_data = [m for m in group.candidates if rules.has_the_data(group, record, m)]
+    if not with_data or _last_leader_is_starting(group, record, with_data):
+        return state, Obstacle.NO_DATA
+    allowed = [m for m in with_data if m is former or rules.rules_out_another_majority(group, record, m)]
+    best = after_failure(group, state, allowed, reason)
+    if best is None or _better_copy_is_joining(group, state, best, [m for m in with_data if m not in allowed]):
+        return state, Obstacle.NO_MAJORITY
+
+    state = comparison.with_comparison(group, state, allowed)
+    if comparison.is_comparing(group, state, failure.since):
+        return state, Obstacle.COMPARING
+    allowed = [member for member in allowed if rules.has_every_acknowledged_write(group, record, member)]
+    successor = after_failure(group, state, allowed, reason)
+    if successor is None:
+        return state, Obstacle.LAST_WRITE_UNKNOWN
+    if successor is former:  # Its crash no longer counts.
+        return replace(state, record=replace(record, leader=former.copy(group.now, record.epoch))), Obstacle.NONE
+    return appointment.with_leader(group, state, successor, reason), Obstacle.NONE
+
+
+def after_failure(group: Group, state: GroupState, allowed: Sequence[Member], reason: ChangeReason) -> Member | None:
+    """Return the member that leads after a failure. After a crash, that is the same one if no other is better."""
+    former = group.running(state.record.leader)
+    others = [member for member in allowed if member is not former]
+    if reason.kind is not MessageKind.REPLACE_UNHEALTHY:
+        return order.best_successor(group, state, others)
+    if in_sync.keeps_data(group, state.record):
+        return order.best_successor(group, state, allowed)
+    untried = (m for m in others if m.member_id not in state.replaced_at and not m.crash_looping)
+    return order.best_successor(group, state, untried) or (former if former in allowed else None)
+
+
+def _last_leader_is_starting(group: Group, record: Record, with_data: Iterable[Member]) -> bool:
+    """Return whether all of these members have restarted, and the volume with the last writes is about to be back."""
+    last = group.holder(record.leader) if record.leader and record.leader.on_volume else None
+    if last is None or last.report or not last.is_starting(group.now) or not in_sync.keeps_data(group, record):
+        return False
+    return not any(group.running(in_sync.copy_of(group, record.in_sync, member)) for member in with_data)
+
+
+def _better_copy_is_joining(group: Group, state: GroupState, best: Member, others: Iterable[Member]) -> bool:
+    """Return whether one of these others may have better data than a member, and is about to see its group again.
+
+    The result of a `suitability` hook is unknown until the member has taken part in a comparison.
+    """
+    rank = order.rank_of_data(group, state, best)
+
+    def may_be_better(member: Member) -> bool:
+        its_rank = order.rank_of_data(group, state, member)
+        return its_rank < rank or (its_rank == rank and member.has_suitability_hook)
+
+    def is_joining(member: Member) -> bool:
+        return best.sees(member) or best.is_back_from_cut(group.now) or member.is_back_from_cut(group.now)
+
+    return in_sync.keeps_data(group, state.record) and any(
+        is_joining(member) and may_be_better(member) for member in others
+    )

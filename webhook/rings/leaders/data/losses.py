@@ -1,0 +1,153 @@
+"""Remove the copies that a crash or a wrong leader has erased, and note in the record when data is lost (rule 5)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+
+from webhook.rings.leaders.data import lag, order, replication
+from webhook.rings.leaders.data.in_sync import (
+    copy_of,
+    current_copies,
+    is_intact,
+    keeps_data,
+    may_be_empty,
+    with_member,
+    without,
+)
+from webhook.rings.leaders.evidence import status
+from webhook.rings.leaders.evidence.group import Group
+from webhook.rings.leaders.evidence.member import Member
+from webhook.rings.leaders.record import Copy, Record
+from webhook.rings.leaders.terms import is_raised_by_members
+
+
+def without_crashed(group: Group, record: Record) -> Record:
+    """Return the record after crashes. Data outside of a volume may have been in memory, so it no longer counts.
+
+    If no other copy is in sync, the record stays as it is, so that `with_next_best_copies` reports the loss.
+    """
+    crashed = [copy for copy in record.in_sync if may_be_empty(group, copy)]
+    return _distrusting(record, crashed) if 0 < len(crashed) < len(record.in_sync) else record
+
+
+def after_unnoticed_crash(group: Group, record: Record, leader: Member) -> Record:
+    """Return the record of a group whose leader has crashed, and has led again before the controller could act."""
+    if leader.pod.data_volume is None and keeps_data(group, record):
+        record = only(group, record, leader)
+    return replace(record, leader=leader.copy(group.now, record.epoch))
+
+
+def without_overwritten(group: Group, record: Record, former: Member | None) -> Record:
+    """Return the record without the members that have elected a leader that lacks the data, and may have copied it.
+
+    If those are all that it has, the data counts as lost. Members may still report a `former` leader.
+    """
+    if record.leader and group.followed == {record.leader.member_id}:
+        return record
+    kind = replication.of(record)
+    holders = {copy: holder for copy in record.in_sync if (holder := group.holder(copy))}
+    trusted = {each.member_id for each in (record.leader, former, *holders, *holders.values()) if each}
+    trusted -= {m.member_id for m in holders.values() if m is not former and kind.has_won_too_early(group, record, m)}
+    copies = [copy for copy, holder in holders.items() if _follows_own_choice(group, record, holder, trusted)]
+    if not copies:
+        return record
+    if not any(is_intact(group, copy) for copy in without(record.in_sync, copies)):
+        return _after_loss(group, record, (), ())
+    record = _distrusting(record, copies)
+    return _after_loss(group, record, record.in_sync, record.behind) if kind.had_last_write(record, copies) else record
+
+
+def _follows_own_choice(group: Group, record: Record, member: Member, trusted: Collection[str]) -> bool:
+    """Return whether a member follows a pod that the members have elected, other than the `trusted` ones.
+
+    The winner may no longer answer, or may be held by now. The term then shows that no controller has appointed it.
+    """
+    election = member.election
+    if election is None or election.leader in (None, *trusted) or group.is_outsider(election.candidate, member):
+        return False
+    winner = group.by_id.get(election.candidate)
+    is_own_term = election.term > record.term and is_raised_by_members(election.term)
+    return is_own_term or (winner is not None and winner.claims_to_lead)
+
+
+def after_unappointed_leader(group: Group, record: Record, leader: Member) -> Record:
+    """Return the record after a member has led by itself. It notes a loss if the others have copied older data."""
+    return replace(record, data_lost_at=group.now // 1) if _has_older_data(group, record, leader) else record
+
+
+def _has_older_data(group: Group, record: Record, member: Member) -> bool:
+    """Return whether a member has no copy, or only what it had saved while another container had a complete one."""
+    own = copy_of(group, record.in_sync, member)
+    if own is None:
+        return keeps_data(group, record)
+    if record.synchronous or member.has_suitability_hook or not member.has_restarted_since(own):
+        return False
+    running = ((copy, group.running(copy)) for copy in record.in_sync)
+    return keeps_data(group, record) and any(other and not other.has_crashed_since(copy) for copy, other in running)
+
+
+def after_restart_of_leader(group: Group, record: Record) -> Record:
+    """Return the record of a group whose leader's pod may have led again in another container, without an appointment.
+
+    With saved state it is the same member, and leads at once (testbed/supervisor.md#saved-state). A new member can win
+    with its own vote before it is held. Either way, a hold does not keep the followers from copying from its address.
+    A new member that is Ready and follows another has left no trace of whether it has led before.
+    """
+    last = record.leader
+    member = group.by_uid.get(last.uid) if last else None
+    if last is None or member is None or member is group.running(last):
+        return record
+    if member.claims_to_lead or (member.supervisor is not None and member.member_id == last.member_id):
+        return after_unappointed_leader(group, record, member)
+    may_have_led = member.is_ready and not status.shows_container_of(member.pod, last)
+    is_in_doubt = may_have_led and _has_older_data(group, record, member)
+    return replace(record, unverified_at=group.now // 1) if is_in_doubt else record
+
+
+def with_next_best_copies(group: Group, record: Record) -> Record:
+    """Return the record with which a group continues. If all copies in sync are gone, the most recent others count.
+
+    Then comes a container whose service has crashed, because the service may have saved its data there. The last
+    resort is a member that has become Ready too late for the record, such as after the leader's pod was deleted.
+    """
+    if not keeps_data(group, record) or not group.candidates or any(is_intact(group, c) for c in record.in_sync):
+        return record
+    newest = order.newest([copy for copy in record.behind if is_intact(group, copy)])
+    in_sync = newest or _remains_of(group, record.in_sync) or _remains_of(group, record.behind)
+    in_sync = in_sync or current_copies(group, (member for member in group.candidates if member.is_ready))
+    holders = {group.holder(copy) for copy in in_sync} - {None}
+    others = _distrusting(record, [copy for copy in record.in_sync if group.may_return(copy)]).behind
+    behind = tuple(copy for copy in others if copy not in newest and group.holder(copy) not in holders)
+    return _after_loss(group, record, in_sync, behind)
+
+
+def _remains_of(group: Group, copies: Iterable[Copy]) -> tuple[Copy, ...]:
+    """Return what the members that had these copies have now."""
+    holders = (group.holder(copy) for copy in copies if group.may_return(copy))
+    return current_copies(group, (member for member in holders if member))
+
+
+def without_last_writes(group: Group, record: Record) -> Record:
+    """Return the record of a synchronous group whose last write may have ended with its leader and one follower."""
+    gone = [copy for copy in record.in_sync if not is_intact(group, copy)]
+    if not replication.of(record).had_last_write(record, gone):
+        return record
+    return _after_loss(group, record, without(record.in_sync, gone), record.behind)
+
+
+def only(group: Group, record: Record, member: Member) -> Record:
+    """Return the record of a group in which a member leads although it is not in sync."""
+    record = with_member(group, replace(record, in_sync=()), member)
+    return _after_loss(group, record, record.in_sync, record.behind)
+
+
+def _distrusting(record: Record, copies: Sequence[Copy]) -> Record:
+    """Return a record in which copies that may be erased are behind. Those without a claim come last."""
+    return lag.move_behind(record, copies, (c if c.claim else replace(c, since=0, epoch=0) for c in copies))
+
+
+def _after_loss(group: Group, record: Record, in_sync: tuple[Copy, ...], behind: tuple[Copy, ...]) -> Record:
+    return replace(
+        record, in_sync=in_sync, behind=behind, min_position=0, is_fetching=False, data_lost_at=group.now // 1
+    )

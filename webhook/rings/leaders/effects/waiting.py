@@ -1,0 +1,118 @@
+"""Explain why a group waits, and what a person can do. The controller's Event and `status` have the same text."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from webhook.common.commands import command
+from webhook.common.findings.links import DOCS_URL
+from webhook.common.findings.model import Finding
+from webhook.common.findings.ring_codes import RingCode
+from webhook.common.text import join_names
+from webhook.rings.core.pods import RingPod, full_name
+from webhook.rings.leaders.evidence import status
+from webhook.rings.leaders.evidence.group import Group
+from webhook.rings.leaders.record import Obstacle, Origin, Phase, Record
+from webhook.rings.leaders.state import Notice
+
+_RESTORE_URL = f"{DOCS_URL}/runbook.md#restore-a-namespace-with-velero"
+
+
+def notice(group: Group, before: Record, after: Record) -> Notice | None:
+    """Return the Warning for a group that has begun to wait, or waits for something else now."""
+    if after.phase is not Phase.WAITING or (before.phase, before.obstacle) == (after.phase, after.obstacle):
+        return None
+    wait = describe_wait(group.name, after, [m.pod for m in group.members], [m.pod for m in group.candidates])
+    return Notice(wait.kind, f"{wait.message}. {wait.advice}")
+
+
+def changing_since(group: Group, before: Record, after: Record) -> float:
+    """Return since when no leader has served, or 0 if one does. A change of the leader may consist of many attempts.
+
+    `status` cannot tell a slow change from a quick one otherwise, least of all if the controller has stopped in it.
+    """
+    staying = group.staying
+    is_settled = after.phase is not Phase.HANDING_OVER and any(member.serves for member in staying)
+    if is_settled or not staying or after.leader is None or after.moved_from:
+        return 0.0
+    return before.changing_since or group.now // 1
+
+
+def describe_wait(name: str, record: Record, pods: Sequence[RingPod], reachable: Sequence[RingPod]) -> Finding:
+    """Return the finding about a group in the phase Waiting. `reachable` are those of its pods that could lead."""
+    affected = tuple(full_name(pod) for pod in pods)
+    if record.obstacle is Obstacle.DATA_ELSEWHERE and record.moved_from and pods:
+        return _describe_edit(
+            name, record, record.moved_from, min(reachable or pods, key=lambda pod: pod.name), affected
+        )
+    if record.obstacle in (Obstacle.RESTORED_APART, Obstacle.RESTORED_UNRANKED) and pods:
+        message = f"{name} has no leader, because {record.obstacle.explanation}"
+        return Finding(RingCode.WAITING_FOR_DATA, message, affected, advice=_advice_for_restore(record, pods[0]))
+    if record.obstacle is Obstacle.LAST_WRITE_UNKNOWN:
+        kind = RingCode.WAITING_FOR_DATA
+        uids = {pod.uid for pod in reachable if status.has_served(pod)}
+        places = join_names([copy.describe() for copy in record.in_sync if copy.uid not in uids] or ["another member"])
+        message = f"{name} has no leader. It waits for its last acknowledged write, which may be only in {places}"
+    elif record.obstacle in (Obstacle.NO_DATA, Obstacle.LEADER_TERMINATING):
+        kind = RingCode.WAITING_FOR_DATA
+        places = join_names([copy.describe() for copy in record.in_sync]) if record.in_sync else "no running pod"
+        message = f"{name} has no leader. It waits for its data, which is in {places}"
+    else:
+        kind = RingCode.WAITING_FOR_MAJORITY
+        message = f"{name} cannot elect a leader, because half or more of its members do not reach the others"
+    if serving := next((pod for pod in reachable if status.serves_writes(pod)), None):
+        return Finding(kind, f"{message}. {serving.name} still leads", affected)
+    if not reachable:
+        return Finding(kind, message, affected)
+    newest_first = [copy.claim or copy.uid for copy in (*record.in_sync, *record.behind)]
+
+    def age_of_data(pod: RingPod) -> tuple[int, str]:
+        place = status.claim_of(pod) or pod.uid
+        return newest_first.index(place) if place in newest_first else len(newest_first), pod.name
+
+    command = force_command(min(reachable, key=age_of_data))
+    advice = f"{kind.advice} To continue without them, and lose what only they have, run: {command}"
+    return Finding(kind, message, affected, advice=advice)
+
+
+def _advice_for_restore(record: Record, pod: RingPod) -> str:
+    if record.obstacle is Obstacle.RESTORED_APART:
+        return (
+            "The controller has to reach the Supervisors, and know the key of their ring. It does not know a key that "
+            f"was restored under another name, or without the ring's Service. See {_RESTORE_URL}"
+        )
+    command = force_command(pod, "POD")
+    return f"The other members will copy the leader. Find the pod with the newest data, and run: {command}"
+
+
+def _describe_edit(name: str, record: Record, origin: Origin, pod: RingPod, affected: tuple[str, ...]) -> Finding:
+    """Return the finding about new pods that wait for the data of old ones, with the three ways out."""
+    edits = []
+    if origin.standalone:
+        edits.append("the topology from standalone to leader")
+    if origin.ring != str(pod.ring):
+        edits.append(f"the ring from {origin.ring or 'none'} to {pod.ring}")
+    if origin.group != name:
+        edits.append(f"the service group from {origin.group} to {name}")
+    workload, namespace = pod.workload.argument, pod.namespace
+    message = (
+        f"the rollout of {workload} is stalled, because an edit has changed {join_names(edits)}. "
+        f"The data is still in {join_names(list(origin.pods))}"
+    )
+    ways = [f"To undo the edit, {pod.workload.undo_advice}"]
+    ways.append("If it was in a default or a policy, revert that, and delete the waiting pods")
+    if record.has_claims and pod.owner.kind == "StatefulSet":
+        delete = command("kubectl delete pod {} -n {}", origin.pods, namespace)
+        ways.append(f"To move the data with a short pause, run: {delete}")
+    elif record.has_claims:
+        scale = command("kubectl scale {} -n {} --replicas=0", workload, namespace)
+        ways.append(f"To move the data, scale back up after you have run: {scale}")
+    ways.append(f"To give the data up, run: {force_command(pod)}")
+    return Finding(RingCode.DATA_IN_ANOTHER_GROUP, message, affected, advice=". ".join(ways))
+
+
+def force_command(pod: RingPod, name: str = "") -> str:
+    """Return the command that makes a pod, or another `name` of its workload, the leader, whatever data it has."""
+    return command(
+        "habitat-webhook switchover {} -n {} --to {} --force", pod.workload.argument, pod.namespace, name or pod.name
+    )

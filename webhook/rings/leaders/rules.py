@@ -1,0 +1,213 @@
+"""State the six rules that protect the data of a group whose leader the controller appoints.
+
+Many services copy everything from their leader, so one wrong leader erases the data everywhere. The state machine asks
+these functions before it acts. The fault checker (testbed/rings/faults) judges it by the same rules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from webhook.common.findings.links import DOCS_URL
+from webhook.common.findings.ring_codes import RingCode
+from webhook.common.text import join_names
+from webhook.rings.leaders import timings
+from webhook.rings.leaders.data import replication
+from webhook.rings.leaders.data.in_sync import copy_of, keeps_data
+from webhook.rings.leaders.evidence.group import Group
+from webhook.rings.leaders.evidence.member import Member
+from webhook.rings.leaders.record import Phase, Record
+from webhook.rings.leaders.state import GroupState, Handover, Notice
+from webhook.rings.observation.census import Census
+
+FAILURES_URL = f"{DOCS_URL}/leaders.md#failures"
+
+
+def has_the_data(group: Group, record: Record, member: Member) -> bool:
+    """Rule 1. Return whether a member may lead, as far as data is concerned. If none may, the group waits."""
+    return not keeps_data(group, record) or copy_of(group, record.in_sync, member) is not None
+
+
+def has_every_acknowledged_write(group: Group, record: Record, member: Member) -> bool:
+    """Rule 1, for the last writes. Return whether a member has all that its kind of replication promises to keep."""
+    return replication.of(record).has_every_write(group, record, member)
+
+
+def needs_hold(member: Member, leader: Member | None) -> bool:
+    """Rule 2. Return whether the election of a member must be held open, because it cannot follow this leader.
+
+    Members elect at random. A member starts an election 9 s after it first suspects its leader, so the hold is sent
+    when the suspicion begins.
+
+    After a leader has stopped, the members need only a second. Without a standby, the hold can be too late if the
+    controller is waiting for the API server or for a pod. If a node fails just as a container starts, both controllers
+    wait. A member that is reached again, or whose Supervisor has restarted, is unprotected for up to 5 s.
+    """
+    return leader is None or not member.sees(leader)
+
+
+def rules_out_another_majority(group: Group, record: Record, successor: Member) -> bool:
+    """Rule 3, for the group. Return whether a member may be appointed, because no majority can run without it.
+
+    One of two members is no majority, but neither is the other. That one leads once the first has been given up.
+    Pods that were deleted on a lost node no longer count, although they may still run behind a cut. Until the
+    node counts as lost, its terminating pods do, and so do starting ones of which the leader may never have heard.
+    """
+    running = [
+        m for m in group.members if (m.may_run or _may_have_restarted(group, m)) and not m.is_abandoned(group.now)
+    ]
+    together = {m for m in running if m.supervisor and successor.sees(m)}
+    apart = [m for m in running if m not in together and not _is_joining(group, record, m)]
+    leader = group.running(record.leader)
+    if leader and leader.unreachable_since is not None and _may_keep_its_quorum(group, record, leader, apart):
+        return False
+    wins_tie = len(together) == len(apart) and all(m.is_lost(group.now) for m in apart if m.may_run)
+    return len(together) > len(apart) or wins_tie
+
+
+def has_majority(group: Group, record: Record, member: Member) -> bool:
+    """Return whether rule 3 lets a member lead, or a person has overruled it."""
+    return member is group.forced or rules_out_another_majority(group, record, member)
+
+
+def _may_have_restarted(group: Group, member: Member) -> bool:
+    """Return whether a container that had ended is on an unreachable node, whose kubelet cannot report a restart."""
+    return not member.pod.terminating_or_finished and member.pod.node in group.unreachable_nodes
+
+
+def _is_joining(group: Group, record: Record, member: Member) -> bool:
+    """Return whether a member is new and has not joined, so that it cannot be part of a majority elsewhere."""
+    is_new = member.is_starting(group.now) and not member.has_been_ready
+    is_cut_off = member.supervisor is None and bool(member.member_id)
+    return is_new and not is_cut_off and member is not group.running(record.leader)
+
+
+def _may_keep_its_quorum(group: Group, record: Record, leader: Member, apart: Sequence[Member]) -> bool:
+    """Return whether an unreachable leader may never step down, because it misses less than half of its voters.
+
+    It has never heard of containers that have started since it last answered, and does not know that a pod on its side
+    was deleted. A member that is back from the same cut has kept up its quorum, unless it was told to hand over.
+    """
+    is_notified = record.phase is Phase.HANDING_OVER
+    its_side = [
+        member
+        for member in group.members
+        if member in apart
+        or (member.is_abandoned(group.now) and member.pod.node == leader.pod.node)
+        or (member.reaches(leader) and not is_notified)
+    ]
+    may_serve = leader in apart and not is_fenced(group, record, leader)
+    return may_serve and 2 * len(its_side) > (record.voters or len(record.in_sync))
+
+
+def dead_members_may_depart(group: Group, record: Record) -> bool:
+    """Rule 3, for the next controller. Return whether it would know that the leader needs fewer members for a quorum.
+
+    Each departure lowers that quorum. A controller that is cut off with the leader can send one, but not store it.
+    A leader that is cut off in the second in which its last follower departs keeps its quorum, and is still replaced.
+    """
+    return record.voters >= group.stored_voters or group.record_stored
+
+
+def is_fenced(group: Group, record: Record, leader: Member) -> bool:
+    """Rule 3, for fencing by followers. Return whether an unreachable leader need not step down."""
+    return replication.of(record).is_fenced(group, leader)
+
+
+def time_to_step_down(group: Group, state: GroupState, leader: Member) -> float:
+    """Rule 3, for an unreachable leader. Return the seconds until it has noticed that it has no quorum.
+
+    The wait begins when the leader loses its members. The controller cannot see that moment, so it estimates it:
+
+    - Usually, it takes the leader's last response to the controller.
+    - If the members still reached the leader after that, it takes their first suspicion, minus the time that a
+      suspicion needs.
+
+    The estimate can be 3 s too early if the controller loses the leader shortly before the members do. Each pod of
+    another group that is cut off with the leader adds 3 s to that error. After the Supervisor has stepped down, its
+    service keeps its role for up to 1.5 s, or until a running hook has ended.
+
+    The wait protects a service that refuses writes during an election. The controller cannot know whether one does.
+
+    A service whose Supervisor is down cannot step down at all. The launcher restarts that Supervisor or stops the
+    service, and otherwise the liveness probe ends the container.
+    """
+    since = leader.unreachable_since
+    if since is None or is_fenced(group, state.record, leader):
+        return 0.0
+    if leader.is_down and not leader.is_lost(group.now):
+        return since + timings.NODE_LOST - group.now
+    if state.reached_at > since:
+        doubted_since = state.doubted_since or state.reached_at
+        # No suspicion takes that long, so the members have lost it later, and may have noticed that at once.
+        is_separate_failure = doubted_since - since > timings.ISOLATION
+        since = max(since, doubted_since - (timings.FIRST_SUSPICION if is_separate_failure else timings.SUSPICION))
+    return max(0.0, since + group.step_down_seconds - group.now)
+
+
+def has_stepped_down(group: Group, former: Member, notified_at: float | None = None) -> bool:
+    """Rule 3, for a leader that was notified of its successor. Return whether its service has given up its role.
+
+    Services follow the census, which can lag. A leader that has stopped answering since it was notified gets the same
+    time as one that is cut off.
+    """
+    if former.supervisor:
+        return former.follows_another and former.census is Census.CURRENT and former.adoption is None
+    return notified_at is not None and not former.is_down and group.now >= notified_at + group.step_down_seconds
+
+
+def leaders_to_step_down(group: Group, successor: Member, former: Member | None) -> list[Member]:
+    """Rule 3, for leaders that answer. Return those that must step down before a member is appointed."""
+    return [
+        member
+        for member in group.reporting
+        if member is not successor
+        if member.claims_to_lead
+        or (member is former and member.sees(successor) and not has_stepped_down(group, member))
+    ]
+
+
+def can_complete_handover(leader: Member, successor: Member) -> bool:
+    """Rule 4. Return whether a handover may begin by removing the label, because it can also be completed.
+
+    A leader whose Supervisor has restarted would skip the hook that makes its service step down.
+    """
+    return leader.sees(successor) and successor.sees(leader) and successor.has_quorum and not leader.misses(successor)
+
+
+def is_handover_overdue(group: Group, handover: Handover, leader: Member) -> bool:
+    """Rule 4, for a handover that has begun. Return whether it has failed, because it is far behind its plan.
+
+    A leader that was notified and then stopped answering cannot be appointed again, so it gets its time.
+    """
+    allowed = handover.delay + timings.CONFIRMATION
+    if handover.notified_at is not None and leader.supervisor is None:
+        allowed += group.step_down_seconds
+    return group.now - max(handover.started_at, handover.waits_until) > allowed
+
+
+def data_loss_notice(group: Group, before: Record, after: Record) -> Notice | None:
+    """Rule 5. Return the Warning for a group that continues without the copies that were in sync."""
+    if after.data_lost_at in (0, before.data_lost_at):  # An inherited record has none.
+        return _doubt_notice(group, before, after)
+    places = [copy.describe() for copy in before.in_sync]
+    lost = f" Its latest data was in {join_names(places)}." if places else ""
+    if kept := [copy.describe() for copy in after.in_sync]:
+        outcome = f"continues with the data of {join_names(kept)}, which may lack writes or be empty"
+    else:
+        outcome = "starts empty"
+    note = f"{group.name} {outcome}.{lost} {RingCode.DATA_LOST.advice}"
+    return Notice(RingCode.DATA_LOST, f"{note} See {FAILURES_URL}")
+
+
+def _doubt_notice(group: Group, before: Record, after: Record) -> Notice | None:
+    """Rule 5, without evidence. Return the Warning that the controller cannot tell whether data was lost."""
+    if after.unverified_at <= before.unverified_at:
+        return None
+    kind = RingCode.DATA_NOT_VERIFIED
+    return Notice(kind, f"{group.name}: {kind.meaning} {kind.advice} See {FAILURES_URL}")
+
+
+def has_data_in_old_pods(group: Group) -> bool:
+    """Rule 6. Return whether a group must not start, because its workload's data is in old pods that may still run."""
+    return bool(group.old_pods)
