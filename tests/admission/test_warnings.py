@@ -17,6 +17,7 @@ from tests.admission.workloads import (
     review_workload,
     workload,
 )
+from webhook.common.findings.pod_warnings import PodWarning
 
 
 def with_image(image: str, annotations: dict[str, str] = SERVICE) -> dict[str, Any]:
@@ -68,7 +69,7 @@ def already_injected(manifest: dict[str, Any]) -> dict[str, Any]:
     ],
 )
 def test_check_detects_its_case(code: str, manifest: dict[str, Any]) -> None:
-    assert set(review_workload(manifest).decision.warning_codes) == {code}
+    assert set(review_workload(manifest).decision.warning_codes) - {kind.code for kind in PodWarning} == {code}
 
 
 def test_template_without_labels_is_checked() -> None:
@@ -171,3 +172,9 @@ def single_pod_advice(manifest: dict[str, Any]) -> list[str]:
     """Return the advice of each FirstPodWaits warning."""
     parts = (text.partition(" cannot become the leader here: ") for text in review_workload(manifest).decision.warnings)
     return [advice for _, separator, advice in parts if separator]
+
+
+def test_warning_of_the_engine_is_counted_by_its_code() -> None:
+    manifest = workload()
+    manifest["spec"]["template"]["spec"]["hostNetwork"] = True
+    assert "HostNetwork" in review_workload(manifest).decision.warning_codes

@@ -19,6 +19,7 @@ from testbed.servers.apiserver import FakeApiServer, webhook_deployment
 from tests.cli.test_inject import NAMESPACE
 from webhook import __version__
 from webhook.cli.commands.explain import _is_file
+from webhook.cli.output.codes import all_codes
 from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.names.keys import INJECTED
@@ -295,6 +296,14 @@ def test_explain_knows_every_code_of_the_reference_pages() -> None:
     found = json.loads(run("explain", *rows, "-o", "json").stdout)["codes"]
     assert sorted(entry["code"] for entry in found) == sorted(rows)
     assert not [entry for entry in found if re.search(r"\]\(|\{\w+\}", entry["meaning"] + entry["advice"])]
+
+
+def test_explain_knows_every_code_that_the_manual_names() -> None:
+    words = {word for page in DOCS.rglob("*.md") for word in re.findall(r"`((?:[A-Z][a-z]+){2,})`", page.read_text())}
+    of_kubernetes = {"ContainerCreating", "CreateContainerConfigError", "FailedCreate", "FailedDelete", "OnDelete"}
+    of_kubernetes |= {"OnFailure", "OrderedReady", "PodLifecycleSleepAction", "ReadWriteOnce", "RollingUpdate"}
+    other_names = {"HandingOver", "PolicyTest", "FollowRecord", "InjectionRecord", "RingPod", "SupervisorSpec"}
+    assert words - {entry.code for entry in all_codes()} - of_kubernetes - other_names == set()
 
 
 def test_explain_prefers_a_file_to_a_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

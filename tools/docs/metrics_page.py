@@ -53,7 +53,7 @@ series in turn, so those with the most groups
 """
 _EXPLAINED_ELSEWHERE = {
     ("reviews_total", "reason"): "the [reason code](reference/findings.md#the-pod-was-not-injected)",
-    ("workload_warnings_total", "code"): "the [warning](reference/warnings.md#warnings)",
+    ("workload_warnings_total", "code"): "the [warning](reference/warnings.md)",
     ("following_workloads", "state"): "the [state](follow-a-channel.md#see-what-follows-a-channel)",
 }
 """The labels whose values another page explains."""

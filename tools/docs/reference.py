@@ -24,12 +24,14 @@ from webhook.cli.output.formats import markdown_cell, markdown_table
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.catalog import same_condition
 from webhook.common.findings.certificate_codes import CertificateCode
-from webhook.common.findings.doctor_codes import DoctorCode
+from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.model import FindingKind
 from webhook.common.findings.pod_causes import Cause
+from webhook.common.findings.pod_warnings import PodWarning, PolicyWarning
 from webhook.common.findings.ring_codes import RingCode
+from webhook.common.findings.warning import WarningKind
 from webhook.common.manifests.json_stream import dump_json
 from webhook.diagnosis.check import checks, preinstall
 from webhook.diagnosis.check.framework import Check
@@ -93,6 +95,8 @@ def _findings_page() -> str:
         "## The pod was not injected",
         "The first row that applies decides. See also [The pod was refused](troubleshooting.md#the-pod-was-refused).",
         _reasons(),
+        "## Other results of explain",
+        _findings(ExplainCode),
         "## Pods that are not ready",
         _findings(Cause),
         "## Rings",
@@ -135,14 +139,25 @@ def _checks() -> str:
 
 
 def _warnings() -> str:
-    rows = ((_anchored(kind.code), f"`{kind.outline}`", kind.advice + _see_also(kind)) for kind in ApplyWarning)
+    def table(kinds: Iterable[WarningKind]) -> str:
+        rows = ((_anchored(kind.code), _literal(kind.outline), kind.advice + _see_also(kind)) for kind in kinds)
+        return _table(("code", "warning", "what else to know"), rows)
+
     return _page(
         "Warnings of kubectl apply",
-        "`webhook/common/findings/apply_warnings.py`",
+        "their declarations in `webhook/common/findings/`",
         "A workload with [warnings](troubleshooting.md#warnings) is still applied.",
         "## Warnings",
-        _table(("code", "warning", "what to do"), rows),
+        table(ApplyWarning),
+        "## Warnings about the pod template",
+        table(PodWarning),
+        "## Warnings of policy check",
+        table(PolicyWarning),
     )
+
+
+def _literal(text: str) -> str:
+    return f"`` {text} ``" if "`" in text else f"`{text}`"
 
 
 def _leaves(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[str, click.Command]]:

@@ -11,6 +11,8 @@ from typing import Any
 
 from webhook.admission.warnings import Detector, ReviewedWorkload
 from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.findings.pod_warnings import PodWarning
+from webhook.common.findings.warning import kinds_of
 from webhook.common.objects.raw import containers_of, mapping, objects, sequence, string
 from webhook.common.text import truncate
 from webhook.inject.filesystem import SERVICE_USER, identity_of
@@ -50,7 +52,7 @@ def _check_groups(reviewed: ReviewedWorkload) -> Iterator[dict[str, Any]]:
     spec, container = _pod_spec(reviewed), reviewed.injected_container
     security, cure = mapping(spec, "securityContext"), f"runAsUser: {SERVICE_USER}"
     group = security.get("fsGroup")
-    is_reported = any(warning.startswith(f"fsGroup {group}: ") for warning in reviewed.outcome.warnings)
+    is_reported = PodWarning.DATA_NOT_WRITABLE in kinds_of(reviewed.outcome.warnings)
     if group not in (None, SERVICE_USER) and not is_reported and _needs_fs_group(spec, container):
         yield {"field": "fsGroup", "group": group, "cure": f"{cure}, or fsGroup: {SERVICE_USER}"}
     if others := [group for group in sequence(security, "supplementalGroups") if group != SERVICE_USER]:

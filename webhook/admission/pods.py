@@ -17,14 +17,12 @@ from webhook.admission.response import (
     name_workload,
     policy_audit_annotations,
 )
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.inject import inject
 from webhook.inject.annotations.context import InjectionContext
-from webhook.inject.annotations.problems import truncate_warning
 from webhook.inject.reasons import Reason
 
-_NOT_A_POD_WARNING = truncate_warning(
-    "habitat-webhook received an object that is not a Pod: the rules of its configuration must list only pods"
-)
+_NOT_A_POD_WARNING = PodWarning.NOT_APOD_REVIEW.text()
 
 
 def mutate_pod(request: ReviewRequest, context: InjectionContext) -> ReviewResponse:

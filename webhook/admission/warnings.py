@@ -21,12 +21,11 @@ from webhook.common.objects.image_reference import ImageReference, release_numbe
 from webhook.common.objects.owners import KINDS_WITH_REPLICA_SETS
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, sequence
 from webhook.common.plans.catalog import RUN_HOOKS_WITHOUT_EXEC
-from webhook.common.text import closest_match, escape_controls
+from webhook.common.text import closest_match
 from webhook.inject import Outcome
 from webhook.inject.annotations.container import OWN_KEY_FLAGS, OWN_KEY_VARIABLES
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.annotations.options import BY_NAME, WORKLOAD_OPTIONS, Options
-from webhook.inject.annotations.problems import truncate_warning
 from webhook.inject.annotations.spec import SupervisorSpec
 from webhook.inject.annotations.toml_syntax import check_inline
 from webhook.inject.decide import INJECTION_LABEL, has_habitat_annotations
@@ -326,10 +325,6 @@ CHECKS: Mapping[ApplyWarning, Detector] = {
 }
 
 
-def check_workload(reviewed: ReviewedWorkload, checks: Mapping[ApplyWarning, Detector]) -> list[tuple[str, str]]:
-    """Return the code and the message of each warning, in the order of the checks."""
-    return [
-        (warning.code, truncate_warning(escape_controls(warning.meaning.format(**values))))
-        for warning, detect in checks.items()
-        for values in detect(reviewed)
-    ]
+def check_workload(reviewed: ReviewedWorkload, checks: Mapping[ApplyWarning, Detector]) -> list[str]:
+    """Return the text of each warning, in the order of the checks."""
+    return [warning.text(**values) for warning, detect in checks.items() for values in detect(reviewed)]

@@ -25,12 +25,13 @@ from webhook.admission.response import (
 from webhook.admission.storage import STORAGE_CHECKS
 from webhook.admission.warnings import CHECKS, ReviewedWorkload, check_workload
 from webhook.common.findings.apply_warnings import ApplyWarning
-from webhook.common.objects.raw import annotations_of, mapping, string
+from webhook.common.findings.pod_warnings import PodWarning
+from webhook.common.findings.warning import kinds_of
+from webhook.common.objects.raw import annotations_of, mapping
 from webhook.inject import Outcome, inject
 from webhook.inject.annotations.context import InjectionContext, Rules
 from webhook.inject.annotations.options import WORKLOAD_OPTIONS
-from webhook.inject.annotations.problems import Problem, truncate_warning
-from webhook.inject.pod_fields import restart_policy_warning
+from webhook.inject.annotations.problems import Problem
 from webhook.inject.workloads import workload_settings
 
 ALL_CHECKS = {**EDIT_CHECKS, **STORAGE_CHECKS, **CHECKS, **MESH_CHECKS, **FIELD_CHECKS}
@@ -46,8 +47,6 @@ class Judgment:
     problems: tuple[Problem, ...] = ()
     """The reasons to refuse the workload."""
     warnings: tuple[str, ...] = ()
-    warning_codes: tuple[str, ...] = ()
-    """The codes of the warnings that `ApplyWarning` declares. The engine's own warnings have none."""
 
 
 def validate_workload(request: WorkloadRequest, context: InjectionContext) -> ReviewResponse:
@@ -67,19 +66,15 @@ def judge_workload(reviewed: ReviewedWorkload) -> Judgment:
     outcome, channel_problems = _check_channel(reviewed)
     outcome = replace(outcome, docs_url=reviewed.context.settings.docs_url)
     problems = (*_new_template_problems(reviewed), *_new_annotation_problems(reviewed), *channel_problems)
-    coded_warnings = check_workload(reviewed, ALL_CHECKS)
+    warnings = check_workload(reviewed, ALL_CHECKS)
     if outcome.problems and not problems:
         first = outcome.problems[0]
         more = f" and {len(outcome.problems) - 1} more" if len(outcome.problems) > 1 else ""
         # Values are omitted, because this is logged.
-        text = ApplyWarning.NOT_INJECTABLE.meaning.format(problems=f"{first.where}{more}")
-        coded_warnings.insert(0, (ApplyWarning.NOT_INJECTABLE.code, truncate_warning(text)))
-    engine_warnings = outcome.warnings
-    if reviewed.workload.kind in ("Job", "CronJob"):  # JobNeverCompletes says the same as this warning of the engine.
-        duplicate = restart_policy_warning(string(mapping(reviewed.template, "spec"), "restartPolicy"))
-        engine_warnings = tuple(text for text in engine_warnings if text != duplicate)
-    warnings = (*(text for _, text in coded_warnings), *engine_warnings)
-    return Judgment(outcome, problems, warnings, tuple(dict.fromkeys(code for code, _ in coded_warnings)))
+        warnings.insert(0, ApplyWarning.NOT_INJECTABLE.text(problems=f"{first.where}{more}"))
+    is_job = reviewed.workload.kind in ("Job", "CronJob")  # JobNeverCompletes says the same as ContainerNeverExits.
+    warnings += (t for t in outcome.warnings if not (is_job and kinds_of([t]) == [PodWarning.CONTAINER_NEVER_EXITS]))
+    return Judgment(outcome, problems, tuple(warnings))
 
 
 def _review_previous(request: WorkloadRequest, context: InjectionContext) -> ReviewedWorkload | None:
@@ -110,7 +105,9 @@ def _check_channel(reviewed: ReviewedWorkload) -> tuple[Outcome, tuple[Problem, 
     if collector.problems and before:
         earlier_problems = check_follow(before.workload.value, before.context).problems
         if set(collector.problems) <= set(earlier_problems):
-            collector.warn(f"{collector.problems[0].where}: {collector.problems[0].rule} does not allow this channel")
+            collector.warn(
+                PodWarning.CHANNEL_NOT_ALLOWED, key=collector.problems[0].where, rule=collector.problems[0].rule
+            )
             collector.problems.clear()
     return with_notes(reviewed.outcome, collector), tuple(collector.problems)
 
@@ -142,6 +139,6 @@ def _build_response(request: WorkloadRequest, judgment: Judgment, rules: Rules) 
         decision="deny" if problems else "allow",
         ops=0,
         problems=tuple(p.where for p in problems),
-        warning_codes=judgment.warning_codes,
+        warning_codes=tuple(kind.code for kind in kinds_of(judgment.warnings)),
     )
     return ReviewResponse(200, encode_response(response), decision)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import sequence
 from webhook.inject.annotations.binds import ServiceBind
@@ -107,9 +108,7 @@ def check_script(wrapper: Sequence[str], user_args: Sequence[str], collector: Pr
     """Warn if the container's own command is a shell script that does not pass its args on."""
     words = [*wrapper, *user_args]
     if ends_with_script(words) and not uses_args(words[-1]):
-        collector.warn(
-            'the shell script in the container ignores its args: add "$@" to the arguments of the Supervisor'
-        )
+        collector.warn(PodWarning.SCRIPT_IGNORES_ARGS)
 
 
 def write(patch: Patch, path: str, container: Mapping[str, Any], desired: list[str]) -> None:

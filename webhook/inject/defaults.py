@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.inject.annotations.context import Layer
 from webhook.inject.annotations.options import BY_NAME
-from webhook.inject.annotations.problems import truncate_warning
 from webhook.inject.outcome import Outcome
 
 _MAX_ATTEMPTS = 12
@@ -52,8 +52,8 @@ def drop_conflicting(
     if search.outcome.problems and len(search.outcome.problems) >= len(refused.problems):
         return refused
     warnings = [
-        truncate_warning(
-            f"the default {name} of {source} is ignored: {search.conflicts.get((source, name), _CONFLICT)}"
+        PodWarning.DEFAULT_IGNORED.text(
+            name=name, source=source, conflict=search.conflicts.get((source, name), _CONFLICT)
         )
         for source, name in conflicting
     ]

@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
+from webhook.common.findings.warning import truncate_warning
 from webhook.common.names.keys import EVICTABLE_VOLUMES, INJECTED, LAUNCH_SCRIPT, PEERS, PREFIX
 from webhook.common.names.rings import Ring
 from webhook.common.objects.raw import annotations_of, containers_of, mapping, running_containers, sequence
@@ -34,7 +36,7 @@ from webhook.inject.annotations.context import InjectionContext, Layer, Rules
 from webhook.inject.annotations.demands import Action
 from webhook.inject.annotations.hand_written import check_hand_written
 from webhook.inject.annotations.layers import warn_about_unknown_annotations
-from webhook.inject.annotations.problems import Problem, ProblemCollector, truncate_warning
+from webhook.inject.annotations.problems import Problem, ProblemCollector
 from webhook.inject.annotations.resolve import resolve
 from webhook.inject.annotations.shape import type_problems
 from webhook.inject.annotations.spec import SupervisorSpec
@@ -89,11 +91,10 @@ def _skip(pod: Pod, reason: Reason, rules: Rules) -> Outcome:
     for demand in rules.demands:
         if demand.opt_in:
             collector.unmet.append((demand.source, demand.action.value))
-            text = f"{demand.source}: the pod would be injected"
             if demand.action is Action.WARN:
-                collector.warn(text)
+                collector.warn(PodWarning.WOULD_BE_INJECTED, rule=demand.source)
             else:
-                collector.audit.append(text)
+                collector.audit.append(PodWarning.WOULD_BE_INJECTED.meaning.format(rule=demand.source))
     return _build_outcome(reason, [], collector)
 
 
@@ -169,7 +170,7 @@ def _annotation_operations(
     present, changes, patch = annotations_of(pod), {}, Patch()
     if present.get(PEERS):
         changes[PEERS] = ""
-        collector.warn(f"{PEERS} was set on a new pod and is cleared: the controller sets the peers")
+        collector.warn(PodWarning.PEERS_CLEARED)
     outdated = [key for key in (EVICTABLE_VOLUMES, LAUNCH_SCRIPT) if present.get(key) != desired.get(key)]
     changes |= {key: desired[key] for key in outdated if key in desired}
     if removed := [key for key in outdated if key not in desired]:
@@ -207,7 +208,7 @@ class _Injection:
         self.metadata = mapping(pod, "metadata")
         self.annotations = mapping(self.metadata, "annotations")
         self.spec = mapping(pod, "spec")
-        self.collector = ProblemCollector(problems=[], warnings=list(map(truncate_warning, context.rules.notes)))
+        self.collector = ProblemCollector(problems=[], warnings=list(context.rules.notes))
         self.patch = Patch()
         self.command_line: list[int] = []
         self.has_wrapper = self._raw_option("entrypoint") == "custom"

@@ -9,6 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from ipaddress import ip_address
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.inject import launch_script
 from webhook.inject.annotations.binds import BINDS_VARIABLE, UID_VARIABLE
 from webhook.inject.annotations.consistency import config_variable
@@ -92,7 +93,7 @@ def has_pod_ip(container: Mapping[str, Any], collector: ProblemCollector) -> boo
         try:
             ip_address(variable.get("value") or "")
         except ValueError:
-            collector.warn("env POD_IP of the container is not the pod's address, so --sys-ip-address is not set")
+            collector.warn(PodWarning.OTHER_POD_ADDRESS)
             return False
     return True
 
@@ -119,7 +120,7 @@ def _warn_about_differences(container: Mapping[str, Any], desired: list[Variable
         name = variable["name"]
         if name in present and not covers(present[name], variable):
             source = "" if present[name].get("valueFrom") is None else ", from valueFrom,"
-            collector.warn(f"env {name} is already set by the container{source} and stays unchanged")
+            collector.warn(PodWarning.VARIABLE_KEPT, name=name, source=source)
 
 
 def _literal(name: str, value: str) -> Variable:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import EVICTABLE_VOLUMES
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.annotations.spec import SupervisorSpec
@@ -30,9 +31,7 @@ def desired_annotations(
     if EVICTABLE_VOLUMES not in annotations:
         return {EVICTABLE_VOLUMES: ",".join(names)} if names else {}
     if not set(names).issubset(str(annotations[EVICTABLE_VOLUMES]).split(",")):
-        collector.advise(
-            "safe-to-evict-local-volumes lacks injected emptyDirs, so the cluster autoscaler keeps the node"
-        )
+        collector.advise(PodWarning.EVICTION_BLOCKED)
     return {}
 
 

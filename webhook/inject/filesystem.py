@@ -18,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import quote_value
@@ -146,11 +147,9 @@ def check_mounts(
         _check_data_group(target.container, pod_spec, volume, collector)
     for path in ("/hab", "/hab/pkgs"):
         if path in mounts:
-            collector.warn(f"a volume at {path} hides the image's own packages")
+            collector.warn(PodWarning.PACKAGES_HIDDEN, path=path)
     if "/hab/sup" in mounts:
-        collector.warn(
-            "a volume at /hab/sup keeps the addresses of old peers, so a restarted pod may not find its ring"
-        )
+        collector.warn(PodWarning.OLD_PEERS_KEPT)
 
 
 def check_home(
@@ -179,8 +178,7 @@ def _check_data_group(
         return
     # Pods that drop all capabilities have never had this warning, so users' policy tests do not expect it.
     if can_change_user(container) and "ALL" not in capabilities_in(container, "drop"):
-        what = f"the service runs as group {SERVICE_USER} and may not be able to write its data"
-        collector.warn(f"fsGroup {group}: {what}: set fsGroup: {SERVICE_USER}")
+        collector.warn(PodWarning.DATA_NOT_WRITABLE, group=group, user=SERVICE_USER)
 
 
 def can_store_key(mounts: Mounts, container: Mapping[str, Any], pod_spec: Mapping[str, Any]) -> bool:

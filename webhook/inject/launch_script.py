@@ -15,6 +15,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import LAUNCH_SCRIPT
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject import config_script, lifecycle, saved_state, shutdown
@@ -61,7 +62,7 @@ def prepare(
         path = shell.path  # A leader's data counts for more than the risk that this hook's shell is missing.
     if obstacle := _obstacle(container, has_shell=bool(path)):
         if would_resume:
-            collector.advise(f"a leader that restarts can erase newer data: {obstacle}")
+            collector.advise(PodWarning.LEADER_RESUMES, cure=obstacle)
         return {}
     steps = [copy.restore_step]
     files: list[Fields] = [

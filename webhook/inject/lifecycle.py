@@ -14,8 +14,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject import shutdown
@@ -42,7 +44,6 @@ DEFAULT_GRACE_SECONDS = 30
 _SHUTDOWN_SECONDS = STOP_SECONDS + 1
 """The part of the grace period that is never used for sleeping. A Supervisor notices SIGTERM within a second."""
 
-_ONLY = f"the service gets only {STOP_SECONDS} s to stop"
 _SLEEP_COMMAND = re.compile(r"\bsleep +([0-9]{1,9})")
 _ONLY_SLEEP = re.compile(r"(?:[\w/]*sh -\w+ )?[\w/]*\bsleep +[0-9]{1,9}s?;?\s*")
 
@@ -69,10 +70,7 @@ def write(
     requested = default if options.pre_stop_sleep is None else options.pre_stop_sleep
     seconds = min(requested, available)
     if seconds < requested and options.pre_stop_sleep is not None:
-        required_grace = requested + _SHUTDOWN_SECONDS
-        collector.warn(
-            f"{PREFIX}pre-stop-sleep is cut to {seconds} s: set terminationGracePeriodSeconds to {required_grace}"
-        )
+        collector.warn(PodWarning.PRE_STOP_SLEEP_CUT, seconds=seconds, grace=requested + _SHUTDOWN_SECONDS)
     hook: dict[str, Any]
     if _needs_script(target, options, grace, shell, collector):
         _check_timeout(options, grace, seconds, collector)
@@ -116,11 +114,15 @@ def _needs_script(target: Target, options: Options, grace: int, shell: Shell, co
         # The kubelet runs its hook while the other containers still need the service (kubernetes/kubernetes,
         # pkg/kubelet/kuberuntime/kuberuntime_container.go, `killContainer`).
         if has_long_timeout(options):
-            collector.advise(f"{_ONLY}: a native sidecar has no more; use an ordinary container")
+            _advise_on_stop_time(collector, "a native sidecar has no more; use an ordinary container")
         return False
     if not shell.path:
-        collector.advise(f"{_ONLY}: the image may have no shell; add a preStop hook that stops it")
+        _advise_on_stop_time(collector, "the image may have no shell; add a preStop hook that stops it")
     return bool(shell.path)
+
+
+def _advise_on_stop_time(collector: ProblemCollector, cure: str) -> None:
+    collector.advise(PodWarning.STOP_TIME_SHORT, seconds=STOP_SECONDS, cure=cure)
 
 
 def has_long_timeout(options: Options) -> bool:
@@ -131,8 +133,7 @@ def has_long_timeout(options: Options) -> bool:
 def _check_timeout(options: Options, grace: int, sleep: int, collector: ProblemCollector) -> None:
     needed = grace_for(options.shutdown_timeout or 0, sleep)
     if has_long_timeout(options) and needed > grace:
-        what = f"{PREFIX}shutdown-timeout is cut when the pod stops"
-        collector.advise(f"{what}: set terminationGracePeriodSeconds to {needed}")
+        collector.advise(PodWarning.SHUTDOWN_TIMEOUT_CUT, grace=needed)
 
 
 def _check_own_hook(target: Target, options: Options, grace: int, shell: Shell, collector: ProblemCollector) -> None:
@@ -146,24 +147,24 @@ def _check_own_hook(target: Target, options: Options, grace: int, shell: Shell, 
     if "hab svc" in command or not (would_get_more or has_long_timeout(options)):
         return
     if can_run_script and ("sleep" in hook or _ONLY_SLEEP.fullmatch(command)):
-        collector.advise(f'{_ONLY}: replace the container\'s preStop hook with {PREFIX}pre-stop-sleep: "{sleep}"')
+        _advise_on_stop_time(collector, f'replace the container\'s preStop hook with {PREFIX}pre-stop-sleep: "{sleep}"')
     else:
-        collector.advise(f"{_ONLY}: let the container's preStop hook end with `hab svc unload`, and wait")
+        _advise_on_stop_time(collector, "let the container's preStop hook end with `hab svc unload`, and wait")
 
 
 def _check_handover_time(target: Target, options: Options, available: int, collector: ProblemCollector) -> None:
     """Warn if a terminating leader may stop before its handover is complete. `available` is the longest sleep."""
     needed, hooks = LEADER_SLEEP_SECONDS, mapping(target.container, "lifecycle")
-    risk = f"a leader needs {needed} s to hand over, or it can lose writes"
+    advise = partial(collector.advise, PodWarning.HANDOVER_TIME_SHORT, seconds=needed)
     if "preStop" in hooks:
         if sleep_seconds(mapping(hooks, "preStop")) < needed:
-            collector.advise(f"{risk}: let the container's preStop hook begin with `sleep {needed}`")
+            advise(cure=f"let the container's preStop hook begin with `sleep {needed}`")
     elif options.pre_stop_sleep is not None:
         if options.pre_stop_sleep >= needed:
             return  # If the grace period cuts this sleep, the warning about that names the right number.
-        collector.advise(f"{risk}: set {PREFIX}pre-stop-sleep to {needed}")
+        advise(cure=f"set {PREFIX}pre-stop-sleep to {needed}")
     if available < needed:
-        collector.advise(f"{risk}: set terminationGracePeriodSeconds to {needed + _SHUTDOWN_SECONDS}")
+        advise(cure=f"set terminationGracePeriodSeconds to {needed + _SHUTDOWN_SECONDS}")
 
 
 def sleep_seconds(hook: Mapping[str, Any]) -> int:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import sequence
 from webhook.inject.annotations.options import Options
@@ -75,5 +76,8 @@ def check_neighbors(neighbors: Iterable[Mapping[str, Any]], spec: SupervisorSpec
             number, protocol = port.get("containerPort"), port.get("protocol") or "TCP"
             if option := supervisor_ports.get((number, protocol)):
                 collector.warn(
-                    f"container {neighbor.get('name')} also uses port {number}/{protocol}: set {PREFIX}{option}"
+                    PodWarning.PORT_CONFLICT,
+                    container=neighbor.get("name"),
+                    port=f"{number}/{protocol}",
+                    key=PREFIX + option,
                 )

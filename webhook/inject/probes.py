@@ -15,7 +15,7 @@ from collections.abc import Collection, Mapping
 from ipaddress import ip_address
 from typing import Any, NamedTuple
 
-from webhook.common.names.keys import PREFIX
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import quote_value
 from webhook.inject import gateway_scripts, startup
@@ -94,13 +94,13 @@ def plan(
     names, container = spec.options.probes, target.container
     for flag, effect in UNPROBED_FLAGS.items():
         if names and flag in spec.command.flags:
-            collector.warn(f"{flag} in args {effect}: no probes are injected")
+            collector.warn(PodWarning.NO_PROBES, flag=flag, effect=effect)
             return {}, shell
     has_token = bool(spec.options.gateway_auth_secret) or GATEWAY_TOKEN_VARIABLE in env
     names_port = spec.sources.get("ready_port") == POD and spec.options.ready_port not in ("auto", "none")
     has_own_startup = container.get("startupProbe") is not None and "startupProbe" not in earlier.probes
     if names_port and ("startup" not in names or has_own_startup):
-        collector.warn(f"{PREFIX}ready-port has no effect, because no startup probe is injected")
+        collector.warn(PodWarning.READY_PORT_IGNORED)
     liveness, is_protected = _early_liveness_probe(container, spec, earlier), container.get("startupProbe") is not None
     planned = {}
     for name in sorted(names, key="startup".__eq__):  # It depends on whether the others need a shell.
@@ -115,14 +115,12 @@ def plan(
                 action, timing = _gateway_probe(name, shell, spec, earlier, has_token=has_token)
             planned[field], shell = Probe(action, timing), shell.confirmed_by(action)
         elif failure := _describe_failure(present, container, spec, has_token=has_token):
-            collector.warn(f"the container's {field} {failure}")
+            collector.warn(PodWarning.OWN_PROBE_FAILS, probe=field, failure=failure)
         elif name != "readiness" and _may_wait_for_peers(spec) and _http_path(present) == _health_path(spec):
             what = "kills a pod that waits for a leader or for binds: use the path /"
-            collector.warn(f"the container's {field} {what}")
+            collector.warn(PodWarning.OWN_PROBE_FAILS, probe=field, failure=what)
     if liveness and not is_protected and "exec" not in liveness:
-        collector.advise(
-            "the container's livenessProbe may kill a pod that waits for a leader or for binds: add a startupProbe"
-        )
+        collector.advise(PodWarning.EARLY_LIVENESS_PROBE)
     return {field: planned[field] for name in names if (field := f"{name}Probe") in planned}, shell
 
 

@@ -22,6 +22,7 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.objects.raw import mapping, sequence
 from webhook.inject.annotations.problems import ProblemCollector
 from webhook.inject.init_containers import INHERITED_FIELDS, LICENSE, SECURITY_FIELDS, is_injected_mount
@@ -141,7 +142,7 @@ class Merge:
             return current
         if old_sum == new_sum:
             label = current[LIST_KEYS[name]]
-            self.collector.warn(f"{name}: {label} was edited and is restored: change the annotation that sets it")
+            self.collector.warn(PodWarning.EDIT_RESTORED, field=name, name=label)
         return desired
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.objects.volumes import mount_containing
 from webhook.inject import filesystem
@@ -25,7 +26,7 @@ SAVE_SECONDS = 5
 
 NEW_MEMBER = Script("launch-new-member.sh").render()
 _REJOIN = Script("launch-rejoin.sh")
-_UNPROTECTED = "a member that restarts while no controller runs can erase the data"
+_UNPROTECTED = PodWarning.RESTART_UNPROTECTED.meaning.partition(":")[0]
 _LINK = Script("launch-rejoin-link.sh").render(unprotected=_UNPROTECTED).rstrip()
 
 
@@ -50,9 +51,8 @@ def can_rejoin(container: Mapping[str, Any], pod_spec: Mapping[str, Any]) -> boo
 
 def report_shared_memory(collector: ProblemCollector) -> str:
     """Warn that a member cannot rejoin, and return the step that repeats this in its log."""
-    text = f"{_UNPROTECTED}: mount a Memory emptyDir at /dev/shm"
-    collector.advise(text)
-    return f"echo 'habitat.sh: {text}'\n"
+    collector.advise(PodWarning.RESTART_UNPROTECTED)
+    return f"echo 'habitat.sh: {PodWarning.RESTART_UNPROTECTED.meaning}'\n"
 
 
 def is_in(script: str) -> bool:

@@ -16,6 +16,8 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from webhook.common.findings.apply_warnings import ApplyWarning
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import mapping, sequence
 from webhook.common.text import list_names, quote_value
@@ -25,7 +27,7 @@ from webhook.inject.annotations.spec import SupervisorSpec, listen_port
 from webhook.inject.earlier import EarlierChoices
 from webhook.inject.mesh import has_proxy
 from webhook.inject.scripts import Script
-from webhook.inject.shell import DEFAULT_PATH, SHOW_SHELL, Shell
+from webhook.inject.shell import DEFAULT_PATH, Shell
 from webhook.inject.target import Target
 from webhook.inject.uninject import split_probe
 
@@ -80,7 +82,7 @@ def action(
     ports = service_ports(container, spec)
     if not shell.path:
         if ports:
-            collector.warn(f"the image may have no shell, so Ready does not wait for a port: set {PREFIX}ready-port")
+            collector.warn(PodWarning.PORT_NOT_AWAITED)
         return None
     return {"exec": {"command": [shell.path, "-c", script(spec.service, ports)]}}
 
@@ -123,7 +125,7 @@ def _port_action(
         had_shell = checked_ports(earlier.startup_probe) and required_port(earlier.startup_probe)
         if shell.is_known or had_shell:
             return {"exec": {"command": [shell.path or DEFAULT_PATH, "-c", script(service, [port], required=True)]}}
-        collector.advise(f"{PREFIX}ready-port may only check a mesh's proxy: {SHOW_SHELL}")
+        collector.advise(ApplyWarning.READY_PORT_BEHIND_PROXY)
     return {"tcpSocket": {"port": port}}
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.objects.raw import sequence, string
 from webhook.common.text import list_names, quote_value
@@ -147,5 +148,4 @@ def check_other_supervisors(neighbors: Iterable[Container], collector: ProblemCo
     """Warn about another container that starts a Supervisor. It gets no license, key or peers."""
     for container in neighbors:
         if shows_supervisor(container):
-            what = f"container {container.get('name')} seems to run a Supervisor, too, and is not injected"
-            collector.advise(f"{what}: move it to a pod of its own")
+            collector.advise(PodWarning.SECOND_SUPERVISOR, container=container.get("name"))

@@ -16,6 +16,7 @@ from webhook.admission.policy.document import PolicyDocument, Rule
 from webhook.admission.policy.reader import read_bytes, read_policy, source_of
 from webhook.admission.policy.shapes import FileProblem
 from webhook.admission.policy.subject import Criteria, RuleSubject
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.rings import combine_shared
 from webhook.inject.annotations.context import EngineSettings, InjectionContext, Layer, Rules
 from webhook.inject.annotations.demands import Action
@@ -117,11 +118,8 @@ class Policy:
             demands=tuple(demand for rule in matched if (demand := rule.demand(subject.namespace))),
             matched=tuple(rule.name for rule in matched),
             generation=self.generation,
-            notes=tuple(_UNKNOWN_LABELS_NOTE.format(rule.source) for rule in unknown),
+            notes=tuple(PodWarning.RULE_NOT_APPLIED.text(rule=rule.source) for rule in unknown),
         )
-
-
-_UNKNOWN_LABELS_NOTE = "{} is not applied, because the labels of the namespace are not known here"
 
 
 def _layers(rules: list[Rule], texts: list[Mapping[str, str]]) -> tuple[Layer, ...]:

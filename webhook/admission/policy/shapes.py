@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
+from webhook.common.findings.pod_warnings import PolicyWarning
 from webhook.common.manifests.nodes import Node
 from webhook.common.names.kinds import pattern_kind
 from webhook.common.text import closest_match, quote_value
@@ -53,13 +54,13 @@ class FileProblemCollector:
         else:
             self.left_out += 1
 
-    def warn(self, node: Node, what: str, advice: str) -> None:
+    def warn(self, node: Node, kind: PolicyWarning, **values: object) -> None:
         """Report an entry that has no effect or an unexpected one.
 
         This is not an error, because a policy that loaded before an upgrade must still load after it.
         """
         if len(self.warnings) < MAX_FILE_PROBLEMS:
-            self.warnings.append(problem_at(node, f"{what}; {advice}"))
+            self.warnings.append(problem_at(node, kind.meaning.format(**values)))
 
 
 def problem_at(node: Node, text: str) -> FileProblem:
@@ -107,7 +108,9 @@ def check_decimal(node: Node, collector: FileProblemCollector, advice: str) -> N
     """Warn about a whole number that is not written in decimal, such as 010, which YAML reads as 8."""
     written = collector.text[node.start : node.end]
     if written != str(node.value):
-        collector.warn(node, f"YAML reads {quote_value(written)} as the number {node.value}", advice)
+        collector.warn(
+            node, PolicyWarning.NUMBER_NOT_DECIMAL, text=quote_value(written), number=node.value, advice=advice
+        )
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from webhook.admission.policy.shapes import (
@@ -19,6 +20,7 @@ from webhook.admission.policy.shapes import (
     check_decimal,
     check_plain,
 )
+from webhook.common.findings.pod_warnings import PolicyWarning
 from webhook.common.manifests.nodes import Node
 from webhook.common.text import quote_value
 from webhook.inject.annotations import kinds
@@ -120,12 +122,13 @@ class OptionGlob:
         if text is None:
             return None
         glob, words = Glob.parse(text), _allowed_words(self.option)
-        no_effect = f"{self.option.name}: {quote_value(text)} has no effect"
+        entry = {"option": self.option.name, "value": quote_value(text)}
+        warn = partial(collector.warn, node, PolicyWarning.ENTRY_HAS_NO_EFFECT, **entry)
         if text.startswith(EXCLUDE_PREFIX):
             advice = "list what is allowed in allow, and what is forbidden in deny"
-            collector.warn(node, f"{no_effect}, because {EXCLUDE_PREFIX} does not exclude here", advice)
+            warn(reason=f"{EXCLUDE_PREFIX} does not exclude here", advice=advice)
         elif _is_list(self.option) and len(text.replace(",", " ").split()) > 1:
-            collector.warn(node, f"{no_effect}, because it is several values", "write an entry for each")
+            warn(reason="it is several values", advice="write an entry for each")
         if glob.literal is not None:
             _check_value(self.option, text, node, collector)
         elif _is_number(self.option):

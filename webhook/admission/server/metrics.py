@@ -13,6 +13,7 @@ from webhook.admission.lookups import LOOKUP_RESULTS, LookupResult
 from webhook.admission.server.errors import ErrorKind
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.links import reference_link
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.inject.annotations.demands import Action
 from webhook.inject.reasons import Reason
@@ -76,12 +77,13 @@ class ServeMetrics:
         self.reviews = {reason.code: reviews.labels(reason.code) for reason in Reason}
         workloads = registry.counter("workload_reviews", "Reviews of workloads, by result.", result=_WORKLOAD_RESULTS)
         self._workloads = {result: workloads.labels(result) for result in _WORKLOAD_RESULTS}
+        warning_kinds = (*ApplyWarning, *PodWarning)
         warnings = registry.counter(
             "workload_warnings",
             "Warnings about workloads, by code.",
-            code={kind.code: f"`{kind.outline}`: [more]({reference_link(kind)})." for kind in ApplyWarning},
+            code={kind.code: f"`{kind.outline}`: [more]({reference_link(kind)})." for kind in warning_kinds},
         )
-        self._warnings = {kind.code: warnings.labels(kind.code) for kind in ApplyWarning}
+        self._warnings = {kind.code: warnings.labels(kind.code) for kind in warning_kinds}
         rollouts = registry.counter(
             "rollout_reviews",
             "Reviews of a StatefulSet's deletions in a leader group, by result.",

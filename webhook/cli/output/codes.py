@@ -10,13 +10,17 @@ from typing import Any
 import click
 
 from webhook import __version__
-from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.catalog import ALL_KINDS
 from webhook.common.findings.links import DOCS_URL, reference_link
 from webhook.common.findings.model import FINDINGS_PAGE
+from webhook.common.findings.pod_warnings import PolicyWarning
+from webhook.common.findings.warning import WarningKind
 from webhook.diagnosis.formatting import wrap_text
 from webhook.inject.reasons import Reason
+from webhook.rings.leaders.record import Obstacle
+from webhook.rings.leaders.state import ChangeReason
 from webhook.rings.leaders.switchover import Refusal
+from webhook.rings.reporting.outages import Symptom
 
 _JSON_VERSION = 1
 _WIDTH = 100
@@ -37,13 +41,23 @@ class CodeEntry:
 def all_codes() -> Iterator[CodeEntry]:
     """Yield an entry for each row of the manual's reference pages."""
     for kind in ALL_KINDS:
-        meaning = f"kubectl apply warns: {kind.outline}" if isinstance(kind, ApplyWarning) else kind.meaning
+        command = "policy check" if isinstance(kind, PolicyWarning) else "kubectl apply"
+        meaning = f"{command} warns: {kind.outline}" if isinstance(kind, WarningKind) else kind.meaning
         advice = _MARKDOWN_LINK.sub(rf"\1 ({DOCS_URL}/\2)", kind.advice)
         yield CodeEntry(kind.code, meaning, advice, reference_link(kind))
     for reason in Reason:
         yield CodeEntry(reason.code, reason.sentence, reason.advice, f"{FINDINGS_PAGE}#{reason.code.lower()}")
     for refusal in Refusal:
         yield CodeEntry(refusal.code, refusal.explanation, "", f"{FINDINGS_PAGE}#refused-switchovers")
+    causes = {
+        obstacle.value: f"An election is held, because {obstacle.explanation}." for obstacle in Obstacle if obstacle
+    }
+    causes |= {reason.code: f"The controller has replaced a leader {reason.clause}." for reason in ChangeReason}
+    causes |= {symptom.code: f"A group cannot serve, because {symptom.clause}." for symptom in Symptom}
+    findings = {kind.code for kind in ALL_KINDS}
+    yield from (
+        CodeEntry(code, text, "", "reference/metrics.md") for code, text in causes.items() if code not in findings
+    )
 
 
 def find_code(word: str) -> list[CodeEntry]:

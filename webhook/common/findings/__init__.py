@@ -1,4 +1,4 @@
-"""Declare every finding, warning and Event reason. This package detects nothing, and does no I/O.
+"""Declare every finding, Event reason, and warning about a workload or a policy. This package detects nothing.
 
 Each declaration is a `FindingKind` (see `model`): a code, a severity, a meaning, and advice. `catalog` lists all of
 them, and knows which codes mean the same condition. `make docs` generates the reference pages from it.
@@ -6,9 +6,10 @@ them, and knows which codes mean the same condition. `make docs` generates the r
 | declared in         | detected in                                  | shown by                              |
 |---------------------|----------------------------------------------|---------------------------------------|
 | `apply_warnings`    | admission/warnings.py, edits.py, storage.py  | `kubectl apply`, `inject`, `explain`  |
+| `pod_warnings`      | inject/, admission/policy/                   | the same, and `policy check`          |
 | `pod_causes`        | diagnosis/status/causes.py, log_patterns.py  | `status`, `doctor`, the dashboard     |
 | `ring_codes`        | diagnosis/status/, rings/reporting/          | the same, and the controller's Events |
-| `doctor_codes`      | diagnosis/doctor/examine.py                  | `doctor`                              |
+| `doctor_codes`      | diagnosis/doctor/examine.py, explain/        | `doctor`, `explain`                   |
 | `certificate_codes` | diagnosis/certificates.py                    | `certs status`, `check`               |
 | `check_codes`       | diagnosis/check/checks.py, preinstall.py     | `check`                               |
 | `event_reasons`     | the code that does what the Event reports    | `kubectl describe`                    |

@@ -2,22 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from enum import Enum
 
-from webhook.common.findings.model import FindingKind, Severity
+from webhook.common.findings.warning import WarningKind
 
 
-class ApplyWarning(FindingKind, Enum):
-    """The kinds of warnings. A code is also the label of a metric.
-
-    The meaning is the text of the warning, as a format string. The advice is Markdown, because a warning has no room
-    for it, so only docs/reference/warnings.md shows it.
-    """
+class ApplyWarning(WarningKind, Enum):
+    """The kinds of warnings about a workload as a whole. A code is also the label of a metric."""
 
     NOT_INJECTABLE = (
         "NotInjectable",
-        Severity.NOTE,
         "its pods are still refused: see {problems}",
         (
             "The workload already had these problems, so your change is accepted, but its new pods are refused. "
@@ -26,7 +20,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     EDIT_SPLITS_GROUP = (
         "EditSplitsGroup",
-        Severity.NOTE,
         "{setting} changes, so new pods cannot join the group that has the data: {advice}",
         (
             "The new pods of a leader group get another ring, ring key, discovery, service, group or organization. "
@@ -37,7 +30,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     EDIT_CHANGES_TOPOLOGY = (
         "EditChangesTopology",
-        Severity.NOTE,
         "habitat.sh/topology changes, so {risk}: {advice}",
         (
             "Standalone pods do not copy each other's data. A single pod keeps its data if that is on a volume, and "
@@ -46,7 +38,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     EDIT_STALLS_ROLLOUT = (
         "EditStallsRollout",
-        Severity.NOTE,
         "habitat.sh/topology changes, so the rollout stalls until you {step}",
         (
             "The new members wait for the data of the standalone pod, which serves until you take that step. Its "
@@ -55,7 +46,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     EDIT_LEAVES_VOLUME = (
         "EditLeavesVolume",
-        Severity.NOTE,
         "{setting} changes, so new pods do not get the data on the old volume: {advice}",
         (
             "The data folder moves to another volume, another path in it, or no persistent volume. The old volume "
@@ -64,7 +54,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     EDIT_ENDS_INJECTION = (
         "EditEndsInjection",
-        Severity.NOTE,
         "new pods are not injected ({reason}), so they do not get the data: back it up, or undo the edit",
         (
             "Without the injection, pods do not join their group, and their data volume is not mounted. "
@@ -73,7 +62,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     SHARED_DATA_FOLDER = (
         "SharedDataFolder",
-        Severity.NOTE,
         "two pods can use one data folder: run one replica with the strategy Recreate, or use volumeClaimTemplates",
         (
             "All pods mount the same claim, and a rolling update starts the new pod before the old one has stopped. "
@@ -83,7 +71,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     SCALING_DELETES_DATA = (
         "ScalingDeletesData",
-        Severity.NOTE,
         "whenScaled: Delete erases all data when this StatefulSet is scaled to 0: set it to Retain",
         (
             "You scale to 0 to rotate a key, or to move a group, and `kubectl scale` cannot warn you. Change "
@@ -92,7 +79,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     ROLLOUT_STOPS_ALL_COPIES = (
         "RolloutStopsAllCopies",
-        Severity.NOTE,
         "every rollout stops all pods at once, so the data is lost: {advice}, or add a volume",
         (
             "Without a persistent volume, a new member of a leader group can copy the data only from an old one that "
@@ -101,7 +87,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     NAMESPACE_NOT_ENABLED = (
         "NamespaceNotEnabled",
-        Severity.NOTE,
         "namespace {namespace} is not labeled {label}: these pods are not injected",
         (
             'Label the namespace, or set `habitat.sh/inject: "true"` on the pod template. '
@@ -110,7 +95,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     MISPLACED_ANNOTATION = (
         "MisplacedAnnotation",
-        Severity.NOTE,
         "{name} has no effect on the {kind} itself: move it to the pod template{correction}",
         (
             "The annotations of pods belong in `spec.template.metadata.annotations`, or for a CronJob in "
@@ -119,7 +103,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     UNREAD_ANNOTATION = (
         "UnreadAnnotation",
-        Severity.NOTE,
         "{name} has no effect: did you mean the annotation {correct}?",
         (
             "The prefix is misspelled, or the setting is among the labels. If the workload has no `habitat.sh/` "
@@ -129,13 +112,11 @@ class ApplyWarning(FindingKind, Enum):
     )
     NOT_ANNOTATED = (
         "NotAnnotated",
-        Severity.NOTE,
         "without habitat.sh/service or /package these pods are not injected",
         "Set `habitat.sh/service` or `habitat.sh/package` on the pod template to the package that the image runs.",
     )
     LEADER_LOSES_QUORUM = (
         "LeaderLosesQuorum",
-        Severity.NOTE,
         "topology leader: an update stops {down} of {count} pods at once, so the group loses its majority",
         (
             "Set `maxUnavailable: 1` in the strategy's `rollingUpdate`. For a Deployment, you can also use the type "
@@ -145,7 +126,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     FIRST_POD_WAITS = (
         "FirstPodWaits",
-        Severity.NOTE,
         "topology leader: a single pod cannot become the leader here: {advice}",
         (
             "Kubernetes creates the second pod of a StatefulSet when the first is ready. The controller therefore "
@@ -158,7 +138,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     LEADER_CAN_LOSE_DATA = (
         "LeaderCanLoseData",
-        Severity.NOTE,
         "topology leader: rollouts can lose all data: add a readiness command that checks replication",
         (
             "A new pod may be Ready before it has copied the data, even if it has a volume. Add a readiness probe "
@@ -169,7 +148,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     LEADER_PLAN_FAILS = (
         "LeaderPlanFails",
-        Severity.NOTE,
         "topology leader: {package} does not survive a change of leader: habitat-webhook status says why",
         (
             "The hooks of this public plan [are known to fail](leaders.md#what-is-known-about-replication) in a leader "
@@ -178,7 +156,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     DATA_NOT_ON_CLAIM = (
         "DataNotOnClaim",
-        Severity.NOTE,
         "no claim is mounted at {folder}, so data there is lost with the pod: set habitat.sh/data-volume",
         (
             "The pods have a claim, but not at or above the data folder of their service. Name the volume in "
@@ -187,7 +164,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     LEADER_WITH_GATEWAY_TOKEN = (
         "LeaderWithGatewayToken",
-        Severity.NOTE,
         "topology leader: with a gateway token, no pod gets the leader label, and a split ring is not healed",
         (
             "The controller does not have the token of `habitat.sh/gateway-auth-secret`, so it cannot query the "
@@ -197,7 +173,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     LEADER_WITH_OWN_KEY = (
         "LeaderWithOwnKey",
-        Severity.NOTE,
         "own ring key: no healing, held elections, failover by data or switchover unless the controller may read it",
         (
             "The controller needs the key to send messages to the Supervisors. Without it, the members elect at "
@@ -208,7 +183,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     JOB_NEVER_COMPLETES = (
         "JobNeverCompletes",
-        Severity.NOTE,
         "this {kind} never completes: the Supervisor keeps running when its service has ended",
         (
             "Give the container a `command` that runs the program itself, and remove the `habitat.sh/` annotations, "
@@ -217,7 +191,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     OTHER_PACKAGE = (
         "OtherPackage",
-        Severity.NOTE,
         "the image seems to have the package {package}, but habitat.sh/service is {service}",
         (
             "Probes, configuration and files use paths with the package's name. Set `habitat.sh/service` to the "
@@ -227,7 +200,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     GRACE_TOO_SHORT = (
         "GraceTooShort",
-        Severity.NOTE,
         "terminationGracePeriodSeconds {seconds} is too short: a service gets {stop} seconds to stop",
         (
             "After this time, the kubelet kills all processes, even if the service's stop hook is still running. The "
@@ -236,7 +208,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     RUN_HOOK_WITHOUT_EXEC = (
         "RunHookWithoutExec",
-        Severity.NOTE,
         "{package} is killed right after its signal: set habitat.sh/shutdown-timeout to the seconds that it needs",
         (
             "The `run` hook of this public plan has no `exec`, so [only the injected `preStop` "
@@ -245,7 +216,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     GROUP_DROPPED = (
         "GroupDropped",
-        Severity.NOTE,
         "the service runs as 42:42, without the group {group} of {field}: set {cure}",
         (
             "A root Supervisor [drops the pod's groups](what-is-injected.md#fields-that-behave-differently). "
@@ -255,13 +225,11 @@ class ApplyWarning(FindingKind, Enum):
     )
     FILES_UNREADABLE = (
         "FilesUnreadable",
-        Severity.NOTE,
         "the service runs as 42:42, and only root can read {files}: set fsGroup: 42",
         "A `mode` or a `defaultMode` excludes other users. For tokens, `runAsUser: 0` has the same effect.",
     )
     CAPABILITY_DROPPED = (
         "CapabilityDropped",
-        Severity.NOTE,
         "the service runs as 42:42, so {privilege} does not apply to it: {cure}",
         (
             "Without the capability `SETUID`, the Supervisor cannot change the user, so the service keeps all others. "
@@ -270,19 +238,16 @@ class ApplyWarning(FindingKind, Enum):
     )
     SERVICE_NOT_SIGNALED = (
         "ServiceNotSignaled",
-        Severity.NOTE,
         "without the capability KILL, the Supervisor cannot stop or restart its service: add it, or set runAsUser: 42",
         "The service runs as another user than the Supervisor, so it gets no signal before its container is killed.",
     )
     FIELD_IGNORED = (
         "FieldIgnored",
-        Severity.NOTE,
         "{field} does not apply to the service: {advice}",
         "The field [applies to the Supervisor](what-is-injected.md#fields-that-behave-differently). Remove it.",
     )
     SUPERVISOR_BEHIND_PROXY = (
         "SupervisorBehindProxy",
-        Severity.NOTE,
         "the mesh's proxy can block binds and failovers: add {ports} to {annotation}",
         (
             "The controller is outside the mesh, so a proxy that requires mutual TLS refuses it. Ignore this warning "
@@ -291,7 +256,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     READY_PORT_BEHIND_PROXY = (
         "ReadyPortBehindProxy",
-        Severity.NOTE,
         "habitat.sh/ready-port may only check a mesh's proxy: in an exported image, set command: [/init.sh]",
         (
             "A proxy accepts every connection, so a release that never listens becomes Ready, and replaces all pods. "
@@ -300,16 +264,6 @@ class ApplyWarning(FindingKind, Enum):
     )
     CONFIG_NEEDS_SUPERVISOR_2 = (
         "ConfigNeedsSupervisor2",
-        Severity.NOTE,
         "habitat.sh/config needs Supervisor 2: {problem}",
         "Supervisor 1.6 reads only TOML 1.0, and would not load the service. Write it in the older syntax.",
     )
-
-    @property
-    def outline(self) -> str:
-        """The text with an ellipsis in place of each value."""
-        return re.sub(r"\{\w+\}", "…", self.meaning)
-
-    @property
-    def page(self) -> str:
-        return "reference/warnings.md"

@@ -5,14 +5,18 @@ from __future__ import annotations
 from webhook.common.findings.apply_warnings import ApplyWarning
 from webhook.common.findings.certificate_codes import CertificateCode
 from webhook.common.findings.check_codes import CheckCode
-from webhook.common.findings.doctor_codes import DoctorCode
+from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.model import FindingKind
 from webhook.common.findings.pod_causes import Cause
+from webhook.common.findings.pod_warnings import PodWarning, PolicyWarning
 from webhook.common.findings.ring_codes import RingCode
 
 ALL_KINDS: tuple[FindingKind, ...] = (
     *ApplyWarning,
+    *PodWarning,
+    *PolicyWarning,
+    *ExplainCode,
     *Cause,
     *RingCode,
     *DoctorCode,
@@ -29,6 +33,8 @@ SAME_CONDITION: tuple[tuple[FindingKind, ...], ...] = (
     (ApplyWarning.LEADER_WITH_OWN_KEY, RingCode.KEY_UNKNOWN),
     (ApplyWarning.EDIT_SPLITS_GROUP, RingCode.DATA_IN_ANOTHER_GROUP),
     (ApplyWarning.CONFIG_NEEDS_SUPERVISOR_2, RingCode.CONFIGURATION_NEEDS_SUPERVISOR_2),
+    (ApplyWarning.JOB_NEVER_COMPLETES, PodWarning.CONTAINER_NEVER_EXITS),
+    (PodWarning.UNKNOWN_ANNOTATION, DoctorCode.UNKNOWN_ANNOTATION),
     (ApplyWarning.MISPLACED_ANNOTATION, DoctorCode.MISPLACED_ANNOTATION),
     (ApplyWarning.NOT_INJECTABLE, DoctorCode.REFUSED),
     (Cause.TOKEN_MISSING, EventReason.GATEWAY_TOKEN_MISSING),

@@ -86,3 +86,16 @@ class DoctorCode(FindingKind, Enum):
 
 FIXED_BY_RESTART = frozenset({DoctorCode.SLIPPED_THROUGH, DoctorCode.STALE, DoctorCode.OTHER_VERSION})
 """The findings that disappear when the workload is restarted."""
+
+
+class ExplainCode(FindingKind, Enum):
+    """The results of `explain` in which the engine does not decide."""
+
+    NOT_ASKED = "NotAsked", Severity.NOTE, "No webhook entry selects the pod.", "Run `habitat-webhook check`."
+    CONDITION_FAILED = (
+        "ConditionFailed",
+        Severity.ERROR,
+        "The API server cannot evaluate a condition, and refuses the pod.",
+        "Correct the webhook configuration.",
+    )
+    NOT_KNOWN = "NotKnown", Severity.NOTE, "The result depends on something that the command cannot read.", ""

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Any, NamedTuple
 
 from webhook.admission.warnings import ReviewedWorkload
-from webhook.common.findings.doctor_codes import DoctorCode
+from webhook.common.findings.doctor_codes import DoctorCode, ExplainCode
 from webhook.common.names.keys import CONFIG_GENERATION, PEERS, SWITCHOVER, SWITCHOVER_REFUSED
 from webhook.common.objects.owners import Workload
 from webhook.common.objects.raw import annotations_of, mapping
@@ -64,7 +64,7 @@ class Conclusion(NamedTuple):
 
     result: Result
     code: str
-    """The code of a `Reason`, or one that only `explain` uses: NotAsked, ConditionFailed, NotKnown, SlippedThrough."""
+    """The code of a `Reason` or an `ExplainCode`, or SlippedThrough."""
 
     message: str
     advice: str
@@ -260,7 +260,9 @@ def _conclude(pod_verdicts: Sequence[Verdict], outcome: Outcome) -> Conclusion:
     """Combine the API server's verdicts on the mutating entries with the engine's outcome."""
     if failed := _first_with(Match.REFUSED, pod_verdicts):
         message = f"Entry {failed.entry.name}: {failed.reason}."
-        return Conclusion(Result.REFUSED, "ConditionFailed", message, "Correct the webhook configuration.")
+        return Conclusion(
+            Result.REFUSED, ExplainCode.CONDITION_FAILED.code, message, ExplainCode.CONDITION_FAILED.advice
+        )
     reason = outcome.reason
     if outcome.problems:
         result = Result.REFUSED
@@ -272,12 +274,13 @@ def _conclude(pod_verdicts: Sequence[Verdict], outcome: Outcome) -> Conclusion:
     if unknown := _first_with(Match.UNKNOWN, pod_verdicts):
         message = f"It is not known whether the API server calls the webhook: {unknown.entry.name}: {unknown.reason}."
         advice = f"If it does, the result is {reason.code}: {reason.sentence}"
-        return Conclusion(Result.UNKNOWN, "NotKnown", message, advice)
+        return Conclusion(Result.UNKNOWN, ExplainCode.NOT_KNOWN.code, message, advice)
+    not_asked = ExplainCode.NOT_ASKED
     if not pod_verdicts:
         message = "There is no webhook entry for pods."
-        return Conclusion(Result.LEFT_ALONE, "NotAsked", message, "Run `habitat-webhook check`.")
+        return Conclusion(Result.LEFT_ALONE, not_asked.code, message, not_asked.advice)
     message = "The API server does not call the webhook, because no entry selects the pod."
-    return Conclusion(Result.LEFT_ALONE, "NotAsked", message, "The requirements of each entry are listed below.")
+    return Conclusion(Result.LEFT_ALONE, not_asked.code, message, "The requirements of each entry are listed below.")
 
 
 def _slipped_through(pod: Pod) -> Conclusion:

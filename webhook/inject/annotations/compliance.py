@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
 from webhook.inject.annotations.config_from_env import CONFIG_FROM_ENV
@@ -230,7 +231,7 @@ class ComplianceChecker:
         if self.can_mask and _NEVER_EMPTY.isdisjoint(variables):
             if demand.action is not Action.ENFORCE:
                 return []
-            self.collector.warn(f"{demand.source}: set {variables[0]} in env: its value from envFrom is ignored")
+            self.collector.warn(PodWarning.VARIABLE_MASKED, rule=demand.source, name=variables[0])
             return variables
         what = f"envFrom may set {variables[0]}, and its value is not known at admission"
         is_set = name in self.container_sources or BY_NAME[name].field in self.sources

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import orjson
 import rtoml
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.common.text import quote_value
 from webhook.inject.annotations.container import ContainerSettings
@@ -141,7 +142,7 @@ def check_entries(options: Options, variable: str, container: ContainerSettings,
 def warn_about_references(config: str, container: ContainerSettings, collector: ProblemCollector) -> None:
     """Warn if `habitat.sh/config` seems to refer to a variable of the container."""
     if name := next((name for name in referenced_names(config) if _has_variable(container, name)), None):
-        collector.advise(f"{PREFIX}config: use {CONFIG_FROM_ENV}, because {quote_value(f'$({name})')} stays literal")
+        collector.advise(PodWarning.VARIABLE_IN_CONFIG, reference=quote_value(f"$({name})"))
 
 
 def _has_variable(container: ContainerSettings, name: str) -> bool:

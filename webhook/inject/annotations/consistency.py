@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.inject.annotations import peerless
 from webhook.inject.annotations.binds import BINDS_VARIABLE, MAX_SERVICE_BINDS, UID_VARIABLE, ServiceBind
@@ -207,31 +208,28 @@ def _add_warnings(
     """Warn about settings that are valid, but probably not what the user intends."""
     warn = collector.warn
     if container.config_file_field:
-        what = "the Supervisor's configuration file may override what is injected, such as ports"
-        warn(f"{container.config_file_field}: {what}")
+        warn(PodWarning.SUPERVISOR_CONFIG_FILE, field=container.config_file_field)
     license_value = container.env.get("HAB_LICENSE")
     if license_value is not None and license_value not in _LICENSE_ACCEPTED and not is_unresolved(license_value):
-        warn("env HAB_LICENSE does not accept Chef's license: set accept-no-persist, or the Supervisor exits with 1")
+        warn(PodWarning.LICENSE_VARIABLE_INVALID)
     missing = (
         options.license is None and "HAB_LICENSE" not in container.env and not container.env_from_may_set("HAB_LICENSE")
     )
     if missing and not collector.has_problem(PREFIX + "license"):
-        warn(f"Chef's license is not accepted: set {PREFIX}license: accept-no-persist, or the Supervisor exits with 1")
+        warn(PodWarning.LICENSE_MISSING)
     no_key = options.ring_key == "none" and not container.has_own_key
     if no_key and "ring_key" in sources and options.discovery in RING_DISCOVERY:
-        what = "anyone can join through the gossip port, and rings can merge when IPs are reused"
-        warn(f"{PREFIX}ring-key: none: {what}")
+        warn(PodWarning.RING_WITHOUT_KEY)
     if any(bind.partition(":")[2].lower().startswith(("service.", "svc.")) for bind in options.bind):
-        what = "with a dot, service.NAME is a group in the ring"
-        collector.advise(f"{PREFIX}bind: {what}; for a Kubernetes Service, write service/NAME")
+        collector.advise(PodWarning.BIND_WITH_DOT)
     if options.update_strategy in ("at-once", "rolling"):
-        warn(f"{PREFIX}update-strategy: {options.update_strategy} changes packages in running pods")
+        warn(PodWarning.UPDATES_IN_PLACE, strategy=options.update_strategy)
         if options.channel is None and "--channel" not in container.command.flags:
-            warn(f"{PREFIX}update-strategy without {PREFIX}channel: Supervisor 2 follows base, and 1.6 follows stable")
+            warn(PodWarning.UPDATE_CHANNEL_MISSING)
     if options.discovery in ("external", "none") and sources.get("ring") == POD:
-        warn(f"{PREFIX}ring has no effect with discovery {options.discovery}: the pod joins no managed ring")
+        warn(PodWarning.RING_IGNORED, discovery=options.discovery)
     if options.event_stream_url is None:
         for field in _EVENT_STREAM_FIELDS:
             if field in sources:
-                warn(f"{PREFIX}{field.replace('_', '-')} has no effect without event-stream-url")
+                warn(PodWarning.EVENT_STREAM_MISSING, key=PREFIX + field.replace("_", "-"))
                 break

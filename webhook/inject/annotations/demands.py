@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.text import quote_value
 from webhook.inject.annotations.declaration import Option
 from webhook.inject.annotations.globs import Glob
@@ -156,14 +157,15 @@ class Demand:
             collector.add_problem(where, _strip_end_punctuation(what), advice, rule=self.source, since=violation.since)
             return
         subject = "its value " if violation.value else ""
-        text = f"{where}: {self.source}: {subject}{violation.what}"
+        text = subject + violation.what
         text = f"{_strip_end_punctuation(text)}; {advice}" if advice else text
+        values = {"field": where, "rule": self.source, "violation": text}
         if self.action is Action.AUDIT:
-            collector.audit.append(text)
+            collector.audit.append(PodWarning.RULE_NOT_MET.meaning.format(**values))
         elif violation.since:
-            collector.advise(text)
+            collector.advise(PodWarning.RULE_NOT_MET, **values)
         else:
-            collector.warn(text)
+            collector.warn(PodWarning.RULE_NOT_MET, **values)
 
     def refuses(self, name: str, value: Any) -> bool:
         """Return whether a value of an option violates the rule."""

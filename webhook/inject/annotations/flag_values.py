@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from itertools import islice
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.kinds import CONFIG, MAX_ITEMS
 from webhook.inject.annotations.options import FLAG_OPTIONS
@@ -68,7 +69,7 @@ def check_flags(container: ContainerSettings, collector: ProblemCollector) -> No
 
     def refuse(what: str, allowed: str, what_with_value: str = "") -> None:
         if command.has_wrapper:
-            collector.warn(f"{field}: {what}, and the Supervisor may exit")
+            collector.warn(PodWarning.SUPERVISOR_MAY_EXIT, problem=f"{field}: {what}")
         else:
             collector.add_problem(field, f"{what_with_value or what}, and the Supervisor exits", f"allowed: {allowed}")
 
@@ -80,7 +81,7 @@ def check_flags(container: ContainerSettings, collector: ProblemCollector) -> No
             if pattern is not None and not pattern.fullmatch(value):
                 refuse(f"{flag} has an invalid value", allowed, f"{flag}: {command.quote(value)} is not valid")
             elif flag in _KINDS and _KINDS[flag].describe_problem(value):
-                collector.warn(f"{field}: the value of {flag} is unusual; {_KINDS[flag].allowed}")
+                collector.warn(PodWarning.UNUSUAL_FLAG_VALUE, field=field, flag=flag, allowed=_KINDS[flag].allowed)
     for flag, companion in _REQUIRED_COMPANIONS:
         if flag in command.flags and companion not in command.flags and not container.config_file_field:
             refuse(f"{flag} needs {companion}", f"{flag} together with {companion}")
@@ -91,7 +92,7 @@ def check_variables(container: ContainerSettings, config_variable: str, collecto
     for name in _NUMBERS_IN_ENV:
         value = container.env.get(name)
         if value and not is_unresolved(value) and not _NUMBER[0].fullmatch(value):
-            collector.warn(f"env {name} is not a whole number, and the Supervisor may exit")
+            collector.warn(PodWarning.SUPERVISOR_MAY_EXIT, problem=f"env {name} is not a whole number")
     text = container.env.get(config_variable)
     if text and not is_unresolved(text) and CONFIG.describe_problem(text):
-        collector.warn(f"env {config_variable} is neither TOML nor a JSON object, so the service will not start")
+        collector.warn(PodWarning.CONFIG_VARIABLE_INVALID, name=config_variable)

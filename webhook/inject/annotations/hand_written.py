@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX
 from webhook.inject.annotations.compliance import CONTAINER_OPTIONS, ComplianceChecker
 from webhook.inject.annotations.container import ContainerSettings
@@ -32,11 +33,11 @@ def check_hand_written(
     checker = ComplianceChecker(stated, options, container, found, can_mask=False)
     for field, (rule, _) in forced.items():
         if not checker.is_set_by_container(field):
-            collector.advise(f"{rule} cannot force {field.replace('_', '-')}, because the pod is not injected")
+            collector.advise(PodWarning.RULE_CANNOT_FORCE, rule=rule, option=field.replace("_", "-"))
     contradictable = {field: value for field, value in forced.items() if checker.is_set_by_container(field)}
     checker.check(contradictable, map(_for_container, context.rules.demands), context.namespace)
     for warning in found.warnings:
-        collector.advise(warning)
+        collector.add_advice(warning)
     cause = f"{container.field}.command starts a Supervisor, so annotations and defaults have no effect"
     advice = f"{cause}: remove it, or set {PREFIX}entrypoint: custom"
     collector.problems += (

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import DEFAULT_PREFIX, PREFIX, set_by_user
 from webhook.common.text import closest_match, quote_value
 from webhook.inject.annotations.context import POD
@@ -61,20 +62,18 @@ def apply_layer(
             error_message = str(error)
         if overriding_source is not None:
             if source == POD and value != values.get(option.field):
-                collector.warn(f"{option.key} has no effect: {overriding_source} overrides it")
+                collector.warn(PodWarning.OVERRIDDEN_BY_POLICY, key=option.key, source=overriding_source)
         elif error_message and source == POD:
             suggestion = suggest_value(option.kind, text, error_message) if isinstance(text, str) else ""
             collector.add_problem(option.key, error_message, option.kind.allowed, suggestion=suggestion)
         elif error_message:  # a namespace's default; policies are checked when they are loaded
             collector.warn(
-                f"{DEFAULT_PREFIX}{name} of {source} has no effect: its value is invalid; {option.kind.allowed}"
+                PodWarning.INVALID_DEFAULT, key=DEFAULT_PREFIX + name, source=source, allowed=option.kind.allowed
             )
         else:
             values[option.field], sources[option.field] = value, source
             if text == "none" and option.kind is OBJECT:
-                collector.warn(
-                    f"{option.key}: none is read as the name of an object; an empty value turns the option off"
-                )
+                collector.warn(PodWarning.NONE_AS_NAME, key=option.key)
     if unknown:
         _warn_about_unknown(source, unknown, collector)
 
@@ -99,15 +98,15 @@ def _warn_about_unknown(source: str, unknown: list[str], collector: ProblemColle
         prefix, known, where = DEFAULT_PREFIX, _NAMESPACE_OPTIONS, f" of {source}"
     for name in unknown[:_MAX_UNKNOWN_WARNINGS]:
         if source == POD and PREFIX + name in WORKLOAD_OPTIONS:
-            collector.warn(f"{PREFIX}{name} has no effect on pods: move it to the metadata of the workload itself")
+            collector.warn(PodWarning.WORKLOAD_ANNOTATION_ON_POD, key=PREFIX + name)
             continue
         suggestion = closest_match(name, known)
         hint = f"; did you mean {prefix if source == POD else ''}{suggestion}?" if suggestion else ""
         key = (
             f"{prefix}{name}" if _PRINTABLE_NAME.fullmatch(name) else f"{prefix}{quote_value(name[:_MAX_NAME_LENGTH])}"
         )
-        collector.warn(f"{key}{where} is unknown and has no effect{hint}")
+        collector.warn(PodWarning.UNKNOWN_ANNOTATION, key=key + where, hint=hint)
     if len(unknown) > _MAX_UNKNOWN_WARNINGS:
         collector.warn(
-            f"{len(unknown) - _MAX_UNKNOWN_WARNINGS} more unknown {prefix} annotations{where} have no effect"
+            PodWarning.MORE_UNKNOWN_ANNOTATIONS, count=len(unknown) - _MAX_UNKNOWN_WARNINGS, prefix=prefix, where=where
         )

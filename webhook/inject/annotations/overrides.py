@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from ipaddress import ip_address
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.inject.annotations.container import ContainerSettings
 from webhook.inject.annotations.context import ARGS, ENV, POD
 from webhook.inject.annotations.declaration import Flag, Option
@@ -68,13 +69,11 @@ class ContainerOverrides:
         for text in command.problems:
             self.collector.add_problem(field, text, "correct the args, or the Supervisor will not start")
         for location in command.unknown_flags[:_MAX_UNKNOWN_WARNINGS]:
-            self.collector.warn(f"{location} is not a flag of Supervisor 2.1, and may make it exit")
+            self.collector.warn(PodWarning.UNKNOWN_FLAG, location=location)
         if more := command.unknown_flags[_MAX_UNKNOWN_WARNINGS:]:
-            self.collector.warn(f"{len(more)} more flags in args are not flags of Supervisor 2.1")
+            self.collector.warn(PodWarning.MORE_UNKNOWN_FLAGS, count=len(more))
         for location in command.removed_flags:
-            self.collector.warn(
-                f"{location}: Supervisor 2 does not support -i, and exits: write --health-check-interval"
-            )
+            self.collector.warn(PodWarning.REMOVED_FLAG, location=location)
         if not command.flags:
             return
         check_flags(self.container, self.collector)
@@ -103,7 +102,7 @@ class ContainerOverrides:
             self.unknown_values[field] = ARGS
             return
         if limit < self.values.get(field, 0):
-            self.collector.advise(f"the delay is cut to {limit} s: set {maximum}={self.values[field]} in args")
+            self.collector.advise(PodWarning.RESTART_DELAY_CUT, limit=limit, flag=maximum, delay=self.values[field])
             self._override(option, limit)
 
     def _override_list(self, option: Option, flag: str, from_args: tuple[str, ...]) -> None:
@@ -123,7 +122,7 @@ class ContainerOverrides:
             keys_in_args = {value.partition(_KEY_SEPARATORS[flag])[0] for value in from_args}
             kept = tuple(value for value in annotated if value.partition(_KEY_SEPARATORS[flag])[0] not in keys_in_args)
         if set(annotated).difference(kept, from_args):
-            self.collector.warn(f"{flag} in args overrides the annotation {option.key}")
+            self.collector.warn(PodWarning.ANNOTATION_OVERRIDDEN, setting=f"{flag} in args", key=option.key)
         self._override(option, from_args + kept)
         if any(map(is_unresolved, from_args)):
             self.unknown_values[option.field] = ARGS
@@ -146,7 +145,7 @@ class ContainerOverrides:
                 )
             return
         if self.sources.get(option.field) == POD and self.values[option.field] != value:
-            self.collector.warn(f"{flag} in args overrides the annotation {option.key}")
+            self.collector.warn(PodWarning.ANNOTATION_OVERRIDDEN, setting=f"{flag} in args", key=option.key)
         self._override(option, value)
 
     def _override(self, option: Option, value: Any, source: str = ARGS) -> None:
@@ -168,9 +167,7 @@ class ContainerOverrides:
             host, _, port = (text or "").rpartition(":")
             name = flag if source == ARGS else variable
             if text is None or is_unresolved(port):
-                self.collector.warn(
-                    f"the port in {name} is not known at admission: probes and container ports use {option.key}"
-                )
+                self.collector.warn(PodWarning.PORT_NOT_KNOWN, name=name, key=option.key)
                 self.unknown_values[field] = source
                 continue
             try:
@@ -185,7 +182,11 @@ class ContainerOverrides:
                 self.collector.add_problem(f"{self.container.field}.{source}", what, "allowed: IP:PORT")
                 continue
             if self.sources.get(field) == POD and self.values[field] != value:
-                self.collector.warn(f"the container's own {variable} or {flag} overrides the annotation {option.key}")
+                self.collector.warn(
+                    PodWarning.ANNOTATION_OVERRIDDEN,
+                    setting=f"the container's own {variable} or {flag}",
+                    key=option.key,
+                )
             self._override(option, value, source)
             if field == "http_port":
                 self.http_host = host

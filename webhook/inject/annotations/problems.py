@@ -4,18 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from webhook.common.findings.warning import WarningKind
 from webhook.common.text import escape_controls
 
 MAX_PROBLEMS = 50
 """The maximum number of problems, and of warnings, for one pod."""
-
-MAX_WARNING_LENGTH = 120
-"""The maximum length that the API documents for warnings (kubernetes/api, admission/v1 types.go)."""
-
-
-def truncate_warning(text: str) -> str:
-    """Cut the text of a warning to the length that every client shows."""
-    return text if len(text) <= MAX_WARNING_LENGTH else text[: MAX_WARNING_LENGTH - 1] + "…"
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,16 +69,19 @@ class ProblemCollector:
         """Return whether there is a problem with an annotation or a field."""
         return any(problem.where == where for problem in self.problems)
 
-    def warn(self, text: str) -> None:
+    def warn(self, kind: WarningKind, **values: object) -> None:
         """Add a warning. It is logged and audited, so it must not contain values from the pod, which may be secrets."""
         if len(self.warnings) < MAX_PROBLEMS:
-            self.warnings.append(truncate_warning(escape_controls(text)))
+            self.warnings.append(kind.text(**values))
 
-    def advise(self, text: str) -> None:
+    def advise(self, kind: WarningKind, **values: object) -> None:
         """Add a warning that a test of a policy does not have to expect.
 
         Every new warning is added this way, because it would otherwise fail the tests that users have written.
         """
+        self.add_advice(kind.text(**values))
+
+    def add_advice(self, text: str) -> None:
         if len(self.warnings) < MAX_PROBLEMS:
-            self.warn(text)
-            self.advice.append(self.warnings[-1])
+            self.warnings.append(text)
+            self.advice.append(text)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from webhook.common.findings.pod_warnings import PodWarning
 from webhook.common.names.keys import PREFIX, set_by_user
 from webhook.common.names.rings import Ring, is_shared, may_join, rings_shared_with
 from webhook.common.text import quote_value
@@ -147,7 +148,9 @@ class _Resolver:
             self.collector.add_problem(self.container.args_field, what, "allowed: origin/name[/version[/release]]")
         if ident is not None:
             if package and package != ident:
-                self.collector.warn(f"the package in args overrides the annotation {PREFIX}package")
+                self.collector.warn(
+                    PodWarning.ANNOTATION_OVERRIDDEN, setting="the package in args", key=f"{PREFIX}package"
+                )
             self.values["package"], self.sources["package"] = ident, ARGS
             known_prefix = _known_prefix(ident)
             if known_prefix != ident or _package_name(ident) is None:
@@ -163,7 +166,7 @@ class _Resolver:
                 self.collector.add_problem(PREFIX + "service", what, f"set {PREFIX}service or {PREFIX}package")
             return service
         if annotated and _package_name(ident) != annotated and not package:
-            self.collector.warn(f"the package in args overrides the annotation {PREFIX}service")
+            self.collector.warn(PodWarning.ANNOTATION_OVERRIDDEN, setting="the package in args", key=f"{PREFIX}service")
         try:
             return SERVICE.parse(_package_name(ident) or "")
         except ValueError:
@@ -182,12 +185,13 @@ class _Resolver:
         if flag:
             mode = DISCOVERY_BY_FLAG[flag]
             if source == POD and requested != mode:
-                self.collector.warn(f"{flag} in args overrides the annotation {PREFIX}discovery")
+                self.collector.warn(
+                    PodWarning.ANNOTATION_OVERRIDDEN, setting=f"{flag} in args", key=f"{PREFIX}discovery"
+                )
             elif (requested or "managed") in RING_DISCOVERY and self.sources.get("peer") in (None, ARGS):
-                what = f"{flag} in args turns off the managed ring and its key"
-                self.collector.advise(f"{what}: remove it, or set {PREFIX}discovery: {mode}")
+                self.collector.advise(PodWarning.OWN_PEERS, flag=flag, mode=mode)
             if self.sources.get("peer") not in (None, ARGS):
-                self.collector.warn(f"{flag} in args overrides the annotation {PREFIX}peer")
+                self.collector.warn(PodWarning.ANNOTATION_OVERRIDDEN, setting=f"{flag} in args", key=f"{PREFIX}peer")
                 del self.values["peer"], self.sources["peer"]
             self.values["discovery"], self.sources["discovery"] = mode, ARGS
             if flag == "--peer-watch-file":  # its peers are not in the pod
@@ -228,9 +232,7 @@ class _Resolver:
         if self.container.has_own_key or self.values.get("discovery", "managed") not in RING_DISCOVERY:
             return False
         if not can_store:
-            self.collector.warn(
-                f"no ring key: {KEY_CACHE} is read-only; pods in the ring that have the key cannot reach this one"
-            )
+            self.collector.warn(PodWarning.KEY_FOLDER_READ_ONLY, folder=KEY_CACHE)
         return can_store and not self._joins_without_key()
 
     def _joins_without_key(self) -> bool:
@@ -242,9 +244,7 @@ class _Resolver:
         required = (demand.refuses("ring-key", "none") for demand in enforced)
         if str(ring) not in self.context.keyless_rings or any(required):
             return False
-        self.collector.warn(
-            f"no ring key, because the ring {ring.name} runs without one: `habitat-webhook status` has advice"
-        )
+        self.collector.warn(PodWarning.RING_RUNS_WITHOUT_KEY, ring=ring.name)
         return True
 
     def _resolve_ring(self) -> None:
@@ -261,7 +261,7 @@ class _Resolver:
         if may_join(shared or (), ring, namespace):
             return
         if shared is None:
-            self.collector.warn(f"{PREFIX}ring: the webhook refuses {name} unless the Helm value rings.shared lists it")
+            self.collector.warn(PodWarning.RING_MUST_BE_SHARED, ring=name)
             return
         source = self.sources["ring"]
         what = f"{quote_value(name)} is a ring in namespace {ring.namespace} that is not shared"
