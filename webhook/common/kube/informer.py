@@ -7,11 +7,19 @@
 - It retries a failed watch without a delay, and has the problems of `kubernetes.watch` (see watch.py).
 - Its handlers do not get the previous version of an object.
 
-Like client-go's reflector (tools/cache/reflector.go), an informer resumes a broken watch from its last version, and
-lists with backoff if that version has expired. Unlike the reflector, it also lists after it has lost the API server.
-etcd may have been restored meanwhile, and the server accepts a watch from a version that it has not reached yet. It
-then silently skips all changes up to that version. Comparing versions would not be enough, because the restored etcd
-may have passed ours by then.
+This is how it compares with the reflector of client-go 0.36 (tools/cache/reflector.go, `watch` and `handleAnyWatch`):
+
+| case | the reflector | an informer |
+|---|---|---|
+| a watch ends, or gets 429 | resumes from its last version | the same |
+| that version has expired | lists with backoff | the same |
+| the connection is refused | resumes, and does not list | resumes, and also lists |
+| another error, or a watch that ends at once | lists, and does not watch meanwhile | resumes, and lists after five |
+| a dead connection looks alive | asks for watches of 5 to 10 minutes | ends each watch within a minute, and lists |
+
+An informer lists after it has lost the API server, because etcd may have been restored meanwhile. The server accepts a
+watch from a version that it has not reached yet, and then silently skips all changes up to that version. Comparing
+versions would not be enough, because the restored etcd may have passed ours by then.
 
 Lists are slow just when an API server is in trouble, so they have their own thread, and the watch keeps running.
 """
@@ -37,7 +45,7 @@ T = TypeVar("T")
 
 _INITIAL_RETRY_SECONDS, _MAX_RETRY_SECONDS = 0.2, 10.0
 _MAX_RELIST_RETRY_SECONDS = 30.0
-"""The longest delay of a list while the watch works. It is that of the reflector."""
+"""The longest delay of a list while the watch works. It is the reflector's `defaultBackoffMax`."""
 
 _MAX_RETRY_AFTER_SECONDS = 60.0
 _MAX_RECONNECT_SECONDS = 2.0
