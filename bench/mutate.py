@@ -173,7 +173,7 @@ def _verdicts(scenario: Scenario, samples: Samples, names: Sequence[str]) -> lis
         our_p99, their_p99 = (
             summarize([sample.p99 for sample in server_rounds]).median for server_rounds in (ours, theirs)
         )
-        verdicts.append(at_most(f"CPU per review, {label}", cpu, targets.CPU_TIMES_OTHER[scenario.size], f"× {name}"))
+        verdicts.append(at_most(f"CPU per review, {label}", cpu, targets.CPU_TIMES_OTHER, f"× {name}"))
         verdicts.append(at_most(f"p99, {label}", our_p99, their_p99, " ms p99", name))
     for name in (name for name in names if name.startswith(EARLIER)):
         cpu = ratios([sample.cpu for sample in ours], [sample.cpu for sample in samples[scenario, name]]).median

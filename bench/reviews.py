@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import bisect
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -18,7 +18,7 @@ from bench.errors import BenchError
 from bench.managed_fields import managed_fields
 
 VARIANTS = 8
-SIZES = {"3 KiB": 3 * 1024, "7 KiB": 7 * 1024, "47 KiB": 47 * 1024}
+SIZES = {"3 KiB": 3 * 1024, "7 KiB": 7 * 1024, "47 KiB": 47 * 1024, "7 KiB hardened": 7 * 1024}
 
 _TIMESTAMP = "2026-01-15T08:42:20Z"
 _MAX_VARIABLES = 2000
@@ -123,6 +123,17 @@ def _medium(variant: int) -> Pod:
     return pod
 
 
+def _hardened(variant: int) -> Pod:
+    """Return the same member of a leader group as Pod Security's `restricted` admits it, and read-only."""
+    pod = _medium(variant)
+    user = {"runAsNonRoot": True, "runAsUser": 42, "runAsGroup": 0}
+    pod["spec"]["securityContext"] = user | {"seccompProfile": {"type": "RuntimeDefault"}}
+    for container in pod["spec"]["containers"]:
+        restrictions = {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
+        container["securityContext"] = restrictions | {"readOnlyRootFilesystem": True}
+    return pod
+
+
 def _large(variant: int) -> Pod:
     """Return a Deployment's pod with six containers and a native sidecar, and many mounts and probes."""
     app = _container("redis", "core/redis:4.0.14", [("redis", 6379)])
@@ -146,7 +157,7 @@ def _large(variant: int) -> Pod:
     return pod
 
 
-_SHAPES: dict[str, Callable[[int], Pod]] = {"3 KiB": _small, "7 KiB": _medium, "47 KiB": _large}
+_SHAPES = dict(zip(SIZES, (_small, _medium, _large, _hardened), strict=True))
 
 
 def _pod(variant: int, containers: list[dict[str, Any]]) -> Pod:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-CPU_TIMES_OTHER = {"3 KiB": 1.25, "7 KiB": 1.0, "47 KiB": 1.0}
+CPU_TIMES_OTHER = 1.0
 """CPU time of a review at CONNECTIONS connections, as a multiple of that of another injector, such as vault-k8s."""
 
 CPU_TIMES_EARLIER = 1.05

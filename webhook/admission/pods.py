@@ -22,7 +22,7 @@ from webhook.inject import inject
 from webhook.inject.annotations.context import InjectionContext
 from webhook.inject.reasons import Reason
 
-_NOT_A_POD_WARNING = PodWarning.NOT_APOD_REVIEW.text()
+_NOT_A_POD_WARNING = PodWarning.NOT_A_POD_REVIEW.text()
 
 
 def mutate_pod(request: ReviewRequest, context: InjectionContext) -> ReviewResponse:

@@ -122,9 +122,7 @@ def write_fs_group(patch: Patch, identity: Identity, spec: SupervisorSpec, pod_s
     needed = identity.has_other_group or spec.options.data_claim or spec.options.data_volume
     if needed and security.get("fsGroup") is None:
         fields: dict[str, Any] = {"fsGroup": identity.group if identity.has_other_group else SERVICE_USER}
-        if (
-            security.get("fsGroupChangePolicy") is None
-        ):  # By default, each start of the pod visits every file of a claim.
+        if security.get("fsGroupChangePolicy") is None:  # By default, each start visits every file of a claim.
             fields["fsGroupChangePolicy"] = "OnRootMismatch"
         patch.update(pod_spec, "/spec", "securityContext", fields)
 
@@ -143,7 +141,7 @@ def check_mounts(
         what = f"accept writes a file to {_LICENSES}, and the root file system is read-only"
         collector.add_problem(PREFIX + "license", what, "set accept-no-persist")
     if identity.root and (spec.options.data_claim or spec.options.data_volume):
-        volume = _MountTable(target.container, pod_spec, storage).volume_for(f"/hab/svc/{spec.service}/data")
+        volume = _volume_of(_mount_for(f"/hab/svc/{spec.service}/data", storage) or {}, pod_spec, storage)
         _check_data_group(target.container, pod_spec, volume, collector)
     for path in ("/hab", "/hab/pkgs"):
         if path in mounts:
@@ -158,7 +156,7 @@ def check_home(
     """Report a problem if a container that does not run as root sets HOME to a directory where it cannot write."""
     env = reversed(sequence(target.container, "env"))
     home = next((variable.get("value") for variable in env if variable.get("name") == "HOME"), None)
-    if not home or "$(" in home or _MountTable(target.container, pod_spec, storage).is_writable(home):
+    if not home or "$(" in home or writable_volume(normalize_path(home), pod_spec, storage) is not None:
         return
     if is_within(normalize_path(home), "/root"):
         what = "HOME is in /root, and the container does not run as root"
@@ -187,49 +185,30 @@ def can_store_key(mounts: Mounts, container: Mapping[str, Any], pod_spec: Mappin
         return True
     identity, storage = identity_of(pod_spec, container), Storage(mounts)
     prepare(identity, "", storage)
-    return not identity.root or _MountTable(container, pod_spec, storage).is_writable(KEY_CACHE)
+    return not identity.root or writable_volume(KEY_CACHE, pod_spec, storage) is not None
 
 
-def writable_volume(
-    path: str, container: Mapping[str, Any], pod_spec: Mapping[str, Any], storage: Storage
-) -> Mapping[str, Any] | None:
-    """Return the writable volume that contains a path, or None if there is none."""
-    if not any(is_within(path, folder) for folder in (*storage.user_mounts, *storage.mounts)):
-        return None  # This is the usual case, and the table costs more.
-    table = _MountTable(container, pod_spec, storage)
-    return table.volume_for(path) if table.is_writable(path) else None
+def writable_volume(path: str, pod_spec: Mapping[str, Any], storage: Storage) -> Mapping[str, Any] | None:
+    """Return the writable volume that contains a normalized path, or None if there is none."""
+    mount = _mount_for(path, storage)
+    if mount is None or mount.get("readOnly"):
+        return None
+    volume = _volume_of(mount, pod_spec, storage)
+    return volume if volume.keys().isdisjoint(_READ_ONLY_KINDS) else None
 
 
-class _MountTable:
-    """The mounts of the target container, both the user's and the injected ones."""
+def _mount_for(path: str, storage: Storage) -> Mapping[str, Any] | None:
+    """Return the injected or the user's mount that contains a path, or None for the image's own file system."""
+    mounts = {**storage.user_mounts, **storage.mounts}
+    folders = [folder for folder in mounts if path.startswith(folder) and is_within(path, folder)]
+    return mounts[max(folders, key=len)] if folders else None
 
-    def __init__(self, container: Mapping[str, Any], pod_spec: Mapping[str, Any], storage: Storage) -> None:
-        self._mounts = [*sequence(container, "volumeMounts"), *storage.mounts.values()]
-        self._volumes = {
-            volume.get("name"): volume for volume in (*sequence(pod_spec, "volumes"), *storage.volumes.values())
-        }
 
-    def mount_for(self, path: str) -> Mapping[str, Any] | None:
-        """Return the mount that contains a path, or None for the image's own file system."""
-        path = normalize_path(path)
-        mounts = {
-            folder: mount
-            for mount in self._mounts
-            if is_within(path, folder := normalize_path(str(mount.get("mountPath"))))
-        }
-        return mounts[max(mounts, key=len)] if mounts else None
-
-    def is_writable(self, path: str) -> bool:
-        """Return whether a path is on a writable volume."""
-        mount = self.mount_for(path)
-        if mount is None or mount.get("readOnly"):
-            return False
-        return not any(kind in self._volumes.get(mount.get("name"), {}) for kind in _READ_ONLY_KINDS)
-
-    def volume_for(self, path: str) -> Mapping[str, Any]:
-        """Return the volume that contains a path. It is empty if the pod does not have it yet."""
-        volume: Mapping[str, Any] = self._volumes.get((self.mount_for(path) or {}).get("name"), {})
-        return volume
+def _volume_of(mount: Mapping[str, Any], pod_spec: Mapping[str, Any], storage: Storage) -> Mapping[str, Any]:
+    """Return the volume of a mount. It is empty if the pod does not have it yet."""
+    name = mount.get("name", "")
+    own = (volume for volume in reversed(sequence(pod_spec, "volumes")) if volume.get("name") == name)
+    return storage.volumes.get(name) or next(own, {})
 
 
 def is_within(path: str, folder: str) -> bool:

@@ -40,6 +40,7 @@ _RESTORE = Script("launch-restore.sh")
 _RESTORED = ("/hab/svc", WRITABLE_PATHS["habitat-tmp"])
 """The folders to which the service writes. The others belong to the Supervisor."""
 _COPIED = ("/hab/sup", "/hab/cache", *_RESTORED)
+_COPIED_PREFIXES = tuple(f"{folder}/" for folder in _COPIED)
 _DOWNLOADS = "/hab/cache/artifacts"
 """`hab pkg install` in a Dockerfile leaves the archive of each package here. No service needs them."""
 
@@ -134,4 +135,4 @@ def _hiding_volumes(storage: Storage) -> dict[str, str]:
 
 
 def _in_copied_folders(paths: Iterable[str]) -> list[str]:
-    return [path for path in paths if any(is_within(path, folder) for folder in _COPIED)]
+    return [path for path in paths if f"{path}/".startswith(_COPIED_PREFIXES)]

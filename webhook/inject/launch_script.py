@@ -55,7 +55,7 @@ def prepare(
     if options.config_from_env:
         _check_container(spec, container, collector)
     keeps_data = options.topology == "leader" and not options.stateless
-    on_volume = saved_state.must_discard(options, container, pod_spec, storage)
+    on_volume = saved_state.must_discard(options, pod_spec, storage)
     would_resume = keeps_data and on_volume
     path = shell.path if shell.is_known else copy.shell_link
     if not path and would_resume and lifecycle.gets_script(target, pod_spec, options):

@@ -6,6 +6,7 @@ The step has two forms, `scripts/launch-new-member.sh` and `scripts/launch-rejoi
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import cache
 from typing import Any
 
 from webhook.common.findings.pod_warnings import PodWarning
@@ -30,6 +31,7 @@ _UNPROTECTED = PodWarning.RESTART_UNPROTECTED.meaning.partition(":")[0]
 _LINK = Script("launch-rejoin-link.sh").render(unprotected=_UNPROTECTED).rstrip()
 
 
+@cache
 def rejoin(labels_path: str, *, on_volume: bool) -> str:
     """Return the step for a leader group with data. In other groups, its low id would become `first` in all binds."""
     return _REJOIN.render(
@@ -60,16 +62,16 @@ def is_in(script: str) -> bool:
     return "rm -f MEMBER_ID " in script
 
 
-def must_discard(options: Options, container: Mapping[str, Any], pod_spec: Mapping[str, Any], storage: Storage) -> bool:
+def must_discard(options: Options, pod_spec: Mapping[str, Any], storage: Storage) -> bool:
     """Return whether a volume would give the next Supervisor a state that it must not load.
 
     A volume that outlives the pod was mounted to keep the state, such as the result of `hab config apply`. That choice
     is respected unless it endangers the data of a leader group.
     """
-    volume = filesystem.writable_volume(_MEMBER_ID, container, pod_spec, storage)
+    volume = filesystem.writable_volume(_MEMBER_ID, pod_spec, storage)
     return volume is not None and ("emptyDir" in volume or options.topology == "leader")
 
 
 def is_on_volume(container: Mapping[str, Any], pod_spec: Mapping[str, Any]) -> bool:
     """Return whether the saved state of an injected container outlives it."""
-    return filesystem.writable_volume(_MEMBER_ID, container, pod_spec, Storage(mounts_by_path(container))) is not None
+    return filesystem.writable_volume(_MEMBER_ID, pod_spec, Storage(mounts_by_path(container))) is not None

@@ -54,7 +54,9 @@ class Shell(NamedTuple):
 
     def confirmed_by(self, probe: Fields) -> Shell:
         """Return the decision for a container that has this probe, too."""
-        if self.is_known or not (path := _shell_of_probe(sequence(mapping(probe, "exec"), "command"))):
+        if "exec" not in probe or self.is_known:
+            return self
+        if not (path := _shell_of_probe(sequence(mapping(probe, "exec"), "command"))):
             return self
         return Shell(path if path.startswith("/") else DEFAULT_PATH, Evidence.PROBE)
 

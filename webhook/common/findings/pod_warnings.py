@@ -228,7 +228,7 @@ class PodWarning(WarningKind, Enum):
     )
     RULE_NOT_APPLIED = "RuleNotApplied", "{rule} is not applied, because the labels of the namespace are not known here"
     CHANNEL_NOT_ALLOWED = "ChannelNotAllowed", "{key}: {rule} does not allow this channel"
-    NOT_APOD_REVIEW = (
+    NOT_A_POD_REVIEW = (
         "NotAPodReview",
         "habitat-webhook received an object that is not a Pod: the rules of its configuration must list only pods",
     )
