@@ -1,7 +1,8 @@
 """Build the report of `habitat-webhook status` from pods, Services and logs. This package does no I/O.
 
 `build_report` groups the pods by ring. For each ring, `facts` derives what is known about it, and the functions in
-`rules` and `leaders` turn those facts into findings. The result is a `report.RingReport`.
+`rules` and `leaders` turn those facts into findings. The result is a `report.RingReport`. `health` decides which
+leader is shown for each `leader_group`, and whether its open election is a finding.
 
 Why a pod is not ready is worked out beforehand, from its container status (`startup`), its volumes (`mounts`) and its
 log (`causes`, `service_log`). `services` turns that evidence into findings, and also reports risks that a manifest

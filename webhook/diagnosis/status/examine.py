@@ -11,7 +11,7 @@ from webhook.common.names.rings import Ring
 from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, Secrets, has_managed_key, has_managed_peers
 from webhook.diagnosis.status.failover import failover_times
 from webhook.diagnosis.status.graph import build_graph
-from webhook.diagnosis.status.leaders import health_without_false_leaders
+from webhook.diagnosis.status.health import decide_health
 from webhook.diagnosis.status.replication import group_replication, has_health_hook
 from webhook.diagnosis.status.report import Peer, PeerListState, PodState, PodStatus, RingReport, RingStatus, Scope
 from webhook.diagnosis.status.reported import read_service_state
@@ -83,7 +83,7 @@ def rings_with_unknown_peers(pods: Iterable[RingPod], scope: Scope) -> frozenset
 
 
 def _ring_status(facts: RingFacts) -> RingStatus:
-    evidence = facts.cluster.evidence
+    evidence, health = facts.cluster.evidence, decide_health(facts).shown
     return RingStatus(
         ring=facts.ring,
         partial=facts.partial,
@@ -91,12 +91,12 @@ def _ring_status(facts: RingFacts) -> RingStatus:
         keys=facts.keys,
         pods=_pod_statuses(facts),
         graph=facts.graph,
-        health=health_without_false_leaders(facts),
+        health=health,
         findings=tuple(ring_findings(facts)),
         budgets_unchecked=evidence.budgets is None and any(map(evidence.may_keep_data, facts.active_pods)),
         groups=facts.records,
         replication=_replication(facts),
-        failover=failover_times(facts),
+        failover=failover_times(facts, health),
     )
 
 

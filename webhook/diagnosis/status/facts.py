@@ -17,7 +17,7 @@ from webhook.diagnosis.status.graph import build_graph
 from webhook.diagnosis.status.leader_services import leaderless_services
 from webhook.diagnosis.status.outages import describe_outage, visible_outages
 from webhook.diagnosis.status.report import KeyStatus, Presence, Scope, ServiceStatus
-from webhook.diagnosis.status.reported import current_health, read_health, read_records
+from webhook.diagnosis.status.reported import read_health, read_records
 from webhook.diagnosis.status.services import Evidence
 from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod, leader_groups, short_name
@@ -125,8 +125,11 @@ class RingFacts:
         self.surviving_pods = [pod for pod in self.active_pods if pod.node not in self.lost_nodes]
         """The active pods that are not on a lost node."""
 
-        self.health = current_health(ring, reported, self.surviving_pods, cluster.scope) if reported else None
-        """What the Supervisors last reported to the controller, or None if there is no report."""
+        self.reported_health = reported
+        """What the Supervisors last reported to the controller, or None if there is no report.
+
+        Its leaders and its errors about tokens may be outdated. For those, use `health.decide_health`.
+        """
 
         self.groups = leader_groups(pod for pod in pods if pod.injected and not pod.finished)
         """The pods of each leader group, including those that are terminating."""
@@ -139,7 +142,8 @@ class RingFacts:
     @property
     def gossip_is_whole(self) -> bool:
         """Whether all Supervisors know each other, regardless of what their peer lists say."""
-        return self.health is not None and self.health.whole and self.health.members >= len(self.graph.nodes)
+        health = self.reported_health
+        return health is not None and health.whole and health.members >= len(self.graph.nodes)
 
     def is_changing(self, pods: Iterable[RingPod], start_seconds: float = START_SECONDS) -> bool:
         """Return whether one of these pods is starting or terminating, as in a rollout, and has not used up its time.

@@ -12,6 +12,7 @@ from webhook.rings.gossip.timings import PROBE_SECONDS
 from webhook.rings.leaders.record import Record
 from webhook.rings.leaders.timings import MAX_STEP_DOWN, NODE_LOST, POSITION, step_down_seconds
 from webhook.rings.observation.client import ProbeError
+from webhook.rings.reporting.health import RingHealth
 
 _PAIR = 2
 """The follower in a group of this size is no majority, so it waits until Kubernetes has given up the leader's node."""
@@ -23,12 +24,12 @@ _DETACH_SECONDS = 5.5
 """With our hooks, a follower of PostgreSQL reports a lost stream in its first check after `wal_receiver_timeout`."""
 
 
-def failover_times(facts: RingFacts) -> dict[str, FailoverTime]:
+def failover_times(facts: RingFacts, health: RingHealth | None) -> dict[str, FailoverTime]:
     """Return the time for each group that has a follower, and whose next leader the controller would appoint."""
-    if facts.health is None or not facts.health.unreachable.keys().isdisjoint((ProbeError.KEY, ProbeError.TOKEN)):
+    if health is None or not health.unreachable.keys().isdisjoint((ProbeError.KEY, ProbeError.TOKEN)):
         return {}
     running = [pod for pod in facts.active_pods if pod.gossips and pod.running_since is not None]
-    ring_size = max(len(running), facts.health.members if facts.partial else 0)
+    ring_size = max(len(running), health.members if facts.partial else 0)
     times = {}
     for group, record in facts.records.items():
         members = [pod for pod in running if pod.service_group == group]

@@ -166,7 +166,7 @@ class RingStatus:
     pods: tuple[PodStatus, ...]
     graph: PeerGraph
     health: RingHealth | None
-    """What the Supervisors last reported to the controller, or None if there is no report."""
+    """What the Supervisors last reported, as `health.decide_health` has corrected it, or None without a report."""
 
     findings: tuple[Finding, ...]
     budgets_unchecked: bool = False

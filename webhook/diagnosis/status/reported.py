@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
 from typing import Any
 
-from webhook.common.names.rings import Ring
-from webhook.diagnosis.status.report import Scope
 from webhook.rings.core import service
-from webhook.rings.core.pods import LEADS, RingPod, short_name
+from webhook.rings.core.pods import RingPod, short_name
 from webhook.rings.leaders import record
-from webhook.rings.observation.client import ProbeError
 from webhook.rings.reporting import service_state
 from webhook.rings.reporting.health import RingHealth, from_text
 
@@ -31,37 +28,6 @@ def read_records(ring_service: RingService | None) -> dict[str, record.Record]:
 def read_health(ring_service: RingService | None) -> RingHealth | None:
     """Return what the Supervisors of a ring have reported, or None if there is no report."""
     return from_text(service.ring_state(ring_service)) if ring_service else None
-
-
-def current_health(ring: Ring, health: RingHealth, active_pods: Sequence[RingPod], scope: Scope) -> RingHealth:
-    """Return what the Supervisors have reported, with its leaders corrected by the current pods.
-
-    The report is a few seconds old, and is not updated while the controller is down. So the leader label takes
-    precedence, and leaders that are not among the `active_pods` are dropped.
-    """
-    names = {short_name(pod, ring.namespace) for pod in active_pods}
-    groups = {pod.service_group for pod in active_pods}
-    labeled = {pod.service_group: short_name(pod, ring.namespace) for pod in active_pods if pod.leader_label == LEADS}
-    leaders: dict[str, str] = {}
-    for group, leader in health.leaders.items():
-        if not leader:  # an election is in progress
-            if group in groups or scope.is_partial(ring):
-                leaders[group] = leader
-        elif group in labeled:
-            leaders[group] = labeled[group]
-        elif leader in names or not scope.includes(leader.rpartition("/")[0] or ring.namespace):
-            leaders[group] = leader
-    return replace(_with_refused_token(ring, health, active_pods), leaders=leaders)
-
-
-def _with_refused_token(ring: Ring, health: RingHealth, pods: Iterable[RingPod]) -> RingHealth:
-    """Correct the report of an earlier controller, which takes a managed token for one of the user's."""
-    unreachable = dict(health.unreachable)
-    guarded = unreachable.pop(ProbeError.TOKEN, None)
-    managed = {short_name(pod, ring.namespace) for pod in pods if pod.gateway.managed_token}
-    if guarded and guarded.first and managed.issuperset(guarded.first):
-        return replace(health, unreachable=unreachable, refused_token=guarded)
-    return health
 
 
 @dataclass(frozen=True, slots=True)

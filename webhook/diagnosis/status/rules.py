@@ -24,7 +24,8 @@ from webhook.diagnosis.status.binds import check_binds, check_bound_groups
 from webhook.diagnosis.status.configuration import configuration_findings, waves_in_progress
 from webhook.diagnosis.status.facts import ClusterFacts, RingFacts, has_managed_peers, has_service_label
 from webhook.diagnosis.status.gateways import exposed_secrets
-from webhook.diagnosis.status.leaders import check_leaders, check_placement, open_elections, pods_held_by_controller
+from webhook.diagnosis.status.health import decide_health
+from webhook.diagnosis.status.leaders import check_leaders, check_placement, pods_held_by_controller
 from webhook.diagnosis.status.refusals import refusal_findings
 from webhook.diagnosis.status.report import Presence
 from webhook.diagnosis.status.reported import read_service_state
@@ -94,7 +95,7 @@ def _check_gateways(facts: RingFacts) -> Iterator[Finding]:
 def _check_nodes(facts: RingFacts) -> Iterator[Finding]:
     for node in sorted(facts.failed_nodes):
         yield describe_node(node, facts.pods, facts.ring.namespace, facts.lost_nodes)
-    reported = facts.health.lost_nodes if facts.health else None
+    reported = facts.reported_health.lost_nodes if facts.reported_health else None
     if reported and reported.count > max(len(reported.first), len(facts.lost_nodes)):
         yield _finding(RingCode.NODE_LOST, f"{reported.count} nodes of this ring do not answer: kubectl get nodes")
 
@@ -254,13 +255,15 @@ def _check_islands(facts: RingFacts) -> Iterator[Finding]:
 
 def _check_gossip(facts: RingFacts) -> Iterator[Finding]:
     """Pass on what the controller has observed, except about pods that are gone, lost, or run no Supervisor."""
-    if facts.health is None:
+    verdict = decide_health(facts)
+    if verdict.shown is None:
         return
+    health = replace(verdict.shown, leaders=dict.fromkeys(verdict.open_elections, ""))
     without_habitat = {
         uid for uid, reason in facts.cluster.evidence.reasons.items() if reason.cause is Cause.NO_HABITAT
     }
     supervised = {full_name(pod) for pod in facts.surviving_pods if pod.uid not in without_habitat}
-    for finding in health_findings(facts.ring, replace(facts.health, leaders=open_elections(facts)), facts.active_pods):
+    for finding in health_findings(facts.ring, health, facts.active_pods):
         if facts.partial or not finding.pods or not supervised.isdisjoint(finding.pods):
             yield finding
 
