@@ -11,10 +11,10 @@ from webhook.common.kube.paths import path_to
 
 
 def list_objects(
-    client: Client, path: str, labels: str = "", *, metadata_only: bool = False
+    client: Client, path: str, labels: str = "", *, fields: str = "", metadata_only: bool = False
 ) -> Iterator[dict[str, Any]]:
     """Yield the objects of a collection, with one page in memory at a time."""
-    for page, _ in client.list(path, labels=labels, metadata_only=metadata_only):
+    for page, _ in client.list(path, labels=labels, fields=fields, metadata_only=metadata_only):
         yield from page
 
 

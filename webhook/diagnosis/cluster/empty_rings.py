@@ -126,10 +126,9 @@ def _users_of_secrets(client: Client, objects: list[RingObject]) -> Iterator[str
     """Yield each use by a pod outside of the ring, as with `peer`. The controller creates no Secret for such a pod."""
     secrets = {(item.namespace, item.name) for item in objects if item.kind == "Secret"}
     for namespace in sorted({namespace for namespace, _ in secrets}):
-        for page, _ in client.list(collection_path("/api/v1", "pods", namespace), fields=_UNFINISHED):
-            for pod in page:
-                used = sorted(name for name in secret_names(pod) if (namespace, name) in secrets)
-                yield from (f"pod {namespace}/{pod['metadata']['name']} uses its Secret {name}" for name in used)
+        for pod in list_objects(client, collection_path("/api/v1", "pods", namespace), fields=_UNFINISHED):
+            used = sorted(name for name in secret_names(pod) if (namespace, name) in secrets)
+            yield from (f"pod {namespace}/{pod['metadata']['name']} uses its Secret {name}" for name in used)
 
 
 def _claim_exists(client: Client, namespace: str, name: str) -> bool:

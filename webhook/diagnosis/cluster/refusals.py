@@ -14,7 +14,7 @@ from webhook.common.kube.client import Client
 from webhook.common.kube.errors import ApiError
 from webhook.common.objects.raw import controller_of, mapping
 from webhook.diagnosis.explain.resources import BY_KIND, DEPLOYMENT, Resource
-from webhook.diagnosis.queries import collection_path, server_time
+from webhook.diagnosis.queries import collection_path, list_objects, server_time
 from webhook.diagnosis.status.events import ObjectEvent
 from webhook.diagnosis.status.failed_creates import FailedCreate, lacks_pods
 from webhook.diagnosis.status.refusals import RefusedWrite, current_refusals, follower_finding
@@ -62,8 +62,7 @@ class _Reader:
         self.unchecked: set[str] = set()
 
     def events(self, fields: str) -> Iterator[ObjectEvent]:
-        for page, _ in self._client.list(self._path, fields=fields):
-            yield from map(ObjectEvent.read, page)
+        return map(ObjectEvent.read, list_objects(self._client, self._path, fields=fields))
 
     def failed_creates(self) -> Iterator[FailedCreate]:
         """Yield the objects that have an Event FailedCreate and still lack pods."""

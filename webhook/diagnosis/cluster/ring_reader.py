@@ -248,8 +248,7 @@ class RingReader:
 
         def fetch() -> dict[str, list[str]]:
             path = path_to("/api/v1/namespaces", namespace, "events")
-            pages = self.client.list(path, fields=f"reason={reason},involvedObject.kind=Pod")
-            events = (event for page, _ in pages for event in page)
+            events = list_objects(self.client, path, fields=f"reason={reason},involvedObject.kind=Pod")
             messages = defaultdict(list)
             for event in sorted(events, key=lambda event: string(event, "lastTimestamp")):
                 messages[string(mapping(event, "involvedObject"), "uid")].append(string(event, "message"))
