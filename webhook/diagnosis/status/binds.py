@@ -15,7 +15,6 @@ from webhook.common.findings.ring_codes import RingCode
 from webhook.common.text import join_names
 from webhook.diagnosis.status.facts import RingFacts
 from webhook.diagnosis.status.report import RingStatus
-from webhook.diagnosis.status.reported import read_service_state
 from webhook.inject.annotations.binds import ServiceBind
 from webhook.inject.lifecycle import STOP_SECONDS
 from webhook.rings.binds.bound_services import BoundService
@@ -29,7 +28,7 @@ from webhook.rings.reporting.health_findings import bind_findings, describe_bind
 def check_binds(facts: RingFacts) -> Iterator[Finding]:
     """Yield the findings about the binds of a ring's current pods."""
     current = {full_name(pod) for pod in facts.surviving_pods}
-    for finding in bind_findings(facts.ring, read_service_state(facts.service)):
+    for finding in bind_findings(facts.ring, facts.service_state):
         if not current.isdisjoint(finding.pods):
             yield finding
     for bind, pods in _consumers(facts.surviving_pods).items():

@@ -14,7 +14,6 @@ from webhook.diagnosis.status.graph import build_graph
 from webhook.diagnosis.status.health import decide_health
 from webhook.diagnosis.status.replication import group_replication, has_health_hook
 from webhook.diagnosis.status.report import Peer, PeerListState, PodState, PodStatus, RingReport, RingStatus, Scope
-from webhook.diagnosis.status.reported import read_service_state
 from webhook.diagnosis.status.rules import findings_outside_rings, ring_findings
 from webhook.diagnosis.status.services import Evidence
 from webhook.rings.core import service
@@ -101,7 +100,7 @@ def _ring_status(facts: RingFacts) -> RingStatus:
 
 
 def _replication(facts: RingFacts) -> dict[str, ReplicationCheck]:
-    safeguards, state = facts.cluster.evidence.safeguards, read_service_state(facts.service)
+    safeguards, state = facts.cluster.evidence.safeguards, facts.service_state
     return {
         group: group_replication(
             (safeguards[pod.uid].protection for pod in facts.groups[group] if pod.uid in safeguards),

@@ -17,7 +17,7 @@ from webhook.diagnosis.status.graph import build_graph
 from webhook.diagnosis.status.leader_services import leaderless_services
 from webhook.diagnosis.status.outages import describe_outage, visible_outages
 from webhook.diagnosis.status.report import KeyStatus, Presence, Scope, ServiceStatus
-from webhook.diagnosis.status.reported import read_health, read_records
+from webhook.diagnosis.status.reported import read_health, read_records, read_service_state
 from webhook.diagnosis.status.services import Evidence
 from webhook.rings.core import service
 from webhook.rings.core.pods import RingPod, leader_groups, short_name
@@ -115,6 +115,7 @@ class RingFacts:
         self.graph = build_graph(filter(has_managed_peers, pods))
         self.service = (cluster.services or {}).get(ring)
         self.service_status = self._service_status()
+        self.service_state = read_service_state(self.service)
         reported = read_health(self.service) if self.active_pods else None
         nodes = {pod.node for pod in pods if not pod.finished}
         self.hanging_nodes = nodes & cluster.marked_nodes & set(reported.hanging_nodes.first if reported else ())

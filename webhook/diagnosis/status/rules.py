@@ -28,7 +28,6 @@ from webhook.diagnosis.status.health import decide_health
 from webhook.diagnosis.status.leaders import check_leaders, check_placement, pods_held_by_controller
 from webhook.diagnosis.status.refusals import refusal_findings
 from webhook.diagnosis.status.report import Presence
-from webhook.diagnosis.status.reported import read_service_state
 from webhook.diagnosis.status.services import ServiceExaminer
 from webhook.rings.core.keys import runs_without_key
 from webhook.rings.core.pods import RingPod, full_name, stranded_pods
@@ -159,7 +158,7 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
     yield from _finding_about(facts, stranded, RingCode.NOTHING_TO_JOIN, message)
     working = (pod for pod in facts.active_pods if pod.node not in facts.failed_nodes)
     others = [pod for pod in working if pod not in stranded and not facts.waits_for_key(pod)]
-    examiner = ServiceExaminer(others, read_service_state(facts.service), facts.cluster.evidence, facts.name)
+    examiner = ServiceExaminer(others, facts.service_state, facts.cluster.evidence, facts.name)
     held = pods_held_by_controller(facts)  # The finding about their group has the cause, and the right advice.
     explained = {pod for finding in check_binds(facts) for pod in finding.pods}
     for finding in examiner.findings():
@@ -171,7 +170,7 @@ def _check_supervised_services(facts: RingFacts) -> Iterator[Finding]:
 def _check_ports(facts: RingFacts) -> Iterator[Finding]:
     """Pass on the controller's findings about closed ports, unless the pods that they name are no longer Ready."""
     ready = {full_name(pod) for pod in facts.surviving_pods if pod.ready}
-    for finding in closed_ports(facts.ring, read_service_state(facts.service)):
+    for finding in closed_ports(facts.ring, facts.service_state):
         if not ready.isdisjoint(finding.pods):
             yield finding
 
@@ -270,7 +269,7 @@ def _check_gossip(facts: RingFacts) -> Iterator[Finding]:
 
 def _check_configuration(facts: RingFacts) -> Iterator[Finding]:
     working = [pod for pod in facts.active_pods if pod.node not in facts.failed_nodes]
-    yield from configuration_findings(working, facts.cluster.evidence, read_service_state(facts.service), facts.name)
+    yield from configuration_findings(working, facts.cluster.evidence, facts.service_state, facts.name)
     yield from waves_in_progress(facts.active_pods, facts.name)
 
 
