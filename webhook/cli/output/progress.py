@@ -5,23 +5,22 @@ from __future__ import annotations
 import contextlib
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import click
 
-_BAR_STEPS = 1000
+from webhook.packages.images.progress import Advance, no_progress
 
-Advance = Callable[[float], None]
-"""A function that records more completed bytes. It can be called from any thread."""
+_BAR_STEPS = 1000
 
 
 def progress(label: str, total: float | None) -> contextlib.AbstractContextManager[Advance]:
     """Show a progress bar for `total` bytes, or a byte counter if the total is unknown.
 
-    Nothing is shown if the total is 0, or if standard error is not a terminal.
+    Nothing is shown if the total is 0, or if standard error is not a terminal. Any thread can advance the display.
     """
     if total == 0 or not sys.stderr.isatty():
-        return contextlib.nullcontext(lambda _: None)
+        return no_progress(label, total)
     return _byte_counter(label) if total is None else _progress_bar(label, total)
 
 
