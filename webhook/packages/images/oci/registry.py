@@ -22,18 +22,11 @@ from webhook.common.objects.image_reference import DOCKER_HUB, ImageReference, i
 from webhook.common.text import quote_value
 from webhook.packages.images.http import HttpClient, HttpRequestError
 from webhook.packages.images.oci.errors import RegistryError
+from webhook.packages.images.oci.image import DOCKER_INDEX, DOCKER_MANIFEST, INDEX, MANIFEST
 from webhook.packages.images.oci.session import IDENTITY_TOKEN_USER, RegistrySession, encode_credential
 
 _DOCKER_HUB_API_URL = "https://registry-1.docker.io"
-ACCEPT_MANIFESTS = ", ".join(
-    f"application/vnd.{name}+json"
-    for name in (
-        "docker.distribution.manifest.v2",
-        "docker.distribution.manifest.list.v2",
-        "oci.image.manifest.v1",
-        "oci.image.index.v1",
-    )
-)
+ACCEPT_MANIFESTS = f"{DOCKER_MANIFEST}, {DOCKER_INDEX}, {MANIFEST}, {INDEX}"
 """The Accept header for manifest requests. A registry hides manifests whose media type is not listed."""
 
 _POSSIBLY_MISSING_STATUSES = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
