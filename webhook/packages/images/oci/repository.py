@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from functools import partial
 from http import HTTPStatus
 from typing import BinaryIO
@@ -28,6 +28,7 @@ TRANSFER_TIMEOUT_SECONDS = 300.0
 _TRANSIENT_STATUSES = frozenset({408, 429, 499, 500, 502, 503, 504, 522})
 """499 and 522 are timeouts of nginx and Cloudflare (go-containerregistry, pkg/v1/remote/options.go)."""
 
+_READ_STATUSES = frozenset({HTTPStatus.OK, HTTPStatus.NOT_FOUND})
 _STORED_STATUSES = frozenset({HTTPStatus.OK, HTTPStatus.CREATED, HTTPStatus.ACCEPTED})
 _MAX_REDIRECTS = 10
 _REDIRECT_STATUSES = frozenset({301, 302, 303, 307, 308})
@@ -130,24 +131,21 @@ class Repository:
                 output.truncate()
             return self.send("GET", f"{self.url}/blobs/{digest}", output=output)
 
-        response = self.with_retries(attempt)
-        if response.status not in (HTTPStatus.OK, HTTPStatus.NOT_FOUND):
-            raise self.status_error(response)
-        return response
+        return self._expect(_READ_STATUSES, attempt)
 
     def get_manifest(self, tag: str, media_type: str) -> Response:
         """Return a 200 or 404 response for a manifest."""
-        response = self.with_retries(partial(self.send, "GET", self._manifest_url(tag), {"Accept": media_type}))
-        if response.status not in (HTTPStatus.OK, HTTPStatus.NOT_FOUND):
-            raise self.status_error(response)
-        return response
+        return self._expect(_READ_STATUSES, partial(self.send, "GET", self._manifest_url(tag), {"Accept": media_type}))
 
     def put_manifest(self, tag: str, manifest: bytes, media_type: str) -> Response:
         """Store a manifest under a tag or under its digest."""
-        response = self.with_retries(
-            partial(self.send, "PUT", self._manifest_url(tag), {"Content-Type": media_type}, manifest)
-        )
-        if response.status not in _STORED_STATUSES:
+        attempt = partial(self.send, "PUT", self._manifest_url(tag), {"Content-Type": media_type}, manifest)
+        return self._expect(_STORED_STATUSES, attempt)
+
+    def _expect(self, statuses: Collection[int], attempt: Callable[[], Response]) -> Response:
+        """Return the response of an attempt after its retries. Raises RegistryError for any other status."""
+        response = self.with_retries(attempt)
+        if response.status not in statuses:
             raise self.status_error(response)
         return response
 
