@@ -19,11 +19,12 @@ from webhook.common.manifests.installation import POLICY_CONFIG_MAP
 from webhook.common.objects.raw import annotations_of, mapping, sequence, string
 from webhook.common.runtime.terminal import note
 from webhook.diagnosis.cluster.connection import describe_connection_error
+from webhook.diagnosis.explain.entries import KINDS, LABEL
+from webhook.diagnosis.explain.installed import DEPLOYMENTS, pod_spec
 from webhook.diagnosis.queries import list_objects
 
 ENFORCE_LABEL = "pod-security.kubernetes.io/enforce"
 
-_CONFIGURATIONS_PATH = "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"
 _NAME_LABEL, _NAME = "app.kubernetes.io/name", "habitat-webhook"
 _HELM_RELEASE = "meta.helm.sh/release-name"
 _TIMEOUT_SECONDS = 5.0
@@ -65,7 +66,7 @@ class ExistingInstallation:
     @property
     def pull_secrets(self) -> list[str]:
         """The names of the pull secrets that the installation uses."""
-        pods = (mapping(mapping(mapping(item, "spec"), "template"), "spec") for item in self.deployments)
+        pods = map(pod_spec, self.deployments)
         return sorted({string(secret, "name") for pod in pods for secret in sequence(pod, "imagePullSecrets")})
 
     @property
@@ -86,7 +87,6 @@ class ExistingInstallation:
 
 def read_existing(kubeconfig: Path | None, context: str, namespace: str) -> ExistingInstallation | None:
     """Read the existing installation. If the cluster cannot be read, print a note and return None."""
-    selector = f"{_NAME_LABEL}={_NAME}"
     try:
         with closing(Client.connect(kubeconfig, context=context, as_user=True)) as client:
 
@@ -98,8 +98,8 @@ def read_existing(kubeconfig: Path | None, context: str, namespace: str) -> Exis
                 namespace,
                 get(),
                 get("configmaps", POLICY_CONFIG_MAP),
-                list(list_objects(client, _CONFIGURATIONS_PATH, selector)),
-                none_on_status(lambda: list(list_objects(client, "/apis/apps/v1/deployments", selector)), 403) or [],
+                list(list_objects(client, KINDS["MutatingWebhookConfiguration"], LABEL)),
+                none_on_status(lambda: list(list_objects(client, DEPLOYMENTS, LABEL)), 403) or [],
             )
     except (ConfigError, ApiError) as error:
         reason = describe_connection_error(error) if isinstance(error, ApiError) else str(error)

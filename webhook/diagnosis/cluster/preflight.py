@@ -15,6 +15,7 @@ from webhook.common.names.keys import PREFIX
 from webhook.common.names.rings import Ring
 from webhook.common.text import escape_controls, join_names
 from webhook.diagnosis.cluster.connection import api_errors, connect, connection_arguments
+from webhook.diagnosis.cluster.existing_installation import ENFORCE_LABEL
 from webhook.diagnosis.cluster.installation import read_installation
 from webhook.diagnosis.explain.explanation import Result, Subject, explain
 from webhook.diagnosis.explain.resources import DEPLOYMENT, STATEFUL_SET
@@ -28,7 +29,6 @@ from webhook.inject.workloads import KubeObject
 from webhook.rings.core.pod_parser import ring_pod
 
 _NOT_ENABLED = (Reason.NAMESPACE_NOT_ENABLED.code, Reason.NAMESPACE_DISABLED.code)
-_POD_SECURITY = "pod-security.kubernetes.io/enforce"
 
 
 def preflight_warnings(manifest: str, namespace: str, kubeconfig: Path | None, context: str) -> Iterator[str]:
@@ -63,7 +63,7 @@ def preflight_warnings(manifest: str, namespace: str, kubeconfig: Path | None, c
             )
         yield from (*explanation.problems, *explanation.warnings)
         is_restricted = template["spec"].get("securityContext", {}).get("runAsNonRoot")
-        if target.labels.get(_POD_SECURITY) == "restricted" and not is_restricted:
+        if target.labels.get(ENFORCE_LABEL) == "restricted" and not is_restricted:
             yield f"namespace {name} enforces the Pod Security Standard restricted: add --restricted"
         if spec := explanation.outcome.spec if explanation.outcome else None:
             yield from _check_group(client, source, spec, name)
