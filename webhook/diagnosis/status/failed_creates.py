@@ -82,7 +82,8 @@ def failed_create_findings(failures: Iterable[FailedCreate], pods: Iterable[Ring
     for pod in pods:
         by_workload[pod.workload].append(pod)
     findings: dict[tuple[str, str], Finding] = {}
-    for failure in sorted(failures, key=_revision):  # The newest ReplicaSet replaces the others.
+    # The newest ReplicaSet replaces the others.
+    for failure in sorted(failures, key=lambda failure: _revision_of(failure.creator)):
         own = by_workload.get(failure.workload, [])
         if _is_ours(failure, own) and not _is_obsolete(failure, own) and not _waits_briefly(failure, own, now):
             finding = _describe(failure)
@@ -165,10 +166,6 @@ def _describe(failure: FailedCreate) -> Finding:
     )
     message = f"the API server refuses its pods: {reason}"
     return Finding(RingCode.PODS_REFUSED, message, subject=subject, namespace=event.namespace, advice=advice)
-
-
-def _revision(failure: FailedCreate) -> int:
-    return _revision_of(failure.creator)
 
 
 def _revision_of(replica_set: Object) -> int:

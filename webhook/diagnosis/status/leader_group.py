@@ -100,9 +100,6 @@ class LeaderGroup:
         is_moving = any(pod.workload in self.facts.cluster.moving_workloads for pod in self.active)
         return not is_moving and not (health and health.external)
 
-    def pods_in_wrong_role(self) -> list[RingPod]:
-        return [pod for pod in self.active if pod.uid in self.record.wrong_roles]
-
     def _finding(self, code: RingCode, message: str) -> Finding:
         return Finding(code, message, tuple(map(full_name, self.active)))
 

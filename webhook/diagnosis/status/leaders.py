@@ -51,7 +51,7 @@ def check_leaders(facts: RingFacts) -> Iterator[Finding]:
     for group in groups_of(facts):
         if problem := problems.get(group.name):
             yield problem
-        if wrong := group.pods_in_wrong_role():
+        if wrong := [pod for pod in group.active if pod.uid in group.record.wrong_roles]:
             message = f"the service of {join_names([pod.name for pod in wrong])} has the wrong role in {group.name}"
             yield Finding(RingCode.WRONG_ROLE, message, tuple(map(full_name, wrong)))
         if facts.cluster.is_recent(lost_at := group.record.data_lost_at, DATA_LOST_SECONDS):

@@ -5,7 +5,7 @@ From inside a pod, these files are equivalent to those that `hab pkg export cont
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from webhook.packages.images.building.layers import GROUP_WRITABLE_MODE, add_program_links
@@ -103,12 +103,12 @@ def write_system_layer(
         tarball.add_folders("etc", 0o755)
         users, groups = service_accounts(service.user, service.group)
         system_groups = ((name, gid, _GROUP_MEMBERS.get(name, "")) for name, gid in _GROUPS.items())
-        lines = (f"{name}:x:{gid}:{member}" for name, gid, member in (*system_groups, *groups))
-        tarball.add_text("etc/group", 0o644, _join_lines(lines))
+        lines = (f"{name}:x:{gid}:{member}\n" for name, gid, member in (*system_groups, *groups))
+        tarball.add_text("etc/group", 0o644, "".join(lines))
         tarball.add_text("etc/nsswitch.conf", 0o644, _NSSWITCH_CONF)
         all_users = (*_USERS, *((*user, "/", "/bin/false") for user in users))
-        passwd = (f"{name}:x:{uid}:{gid}:{name}:{home}:{shell}" for name, uid, gid, home, shell in all_users)
-        tarball.add_text("etc/passwd", 0o644, _join_lines(passwd))
+        passwd = (f"{name}:x:{uid}:{gid}:{name}:{home}:{shell}\n" for name, uid, gid, home, shell in all_users)
+        tarball.add_text("etc/passwd", 0o644, "".join(passwd))
         tarball.add("etc/ssl", SYMBOLIC_LINK, 0o777, link=f"/{certificates.ident.folder}/ssl")
         tarball.add_text("init.sh", 0o755, render_entrypoint(service.ident.package, busybox))
         return compressed.finish(tarball.finish(file))
@@ -116,7 +116,3 @@ def write_system_layer(
 
 def render_entrypoint(package: Package, busybox: PackageContents) -> str:
     return _ENTRYPOINT.format(shell=busybox.program("sh"), package=package)
-
-
-def _join_lines(lines: Iterable[str]) -> str:
-    return "".join(f"{line}\n" for line in lines)
