@@ -149,12 +149,11 @@ def _looks_like_port(name: str, value: Any) -> bool:
 
 
 def _guess_ports(config: Config) -> Iterator[Port]:
-    for path, value in _flatten(config):
-        words = split_words(path)
-        is_listener = set(words) <= _LISTENER_WORDS | _ADDRESS_WORDS - {"host"}
-        if is_listener and (number := port_number(value)) and _looks_like_port(path, value):
+    for port in port_settings(config):
+        words = split_words(port.setting)
+        if set(words) <= _LISTENER_WORDS | _ADDRESS_WORDS - {"host"}:
             protocols = [word for word in words if word in ("api", "grpc", "http", "https", "web")]
-            yield Port(number, "-".join((*protocols, "port")), path, is_guess=True)
+            yield replace(port, name="-".join((*protocols, "port")), is_guess=True)
 
 
 def _flatten(config: Config, prefix: str = "") -> Iterator[tuple[str, Any]]:
