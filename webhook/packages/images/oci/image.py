@@ -75,22 +75,13 @@ class Image:
         )
 
     def manifest(self) -> bytes:
-        return canonical_json(
-            {
-                "schemaVersion": 2,
-                "mediaType": MANIFEST,
-                "config": descriptor(CONFIG, self.configuration()),
-                "layers": [layer.descriptor() for layer in self.layers],
-            }
-        )
+        return self._encode_manifest(MANIFEST, CONFIG, [layer.descriptor() for layer in self.layers])
 
     def docker_manifest(self) -> bytes:
         """Return the manifest in Docker's schema 2 format. All layers must be compressed with gzip."""
-        return canonical_json(
-            {
-                "schemaVersion": 2,
-                "mediaType": DOCKER_MANIFEST,
-                "config": descriptor(_DOCKER_CONFIG, self.configuration()),
-                "layers": [layer.descriptor() | {"mediaType": _DOCKER_LAYER} for layer in self.layers],
-            }
-        )
+        layers = [layer.descriptor() | {"mediaType": _DOCKER_LAYER} for layer in self.layers]
+        return self._encode_manifest(DOCKER_MANIFEST, _DOCKER_CONFIG, layers)
+
+    def _encode_manifest(self, media_type: str, config_type: str, layers: Sequence[Mapping[str, Any]]) -> bytes:
+        config = descriptor(config_type, self.configuration())
+        return canonical_json({"schemaVersion": 2, "mediaType": media_type, "config": config, "layers": layers})
