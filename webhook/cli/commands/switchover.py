@@ -31,6 +31,7 @@ from webhook.diagnosis.explain.resources import (
     STATEFUL_SET,
 )
 from webhook.diagnosis.status.replication import replication_risk
+from webhook.diagnosis.status.reported import read_records
 from webhook.diagnosis.switchover import (
     GapTimer,
     SwitchoverError,
@@ -42,10 +43,9 @@ from webhook.diagnosis.switchover import (
     successor,
     withdraw_command,
 )
-from webhook.rings.core import service
 from webhook.rings.core.pod_parser import ring_pod
 from webhook.rings.core.pods import RingPod
-from webhook.rings.leaders.record import Record, from_text
+from webhook.rings.leaders.record import Record
 from webhook.rings.leaders.switchover import ANY, forced
 
 _EPILOG = f"""\b
@@ -174,7 +174,7 @@ def _read_record(client: Client, pod: RingPod) -> Record | None:
         ring_service = client.get(path_to("/api/v1/namespaces", pod.ring.namespace, "services", pod.ring.service))
     except ApiError:
         return None
-    return from_text(service.annotation(ring_service, service.LEADER_RECORDS)).get(pod.service_group)
+    return read_records(ring_service).get(pod.service_group)
 
 
 def _switch_over(client: Client, watch: PodWatch, leader: RingPod, target: str, timeout: int) -> None:

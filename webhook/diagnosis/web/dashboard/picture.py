@@ -23,7 +23,7 @@ from webhook.diagnosis.status.report import KeyStatus, PodState, PodStatus, Pres
 from webhook.diagnosis.status.startup import UnreadyContainer
 from webhook.diagnosis.web.dashboard.events import ControllerEvent, newest_first
 from webhook.diagnosis.web.dashboard.members import member_json, next_command, short_labels, state_of
-from webhook.rings.core.pods import LEADS, full_name, short_name
+from webhook.rings.core.pods import full_name, short_name
 from webhook.rings.leaders.record import Phase
 
 OVERVIEW = "overview"
@@ -197,15 +197,9 @@ def _leadership(status: RingStatus, group: str, pods: Sequence[PodStatus]) -> di
         return {}
     present = [p.pod for p in pods if p.state not in (PodState.TERMINATING, PodState.NODE_LOST)]
     reported_leader = status.health.leaders.get(group) if status.health else None
-    leader = next((member for member in present if member.leader_label == LEADS), None) or next(
-        (
-            member
-            for member in present
-            if reported_leader and short_name(member, status.ring.namespace) == reported_leader
-        ),
-        None,
-    )
-    if leader:
+    labeled = (p.pod for p in pods if p.role == "leader")
+    reported = (pod for pod in present if reported_leader and short_name(pod, status.ring.namespace) == reported_leader)
+    if leader := next(labeled, None) or next(reported, None):
         return {"leader": full_name(leader)}
     if group in status.groups and status.groups[group].phase is Phase.WAITING:
         return {"election": _WAITING}
