@@ -35,13 +35,14 @@ def test_certs_request_annotates_only_our_secret_and_waits(api: FakeApiServer, c
     assert "was not created by habitat-webhook, so it is not changed" in error_message(api.run("certs", command))
     api.update(certificate_objects())
     assert api.run("certs", command).stdout.startswith("requested a new ")
-    [(path, patch)] = api.patches
-    assert path == f"/api/v1/namespaces/habitat-webhook/secrets/{name}"
+    [(_, patch)] = api.patches
+    assert api.calls[-1] == f"patch secrets habitat-webhook/{name}"
+    assert api.requests[-1][0] == f"/api/v1/namespaces/habitat-webhook/secrets/{name}"
     assert list(patch["metadata"]["annotations"]) == [RENEWAL_ANNOTATION]
     timed_out = api.run("certs", command, "--wait=1")
     assert timed_out.exit_code == 2
     assert "not done after 1 s; `habitat-webhook certs status` shows what is wrong" in timed_out.stderr
-    api.on_patch = lambda: api.update(certificate_objects())
+    api.on_call = lambda call: call.startswith("patch") and api.update(certificate_objects())
     completed = api.run("certs", command, "--wait=5")
     assert (completed.exit_code, len(completed.stdout.splitlines())) == (0, 2)
 

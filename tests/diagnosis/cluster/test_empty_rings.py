@@ -27,11 +27,9 @@ def record(field: str, copies: Any) -> dict[str, Any]:
 
 @pytest.fixture
 def api(api: FakeApiServer) -> FakeApiServer:
-    own_service, key = service.desired_service(RING), keys.dry_run_secret(RING, "shop")
     master = keys.master_secret("shop", "habitat-webhook-ring-keys", keys.new_master_key())
-    for item in (own_service, key, master):
-        item["metadata"]["uid"] = "1"
-    api.update({"services": [own_service], "secrets": [key, master], SERVICE: own_service, KEY: key})
+    for item in (service.desired_service(RING), keys.dry_run_secret(RING, "shop"), master):
+        api.put(f"{item['kind'].lower()}s", f"shop/{item['metadata']['name']}", item)
     return api
 
 
