@@ -1,14 +1,14 @@
-"""An in-memory cluster for the certificate reconciler: two Secrets, webhook configurations and a clock.
-
-Every API call of a reconciler goes through `on_call`, where a test can interfere: it can kill the reconciler, run
-another one, advance the clock, or corrupt a caBundle.
-"""
+"""The certificate reconciler on the stand-in API server, with a fake clock and a history of what was stored."""
 
 from __future__ import annotations
 
+from base64 import b64encode
+from collections import UserDict
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from copy import deepcopy
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from types import SimpleNamespace
 
 from cryptography import x509
 
@@ -16,16 +16,17 @@ from certs import authorities as cas
 from certs import bundle, leaf
 from certs.authorities import Authorities
 from certs.rotation import RotationPolicy
-from certs.stores import ConflictError, SecretContent
+from certs.stores import MANAGED_BY, RENEWAL_ANNOTATION, SecretContent, SecretStore
+from testbed.servers.apiserver import Call, FakeApiServer
 from tests.certs.factories import NOW, POLICY
 from tests.common.kube.conftest import CapturedLog
-from webhook.common.kube.errors import ApiError
-from webhook.common.kube.webhook_configurations import Configuration, WebhookEntry
+from webhook.common.kube import webhook_configurations
+from webhook.common.kube.webhook_configurations import KINDS, LABEL, MANAGED, Configuration, WebhookConfigurations
 from webhook.common.runtime.metrics import MetricsRegistry
 from webhook.controller.certificates.metrics import CertificateMetrics
 from webhook.controller.certificates.reconciler import CertificateReconciler
 
-CA, TLS = "Secret habitat/ca", "Secret habitat/tls"
+CA, TLS = "habitat/ca", "habitat/tls"
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,46 +47,65 @@ class ServedLeaf:
     late: bool
 
 
-@dataclass
+class Secrets(UserDict):
+    """The stand-in's Secrets as SecretContent. Access to them is not an API call."""
+
+    def __init__(self, api: FakeApiServer) -> None:
+        self.api, self.data = api, api.objects["secrets"]
+
+    def __getitem__(self, name: str) -> SecretContent:
+        return SecretStore(SimpleNamespace(get=lambda *_, **__: self.data[name]), *name.split("/"), "").read()
+
+    def __setitem__(self, name: str, content: SecretContent) -> None:
+        labels, annotations = dict([MANAGED_BY] * content.ours), dict([(RENEWAL_ANNOTATION, "now")] * content.requested)
+        data = {key: b64encode(value).decode() for key, value in content.data.items()}
+        self.api.put("secrets", name, {"metadata": {"labels": labels, "annotations": annotations}, "data": data})
+
+
 class FakeCluster:
-    """The state of the cluster.
+    """A clock, and what has happened in `api`. Tests interfere with a reconciler in `api.on_call`.
 
     `history` has all versions of each configuration, and the last one is current. `served` has every leaf that was
     stored, and `backups` every content of the CA's Secret.
     """
 
-    now: datetime = NOW
-    elapsed: float = 0.0
-    secrets: dict[str, SecretContent] = field(default_factory=dict)
-    served: list[ServedLeaf] = field(default_factory=list)
-    backups: list[SecretContent] = field(default_factory=list)
-    history: dict[str, list[ConfigurationVersion]] = field(default_factory=dict)
-    on_call: Callable[[str], None] = lambda _call: None
-    count: int = 0
+    def __init__(self) -> None:
+        self.api, self.now, self.elapsed = FakeApiServer(), NOW, 0.0
+        self.api.on_write = self._on_write
+        self.client, self.secrets = self.api.client(), Secrets(self.api)
+        self.served: list[ServedLeaf] = []
+        self.backups: list[SecretContent] = []
+        self.history: dict[str, list[ConfigurationVersion]] = {}
 
     def advance(self, seconds: float, *, jump: timedelta = timedelta(0)) -> None:
         self.elapsed += seconds
         self.now += timedelta(seconds=seconds) + jump
 
-    def version(self) -> str:
-        self.count += 1
-        return str(self.count)
+    def _on_write(self, call: Call) -> None:
+        if call.resource == "secrets":
+            self._record_secret(call.key)
+        elif call.resource in KINDS.values():
+            self._record_configuration(self.api.objects[call.resource][call.key], ours=True)
+
+    def _record_configuration(self, raw: dict, *, ours: bool) -> None:
+        stored = webhook_configurations._parse_configuration(raw["kind"], raw)
+        self.history.setdefault(stored.name, []).append(ConfigurationVersion(stored, self.elapsed, ours))
 
     def register(self, name: str, *entries: str, kind: str = "MutatingWebhookConfiguration") -> None:
-        empty = tuple(WebhookEntry(entry, b"") for entry in entries)
-        self.set(Configuration(kind, name, f"uid-{name}", "", empty), ours=False)
+        webhooks = [{"name": entry, "clientConfig": {}} for entry in entries]
+        raw = {"kind": kind, "metadata": {"name": name, "labels": {LABEL: MANAGED}}, "webhooks": webhooks}
+        self._record_configuration(self.api.put(KINDS[kind], f"/{name}", raw), ours=False)
 
-    def set(self, changed: Configuration, *, ours: bool) -> Configuration:
-        stored = replace(changed, version=self.version())
-        self.history.setdefault(stored.name, []).append(ConfigurationVersion(stored, self.elapsed, ours))
-        return stored
+    def unregister_all(self) -> None:
+        for configurations in (self.history, *(self.api.objects[resource] for resource in KINDS.values())):
+            configurations.clear()
 
     def set_bundle(self, name: str, index: int, text: bytes = b"") -> None:
         """Overwrite one caBundle, as a user would."""
-        last = self.configuration(name)
-        entries = list(last.entries)
-        entries[index] = replace(entries[index], bundle=text)
-        self.set(replace(last, entries=tuple(entries)), ours=False)
+        resource = KINDS[self.configuration(name).kind]
+        raw = deepcopy(self.api.objects[resource][f"/{name}"])
+        raw["webhooks"][index]["clientConfig"]["caBundle"] = b64encode(text).decode()
+        self._record_configuration(self.api.put(resource, f"/{name}", raw), ours=False)
 
     def configuration(self, name: str) -> Configuration:
         return self.history[name][-1].configuration
@@ -111,11 +131,14 @@ class FakeCluster:
         self.secrets[name] = replace(self.secrets[name], data={**self.secrets[name].data, **data})
 
     def put(self, name: str, content: SecretContent) -> None:
-        self.secrets[name] = replace(content, version=self.version())
+        self.secrets[name] = content
+        self._record_secret(name)
+
+    def _record_secret(self, name: str) -> None:
         if name == CA:
-            self.backups.append(content)
+            self.backups.append(self.secrets[CA])
         if name == TLS:
-            certificate = leaf.decode(content.data).certificate
+            certificate = self.leaf().certificate
             before = self.served[-1] if self.served else None
             if before is None or certificate != before.certificate:
                 late = before is None or self.now >= before.certificate.not_valid_after_utc
@@ -131,42 +154,11 @@ class FakeCluster:
         return bundle.verifies(certificate, bundle.parse(self.bundles()[entry]), self.now)
 
 
-@dataclass
-class FakeSecretStore:
-    cluster: FakeCluster
-    name: str
-
-    @property
-    def reference(self) -> dict[str, str]:
-        return {"name": self.name}
-
-    def read(self) -> SecretContent | None:
-        self.cluster.on_call(f"read {self.name}")
-        return self.cluster.secrets.get(self.name)
-
-    def create(self, data: Mapping[str, bytes]) -> None:
-        self.cluster.on_call(f"create {self.name}")
-        if self.name in self.cluster.secrets:
-            raise ConflictError
-        self.cluster.put(self.name, SecretContent(dict(data), ours=True, requested=False, version=""))
-
-    def replace(self, previous: SecretContent, data: Mapping[str, bytes], *, clear_request: bool) -> None:
-        self.cluster.on_call(f"replace {self.name}")
-        current = self.cluster.secrets.get(self.name)
-        if current is None or current.version != previous.version:
-            raise ConflictError
-        self.cluster.put(
-            self.name, replace(current, data=dict(data), requested=current.requested and not clear_request)
-        )
-
-
-class FakeConfigurations:
-    """Stands in for WebhookConfigurations. `late` returns how many versions the cache lags behind."""
+class LaggingConfigurations(WebhookConfigurations):
+    """Takes its cache from the history instead of informers. `late` returns how many versions the cache lags behind."""
 
     def __init__(self, fake_cluster: FakeCluster, late: Callable[[], int] = lambda: 0) -> None:
-        self.cluster = fake_cluster
-        self.late = late
-        self.refuse: ApiError | None = None
+        self._client, self.informers, self.cluster, self.late = fake_cluster.client, [], fake_cluster, late
         self._cached_index: dict[str, int] = {}  # A watch never goes back to an older version.
 
     def cached(self) -> list[Configuration]:
@@ -177,20 +169,6 @@ class FakeConfigurations:
             configurations.append(history[self._cached_index[name]].configuration)
         return configurations
 
-    def fetch(self) -> list[Configuration]:
-        self.cluster.on_call("list")
-        return self.cluster.configurations()
-
-    def repair(self, configuration: Configuration, bundles: Mapping[int, bytes]) -> Configuration:
-        self.cluster.on_call(f"repair {configuration.name}")
-        if self.refuse:
-            raise self.refuse
-        current = self.cluster.configuration(configuration.name)
-        if current.version != configuration.version:
-            raise ApiError(409, "Conflict", "the object has been modified")
-        entries = tuple(replace(e, bundle=bundles.get(n, e.bundle)) for n, e in enumerate(current.entries))
-        return self.cluster.set(replace(current, entries=entries), ours=True)
-
 
 class ReconcilerHarness:
     """A reconciler with its captured Events, metrics and log."""
@@ -198,14 +176,14 @@ class ReconcilerHarness:
     def __init__(
         self, fake_cluster: FakeCluster, *, policy: RotationPolicy = POLICY, late: Callable[[], int] = lambda: 0
     ) -> None:
-        self.configurations_client = FakeConfigurations(fake_cluster, late)
+        self.configurations_client = LaggingConfigurations(fake_cluster, late)
         self.events: list[tuple[str, str, str]] = []  # The name of the object, the reason and the note.
         self.leading = True
         self.registry = MetricsRegistry()
         self.log = CapturedLog()
         self.reconciler = CertificateReconciler(
-            FakeSecretStore(fake_cluster, CA),
-            FakeSecretStore(fake_cluster, TLS),
+            SecretStore(fake_cluster.client, *CA.split("/"), "Opaque"),
+            SecretStore(fake_cluster.client, *TLS.split("/"), "kubernetes.io/tls"),
             self.configurations_client,
             policy,
             now=lambda: fake_cluster.now,

@@ -72,7 +72,7 @@ class Simulation:
         self.served: list[ServedLeaf | None] = [None, None, None]
         self.visible: list[dict[str, int]] = [dict.fromkeys(self.cluster.history, 0) for _ in range(2)]
         self._depth = 0
-        self.cluster.on_call = self._interfere
+        self.cluster.api.on_call = self._interfere
 
     def _new_reconciler(self) -> ReconcilerHarness:
         return ReconcilerHarness(self.cluster, policy=self.policy, late=lambda: self.rng.choice((0, 0, 0, 1, 2)))
@@ -195,7 +195,7 @@ def run_simulation(simulation: Simulation) -> None:
         if rng.random() < 0.3:
             simulation.random_event()
     # Then the disturbances stop, and a single reconciler must converge.
-    simulation.cluster.on_call = lambda _call: None
+    simulation.cluster.api.on_call = lambda _call: None
     last = ReconcilerHarness(simulation.cluster, policy=simulation.policy)
     for _ in range(30):
         last.reconcile()
@@ -212,7 +212,7 @@ def test_unattended_rotations_keep_every_leaf_trusted() -> None:
     """Steps of up to two days: no leaf ever expires, and old CAs do not pile up."""
     rng = random.Random(0)
     simulation = Simulation(rng)
-    simulation.cluster.on_call = lambda _call: None
+    simulation.cluster.api.on_call = lambda _call: None
     seen_cas = set()
     for _ in range(125):
         for _ in range(8):

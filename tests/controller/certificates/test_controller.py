@@ -11,7 +11,7 @@ import pytest
 
 from testbed.controlplane.client import wait_for
 from tests.common.kube.conftest import CapturedLog
-from tests.controller.certificates.fake_cluster import TLS, FakeCluster, FakeConfigurations, FakeSecretStore
+from tests.controller.certificates.fake_cluster import TLS, FakeCluster, LaggingConfigurations
 from webhook.common.kube.errors import ApiError
 from webhook.common.kube.webhook_configurations import WebhookConfigurations
 from webhook.common.runtime.metrics import MetricsRegistry
@@ -23,17 +23,13 @@ from webhook.controller.settings import ControllerSettings
 @pytest.fixture
 def running(fake_cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
     """Start the controller. Its API server has the time of the fake cluster, not that of this machine."""
-    watched = Mock(return_value=Mock(wraps=FakeConfigurations(fake_cluster), informers=[]))
+    watched = Mock(return_value=LaggingConfigurations(fake_cluster))
     monkeypatch.setattr(controller_module, "WebhookConfigurations", watched)
-    monkeypatch.setattr(
-        controller_module,
-        "SecretStore",
-        lambda _api, namespace, name, _: FakeSecretStore(fake_cluster, f"Secret {namespace}/{name}"),
-    )
     monkeypatch.setattr(controller_module, "_INITIAL_RETRY_SECONDS", 0.05)
     monkeypatch.setattr(controller_module, "_DEBOUNCE_SECONDS", 0.01)
     monkeypatch.setattr(controller_module, "INTERVAL_SECONDS", 3600.0)
-    settings, client = ControllerSettings(ca_secret="ca", tls_secret="tls"), Mock(clock=lambda: fake_cluster.now)
+    settings, client = ControllerSettings(ca_secret="ca", tls_secret="tls"), fake_cluster.client
+    client.clock = lambda: fake_cluster.now
     context = ControllerContext(
         client, settings, "habitat", Mock(return_value=True), "test", MetricsRegistry(), CapturedLog()
     )
@@ -46,10 +42,10 @@ def running(fake_cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch) -> Itera
 def test_certificates_are_written_only_by_the_leader(fake_cluster: FakeCluster, running: SimpleNamespace) -> None:
     def change_is_ignored() -> bool:
         fake_cluster.set_bundle("mutating", 0)
-        writes = fake_cluster.count
+        before = dict(fake_cluster.secrets), fake_cluster.configurations()
         running.notify()
         time.sleep(0.1)
-        return fake_cluster.count == writes
+        return (dict(fake_cluster.secrets), fake_cluster.configurations()) == before
 
     for _ in range(2):
         running.context.leading.return_value = True
@@ -66,7 +62,7 @@ def test_certificates_are_written_only_by_the_leader(fake_cluster: FakeCluster, 
 
 
 def test_certificates_are_retried_after_errors(fake_cluster: FakeCluster, running: SimpleNamespace) -> None:
-    fake_cluster.on_call = Mock(side_effect=[ApiError(503, "Unavailable", ""), KeyError("s3cret"), *[None] * 100])
+    fake_cluster.api.on_call = Mock(side_effect=[ApiError(503, "Unavailable", ""), KeyError("s3cret"), *[None] * 100])
     running.controller.on_started_leading()
     wait_for("the leaf", lambda: TLS in fake_cluster.secrets)
     assert fake_cluster.is_consistent()

@@ -17,21 +17,24 @@ from tests.controller.certificates.fake_cluster import CA, TLS, FakeCluster, Rec
 from webhook.common.kube.election import NotLeadingError
 from webhook.common.kube.errors import ApiError
 
+REPAIR_MUTATING = "patch mutatingwebhookconfigurations /mutating"
+REPAIR_VALIDATING = "patch validatingwebhookconfigurations /validating"
+
 
 def test_reconciler_creates_the_ca_writes_every_bundle_and_then_issues_the_leaf(fake_cluster: FakeCluster) -> None:
     calls: list[str] = []
-    fake_cluster.on_call = calls.append
+    fake_cluster.api.on_call = calls.append
     harness = ReconcilerHarness(fake_cluster)
     assert harness.reconcile() is False
-    writes = [c for c in calls if not c.startswith(("read", "list"))]
-    assert writes == [f"create {CA}", "repair mutating", "repair validating", f"create {TLS}"]
+    writes = [c for c in calls if not c.startswith(("get", "list"))]
+    assert writes == [f"create secrets {CA}", REPAIR_MUTATING, REPAIR_VALIDATING, f"create secrets {TLS}"]
     assert fake_cluster.is_consistent()
     assert not leaf.names_differ(fake_cluster.leaf().certificate, NAMES)
     assert harness.reasons() == ["CaCreated", "CaBundleRepaired", "CaBundleRepaired", "LeafIssued"]
     assert harness.events[0][2] == "A CA was created: there is no CA."
     calls.clear()
     harness.reconcile()
-    assert calls == [f"read {CA}", f"read {TLS}"]
+    assert calls == [f"get secrets {CA}", f"get secrets {TLS}"]
 
 
 @pytest.mark.parametrize("how", ["blank", "cut off", "replaced", "lengthened"])
@@ -56,11 +59,11 @@ def test_repair_is_retried_after_a_conflict(fake_cluster: FakeCluster, harness: 
     fake_cluster.set_bundle("mutating", 0)
 
     def interfere(call: str) -> None:
-        if call == "repair mutating":
-            fake_cluster.on_call = lambda _call: None
+        if call == REPAIR_MUTATING:
+            fake_cluster.api.on_call = lambda _call: None
             fake_cluster.set_bundle("mutating", 1)
 
-    fake_cluster.on_call = interfere
+    fake_cluster.api.on_call = interfere
     assert harness.reconcile() is True
     assert not fake_cluster.is_consistent()
     assert harness.reconcile() is False
@@ -71,14 +74,14 @@ def test_repair_is_retried_after_a_conflict(fake_cluster: FakeCluster, harness: 
 def test_forbidden_repair_is_reported_and_keeps_the_next_ca_from_signing(
     fake_cluster: FakeCluster, harness: ReconcilerHarness
 ) -> None:
-    harness.configurations_client.refuse = ApiError(403, "Forbidden", "may not patch")
+    fake_cluster.api.refusals["patch"] = ApiError(403, "Forbidden", "may not patch")
     fake_cluster.request_renewal(CA)
     reconcile_for(fake_cluster, harness, seconds=600)
     assert fake_cluster.authorities().next is not None
     assert harness.metric("ca_bundles_wrong") == 3
     assert harness.metric("ca_state", state="published") == 1
     assert "CaBundleNotRepaired" in harness.reasons()
-    harness.configurations_client.refuse = None
+    fake_cluster.api.refusals.clear()
     reconcile_for(fake_cluster, harness)
     assert fake_cluster.authorities().next is None
     assert harness.metric("ca_bundles_wrong") == 0
@@ -184,7 +187,7 @@ def test_former_leader_writes_nothing(fake_cluster: FakeCluster) -> None:
 
 
 def test_no_key_is_in_any_log_line_or_event_or_metric(fake_cluster: FakeCluster, harness: ReconcilerHarness) -> None:
-    fake_cluster.history.clear()  # a rotation needs no configuration
+    fake_cluster.unregister_all()  # a rotation needs no configuration
     fake_cluster.request_renewal(CA)
     reconcile_for(fake_cluster, harness)
     assert harness.reasons()[-3:] == ["CaPublished", "CaSigns", "LeafIssued"]
@@ -197,7 +200,8 @@ def test_no_key_is_in_any_log_line_or_event_or_metric(fake_cluster: FakeCluster,
     fake_cluster.put(CA, right)
     fake_cluster.damage(TLS, {"ca.crt": right.data["ca.key"]})
     harness.reconcile()
-    objects = (harness.events, list(harness.registry.registry.collect()), fake_cluster.secrets, cas.decode(right.data))
+    secrets = dict(fake_cluster.secrets)
+    objects = (harness.events, list(harness.registry.registry.collect()), secrets, cas.decode(right.data))
     output = harness.text + "".join(map(repr, objects))
     assert "PRIVATE" not in output
     for key in keys:
@@ -216,7 +220,7 @@ def test_foreign_secret_is_refused_and_neither_it_nor_a_bundle_is_written(fake_c
         data = issue_leaf(ACME).encode(ACME.certificate_pem())
     fake_cluster.secrets[name] = SecretContent(data, ours=False, requested=False, version="1")
     writes: list[str] = []
-    fake_cluster.on_call = lambda call: None if call.startswith(("read", "list")) else writes.append(call)
+    fake_cluster.api.on_call = lambda call: None if call.startswith(("get", "list")) else writes.append(call)
     harness = ReconcilerHarness(fake_cluster)
     harness.reconcile()
     harness.reconcile()
@@ -224,7 +228,7 @@ def test_foreign_secret_is_refused_and_neither_it_nor_a_bundle_is_written(fake_c
     assert harness.metric("ca_state", state="refused") == 1
     assert set(harness.reasons()) == {"CertificatesRefused"}
     [logged] = [line for line in harness.log.lines if line["level"] == "error"]
-    assert f"{name} was not created by habitat-webhook" in logged["message"]
+    assert f"Secret {name} was not created by habitat-webhook" in logged["message"]
     assert "Delete it, or set other names" in logged["message"]
 
 
@@ -237,7 +241,7 @@ def test_damaged_ca_is_not_overwritten_and_bundles_come_from_the_leaf(
     fake_cluster.set_bundle("mutating", 0)
     assert harness.reconcile() is False
     assert fake_cluster.secrets == before
-    assert any(regarding == CA and "ca.key is missing" in note for regarding, _, note in harness.events)
+    assert any(regarding == "ca" and "ca.key is missing" in note for regarding, _, note in harness.events)
     assert fake_cluster.trusts(fake_cluster.leaf().certificate)
     # Another process, which knows only what is stored, does the same.
     fake_cluster.set_bundle("validating", 0)
@@ -265,14 +269,14 @@ def test_former_issuer_stays_trusted_until_the_pods_have_our_leaf(
     def assert_trusted(_call: str) -> None:
         assert all(fake_cluster.trusts(former.certificate, entry) for entry in range(3))
 
-    fake_cluster.on_call = assert_trusted
+    fake_cluster.api.on_call = assert_trusted
     ReconcilerHarness(fake_cluster).reconcile()
     assert fake_cluster.leaf().certificate != former.certificate
     assert fake_cluster.trusts(fake_cluster.leaf().certificate)
     fake_cluster.advance(FORMER_ISSUER_OVERLAP.total_seconds() - 20)
     reconcile_for(fake_cluster, ReconcilerHarness(fake_cluster), seconds=20)
 
-    fake_cluster.on_call = lambda _call: None
+    fake_cluster.api.on_call = lambda _call: None
     fake_cluster.request_renewal(TLS)
     ReconcilerHarness(fake_cluster).reconcile()
     assert fake_cluster.is_consistent()
@@ -306,14 +310,14 @@ def test_ca_restored_from_before_a_rotation_keeps_the_leaf_trusted(
 
     def fail(call: str) -> None:
         assert fake_cluster.trusts(served)
-        if call == f"replace {CA}":
+        if call == f"replace secrets {CA}":
             raise ApiError(500, "InternalError", "etcdserver: request timed out")
 
-    fake_cluster.on_call = fail
+    fake_cluster.api.on_call = fail
     with pytest.raises(ApiError):
         harness.reconcile()
     assert fake_cluster.trusts(served)
-    fake_cluster.on_call = lambda _call: None
+    fake_cluster.api.on_call = lambda _call: None
     reconcile_for(fake_cluster, harness, seconds=200)
     assert fake_cluster.is_consistent()
     assert bundle.find_issuer(fake_cluster.leaf().certificate, [cas.decode(backup.data).current.certificate])

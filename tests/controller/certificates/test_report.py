@@ -81,7 +81,7 @@ def by_cert_manager(fake_cluster: FakeCluster) -> None:
 
 def switched_to_cert_manager(fake_cluster: FakeCluster) -> None:
     """Simulate a switch to cert-manager, after which the Secret of the controller's CA still exists."""
-    fake_cluster.history.clear()
+    fake_cluster.unregister_all()
     fake_cluster.secrets[TLS] = replace(fake_cluster.secrets[TLS], ours=False)
 
 
@@ -117,7 +117,7 @@ CASES = {
         lambda w: (by_cert_manager(w), w.damage(TLS, {"tls.key": b"x"})),
         "note NothingManaged, error LeafDamaged",
     ),
-    "no configuration": (lambda w: w.history.clear(), "note NothingManaged"),
+    "no configuration": (lambda w: w.unregister_all(), "note NothingManaged"),
 }
 
 
