@@ -5,11 +5,12 @@ from __future__ import annotations
 import io
 from collections.abc import Iterator
 from concurrent.futures import Future
+from unittest.mock import Mock, call
 
 import pytest
 
 from testbed.samples.reviews import encode_json, pod, review
-from tests.support.fake_client import FakeClient
+from testbed.servers.apiserver import FakeApiServer
 from webhook.admission import namespaces as module
 from webhook.admission.context import ContextBuilder
 from webhook.admission.lookups import NamespaceError, NamespacePending
@@ -28,13 +29,13 @@ TIMEOUT = 20.0
 class CacheHarness:
     """A namespace cache whose watch delivers nothing. Tests advance `clock`, which is in monotonic seconds."""
 
-    def __init__(self, client: FakeClient) -> None:
+    def __init__(self, api: FakeApiServer) -> None:
         self.clock = 1000.0
-        self.client = client
+        self.api, self.client = api, Mock(wraps=api.client())
         self.results: list[str] = []
         self.log = io.BytesIO()
         self.namespaces = NamespaceCache(
-            client,  # type: ignore[arg-type]  # It has the methods that the cache uses.
+            self.client,
             Log("info", self.log),
             on_lookup=self.results.append,
             clock=lambda: self.clock,
@@ -44,8 +45,8 @@ class CacheHarness:
         self.namespaces.start()
 
     def pending(self, *names: str) -> list[Future[Namespace | None]]:
-        """Start to look up these namespaces while the client blocks."""
-        self.client.gate.clear()
+        """Start to look up these namespaces while the API server hangs."""
+        self.api.gate.clear()
         lookups = []
         for name in names:
             with pytest.raises(NamespacePending) as pending:
@@ -63,22 +64,23 @@ class CacheHarness:
 
 @pytest.fixture
 def harness() -> Iterator[CacheHarness]:
-    client = FakeClient()
-    client.objects["namespaces"]["/shop"] = {"metadata": {"name": "shop", "labels": ENABLED}}
-    harness = CacheHarness(client)
+    api = FakeApiServer()
+    api.objects["namespaces"]["/shop"] = {"metadata": {"name": "shop", "labels": ENABLED}}
+    harness = CacheHarness(api)
     yield harness
-    harness.client.gate.set()
+    harness.api.gate.set()
     harness.namespaces.stop()
 
 
 def test_unknown_namespace_is_read_once_for_all_reviews(harness: CacheHarness) -> None:
     waiting = harness.pending(*["shop"] * 10)
-    harness.client.gate.set()
+    harness.api.gate.set()
     assert {namespace.name for lookup in waiting if (namespace := lookup.result(TIMEOUT))} == {"shop"}
-    assert (harness.client.calls, harness.results) == (["get namespaces /shop"], ["found"])
-    assert harness.client.get_options == [{"metadata_only": True, "seconds": module.LOOKUP_TIMEOUT_SECONDS}]
+    assert (harness.api.calls, harness.results) == (["get namespaces /shop"], ["found"])
+    options = {"metadata_only": True, "seconds": module.LOOKUP_TIMEOUT_SECONDS}
+    assert harness.client.get.call_args_list == [call("/api/v1/namespaces/shop", **options)]
     assert harness.namespaces.get("shop") == Namespace("shop", ENABLED, {})
-    assert len(harness.client.calls) == 1
+    assert len(harness.api.calls) == 1
 
 
 def test_lookup_is_cached_briefly_even_if_the_namespace_is_absent(harness: CacheHarness) -> None:
@@ -96,13 +98,13 @@ def test_lookup_is_cached_briefly_even_if_the_namespace_is_absent(harness: Cache
 
 
 def test_failed_lookup_raises_and_is_retried_soon(harness: CacheHarness) -> None:
-    harness.client.refusals["get"] = ApiError(NO_RESPONSE, "ConnectTimeoutError", "no route")
+    harness.api.refusals["get"] = ApiError(NO_RESPONSE, "ConnectTimeoutError", "no route")
     with pytest.raises(NamespaceError, match=r"namespace shop or its label is new.*no route"):
         harness.get_blocking("shop")
     with pytest.raises(NamespaceError):
         harness.namespaces.get("shop")
     assert harness.results == ["failed"]
-    harness.client.refusals.clear()
+    harness.api.refusals.clear()
     harness.clock += FAILURE_TTL_SECONDS + 0.1
     assert harness.get_blocking("shop") == Namespace("shop", ENABLED, {})
 
@@ -111,10 +113,10 @@ def test_lookup_that_waited_too_long_is_not_sent(harness: CacheHarness) -> None:
     names = [f"n{number}" for number in range(10)]
     waiting = harness.pending(*names)
     harness.clock += module.MAX_QUEUE_SECONDS + 0.1
-    harness.client.gate.set()
+    harness.api.gate.set()
     errors = [lookup.exception(TIMEOUT) for lookup in waiting]
-    assert [str(e).count("too many others") for e in errors if e] == [1] * (len(names) - len(harness.client.calls))
-    assert len(harness.client.calls) < len(names)
+    assert [str(e).count("too many others") for e in errors if e] == [1] * (len(names) - len(harness.api.calls))
+    assert len(harness.api.calls) < len(names)
 
 
 def test_stale_cache_and_its_recovery_are_logged_once(harness: CacheHarness) -> None:
@@ -161,5 +163,5 @@ def test_labels_that_contradict_the_review_are_read_again(
         context = builder.build(request)
     except NamespacePending as pending:
         context = builder.build(request, pending.lookup)
-    assert len(harness.client.calls) == calls
+    assert len(harness.api.calls) == calls
     assert context.namespace_labels == (ENABLED if calls else labels)

@@ -3,13 +3,15 @@ from __future__ import annotations
 import contextlib
 import threading
 from typing import Any, Self
+from unittest.mock import Mock
 
 import pytest
+from urllib3.exceptions import ReadTimeoutError
 
 from testbed.controlplane.client import wait_for
+from testbed.servers.apiserver import FakeApiServer
 from tests.common.kube.conftest import CapturedLog
 from tests.controller.follow.clock import Clock
-from tests.support.fake_client import FakeClient
 from webhook.common.kube.client import Client
 from webhook.common.kube.election import LeaseElection
 from webhook.common.kube.errors import none_on_status
@@ -71,7 +73,7 @@ def test_election_respects_changes_to_the_lease(client: Client, namespace: str, 
     assert terms[-1] == "stopped"
 
 
-def lease_spec(api: FakeClient) -> dict[str, Any]:
+def lease_spec(api: FakeApiServer) -> dict[str, Any]:
     (lease,) = api.objects["leases"].values()
     return lease["spec"]
 
@@ -84,8 +86,8 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 
 def test_election_ends_the_term_while_a_call_hangs(log: CapturedLog, clock: Clock) -> None:
-    api, terms = FakeClient(versioned=True), []
-    with Candidate(api, "shop", "me", log, terms, renew_deadline=0.2, retry_period=0.02) as candidate:
+    api, terms = FakeApiServer(), []
+    with Candidate(api.client(), "shop", "me", log, terms, renew_deadline=0.2, retry_period=0.02) as candidate:
         wait_for("the leader", lambda: terms)
         api.gate.clear()
         wait_for("a call that hangs", lambda: api.gate._cond._waiters)
@@ -102,15 +104,15 @@ def test_election_ends_the_term_while_a_call_hangs(log: CapturedLog, clock: Cloc
 
 
 def test_election_does_not_count_a_renewal_whose_response_was_lost(log: CapturedLog, clock: Clock) -> None:
-    api, terms = FakeClient(versioned=True), []
-    with Candidate(api, "shop", "me", log, terms, renew_deadline=0.2, retry_period=0.02):
+    api, terms = FakeApiServer(), []
+    with Candidate(api.client(), "shop", "me", log, terms, renew_deadline=0.2, retry_period=0.02):
         wait_for("the leader", lambda: terms)
-        api.loses_responses = True
+        api.on_write = Mock(side_effect=ReadTimeoutError(None, "", "the response was lost"))
         for _ in range(2):  # each time less than the deadline, with renewals in between
             clock.sleep(0.15)
             wait_for("two renewals", lambda before=api.version: api.version > before + 1)
         wait_for("the end of the work", lambda: terms == TERM)
-        api.loses_responses = False
+        api.on_write = Mock()
         wait_for("the next term", lambda: len(terms) == 3)
     assert (lease_spec(api)["holderIdentity"], lease_spec(api)["leaseTransitions"]) == ("", 0)
     assert (
@@ -121,7 +123,7 @@ def test_election_does_not_count_a_renewal_whose_response_was_lost(log: Captured
 
 
 def test_election_releases_the_lease_if_the_work_cannot_start(log: CapturedLog) -> None:
-    api, terms, stop = FakeClient(versioned=True), [], threading.Event()
+    api, terms, stop = FakeApiServer(), [], threading.Event()
 
     def fail() -> None:
         terms.append("started")
@@ -129,16 +131,16 @@ def test_election_releases_the_lease_if_the_work_cannot_start(log: CapturedLog) 
             stop.set()
         raise RuntimeError("no")
 
-    Candidate(api, "shop", "me", log, terms, on_started_leading=fail).election.run(stop)
+    Candidate(api.client(), "shop", "me", log, terms, on_started_leading=fail).election.run(stop)
     assert terms == TERM * 2
     assert (lease_spec(api)["holderIdentity"], lease_spec(api)["leaseTransitions"]) == ("", 1)
     assert len(log.with_message("starting the leader's work failed")) == 2
 
 
 def test_election_replaces_a_suspended_leader_after_its_duration(log: CapturedLog, clock: Clock) -> None:
-    api = FakeClient(versioned=True)
-    one = Candidate(api, "shop", "one", log, [], duration=60).election
-    two = Candidate(api, "shop", "two", log, []).election
+    api = FakeApiServer()
+    one = Candidate(api.client(), "shop", "one", log, [], duration=60).election
+    two = Candidate(api.client(), "shop", "two", log, []).election
     one._try_acquire_or_renew()
     first = lease_spec(api)
     assert (first["holderIdentity"], first["leaseDurationSeconds"]) == ("one", 60)

@@ -6,12 +6,13 @@ import re
 import threading
 from collections.abc import Iterator
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from testbed.controlplane.client import Cluster, wait_for
+from testbed.servers.apiserver import FakeApiServer
 from tests.common.kube.conftest import CapturedLog
-from tests.support.fake_client import FakeClient
 from webhook.common.findings.event_reasons import EventReason
 from webhook.common.findings.ring_codes import RingCode
 from webhook.common.kube.client import ApiError, Client
@@ -107,16 +108,16 @@ def counts(client: Client, namespace: str) -> list[int]:
     return sorted((event.get("series") or {}).get("count", 0) for event in events(client, namespace))
 
 
-# With a fake client that records the writes
+# With a stand-in that records the writes
 
 
-def patched_counts(api: FakeClient) -> list[int]:
-    return [body["series"]["count"] for _, [body] in api.patches]
+def patched_counts(api: FakeApiServer) -> list[int]:
+    return [body["series"]["count"] for _, body in api.patches]
 
 
 def test_recorder_delays_repeats_during_and_after_a_write(log: CapturedLog) -> None:
-    api = FakeClient(hangs=True)
-    with recording(api, log) as (recorder, dropped):
+    api = FakeApiServer(hangs=True)
+    with recording(api.client(), log) as (recorder, dropped):
         recorder.event(service("shop"), EventReason.RING_HEALED, "during")
         wait_for("the write that hangs", lambda: not recorder._heap)
         for note in ("during", "after", "last"):
@@ -131,8 +132,8 @@ def test_recorder_delays_repeats_during_and_after_a_write(log: CapturedLog) -> N
 
 
 def test_recorder_never_blocks_and_drops_events_beyond_the_limit(log: CapturedLog) -> None:
-    api = FakeClient(hangs=True)
-    with recording(api, log, max_waiting=10) as (recorder, dropped):
+    api = FakeApiServer(hangs=True)
+    with recording(api.client(), log, max_waiting=10) as (recorder, dropped):
         recorder.event(service("shop"), EventReason.RING_HEALED, "under way")
         wait_for("the write that hangs", lambda: not recorder._heap)
         for number in range(25):
@@ -148,8 +149,8 @@ def test_recorder_never_blocks_and_drops_events_beyond_the_limit(log: CapturedLo
 
 
 def test_namespace_with_many_events_leaves_room_for_those_of_others(log: CapturedLog) -> None:
-    api = FakeClient(hangs=True)
-    with recording(api, log, writes_per_second=1e6) as (recorder, _):
+    api = FakeApiServer(hangs=True)
+    with recording(api.client(), log, writes_per_second=1e6) as (recorder, _):
         for number in range(1200):
             recorder.event(service("evil"), RingCode.NOT_SHARED, f"number {number}")
         recorder.event(service("bank"), EventReason.RING_FORMED, "new")
@@ -165,8 +166,9 @@ UNREACHABLE = ApiError(0, "NewConnectionError", "refused")
 
 @pytest.mark.parametrize("failures", [[UNREACHABLE] * 8, [ApiError(403, "Forbidden", "no right")], [RuntimeError()]])
 def test_recorder_drops_after_lasting_failures_and_retries_others(log: CapturedLog, failures: list[Exception]) -> None:
-    api = FakeClient(*failures, UNREACHABLE, ApiError(503, "ServiceUnavailable", "starting"))
-    with recording(api, log, initial_retry_seconds=0.001) as (recorder, dropped):
+    api = FakeApiServer()
+    api.on_call = Mock(side_effect=[*failures, UNREACHABLE, ApiError(503, "ServiceUnavailable", "starting"), None])
+    with recording(api.client(), log, initial_retry_seconds=0.001) as (recorder, dropped):
         recorder.event(service("shop"), EventReason.RING_HEALED, "again")
         [line] = wait_for("it to be dropped", lambda: log.with_message("event dropped"))
         recorder.event(service("shop"), EventReason.RING_HEALED, "again")
@@ -177,8 +179,8 @@ def test_recorder_drops_after_lasting_failures_and_retries_others(log: CapturedL
 
 
 def test_recorder_limits_the_rate_of_writes(log: CapturedLog) -> None:
-    api = FakeClient()
-    with recording(api, log, writes_per_second=0.001) as (recorder, _):
+    api = FakeApiServer()
+    with recording(api.client(), log, writes_per_second=0.001) as (recorder, _):
         for number in range(200):
             recorder.event(service("shop"), EventReason.RING_HEALED, f"number {number}")
         wait_for("the first ones", lambda: len(api.created) == 50)
@@ -187,8 +189,8 @@ def test_recorder_limits_the_rate_of_writes(log: CapturedLog) -> None:
 
 
 def test_old_events_are_forgotten(log: CapturedLog) -> None:
-    api = FakeClient()
-    with recording(api, log, window_seconds=0.01, max_waiting=5) as (recorder, _):
+    api = FakeApiServer()
+    with recording(api.client(), log, window_seconds=0.01, max_waiting=5) as (recorder, _):
         for number in range(3):
             recorder.event(service("shop"), EventReason.RING_HEALED, "again")
             wait_for("the event", lambda number=number: len(api.created) == number + 1)
@@ -199,8 +201,8 @@ def test_old_events_are_forgotten(log: CapturedLog) -> None:
 
 def test_pending_events_are_written_at_the_end_after_a_fork(log: CapturedLog) -> None:
     """The gunicorn arbiter creates the recorder, and a forked worker uses it."""
-    api = FakeClient(hangs=True)
-    recorder = Recorder(api, controller=CONTROLLER, instance="pod-0", log=log, dropped=print)
+    api = FakeApiServer(hangs=True)
+    recorder = Recorder(api.client(), controller=CONTROLLER, instance="pod-0", log=log, dropped=print)
     child = os.fork()
     if not child:
         recorder.start()

@@ -13,7 +13,6 @@ import pytest
 
 from testbed.controlplane.client import wait_for
 from tests.common.kube.conftest import CapturedLog
-from tests.support.fake_client import FakeClient
 from webhook.common.kube.client import ApiError, Client
 from webhook.common.kube.informer import Informer
 
@@ -42,6 +41,48 @@ def raw(name: str, value: str = "", *, uid: str = "", version: int = 1) -> dict[
 
 
 # With a scripted client
+
+
+class ScriptedClient:
+    """Each entry of `lists` and `watches` has the pages or the events of one call. An exception in them is raised."""
+
+    def __init__(self, lists=(), watches=()):
+        self.lists, self.watches = list(lists), list(watches)
+        self.watch_versions, self.watch_seconds = [], []
+
+    def list(self, path, **_):
+        yield from ((page, "100") for page in _play(self.lists.pop(0)))
+
+    def watch(self, path, version, *, seconds, **_):
+        self.watch_versions.append(version)
+        self.watch_seconds.append(seconds)
+        script = self.watches.pop(0) if self.watches else None
+        if isinstance(script, Exception):
+            raise script
+        return ScriptedWatch(script)
+
+
+class ScriptedWatch(contextlib.AbstractContextManager):
+    """Yields scripted events. Without a script, it lasts until it is stopped."""
+
+    def __init__(self, events):
+        self._events, self._stopped = events, threading.Event()
+        self.stop = self._stopped.set
+
+    def __exit__(self, *error):
+        pass
+
+    def __iter__(self):
+        yield from _play(self._events or ())
+        if self._events is None:
+            self._stopped.wait(2 * SECONDS)
+
+
+def _play(script):
+    for entry in script:
+        if isinstance(entry, Exception):
+            raise entry
+        yield entry
 
 
 def expired() -> ApiError:
@@ -74,13 +115,13 @@ def run(
     log: CapturedLog, lists: list[Any], watches: list[Any], **options: Any
 ) -> tuple[Informer[Projection], list[Change]]:
     """Run an informer until the script has ended."""
-    client = FakeClient(lists=lists, watches=watches)
+    client = ScriptedClient(lists=lists, watches=watches)
     with running(client, log, **options) as (informer, changes):
         wait_for("the watch after the script", lambda: is_idle(client, informer))
     return informer, changes
 
 
-def is_idle(client: FakeClient, informer: Informer[Projection]) -> bool:
+def is_idle(client: ScriptedClient, informer: Informer[Projection]) -> bool:
     with informer._changed:
         is_unscripted = informer._watch is not None and informer._watch._events is None
         return is_unscripted and not client.lists and informer._listing is None
@@ -116,7 +157,7 @@ def test_events_change_the_store_before_they_are_reported(log: CapturedLog) -> N
         ("DELETED", raw("never-seen", version=107)),
         ("BOOKMARK", {"metadata": {"resourceVersion": "110"}}),
     ]
-    client = FakeClient(lists=[[[raw("a")]]], watches=[script])
+    client = ScriptedClient(lists=[[[raw("a")]]], watches=[script])
     stored_keys: list[set[str]] = []
     with running(client, log, lambda informer, _: stored_keys.append(set(informer.store))) as (_, changes):
         wait_for("the second watch", lambda: len(client.watch_versions) == 2)
@@ -160,7 +201,7 @@ def test_lost_server_causes_a_relist_because_etcd_may_have_been_restored(log: Ca
 
 
 def test_balancer_that_cuts_idle_watches_causes_a_list_every_five_minutes(log: CapturedLog) -> None:
-    client, relists = FakeClient(lists=[[[]]] * 3, watches=[[BROKEN]]), []
+    client, relists = ScriptedClient(lists=[[[]]] * 3, watches=[[BROKEN]]), []
     with running(client, log, on_relist=relists.append) as (informer, _):
         wait_for("the first relist", lambda: relists and informer._watch)
         client.watches += [[("BOOKMARK", raw("a", version=101)), BROKEN]] * 25
@@ -175,7 +216,7 @@ def test_balancer_that_cuts_idle_watches_causes_a_list_every_five_minutes(log: C
 def test_outage_causes_a_list_even_soon_after_the_last(
     log: CapturedLog, failures: list[ApiError], relists: int
 ) -> None:
-    client = FakeClient(lists=[[[]]] * (1 + relists), watches=failures)
+    client = ScriptedClient(lists=[[[]]] * (1 + relists), watches=failures)
     informer = Informer(client, "/api/v1/pods", project, print, name="x", log=log)
     informer._next_relist_at = math.inf
     informer.start()
@@ -193,7 +234,7 @@ def after(gate: threading.Event, *entries: Any) -> Iterator[Any]:
 def test_watch_continues_while_lists_fail_and_these_back_off(log: CapturedLog, error: ApiError) -> None:
     failed = threading.Event()
     watches = [[BROKEN], after(failed, ("DELETED", raw("a", version=101)))]
-    client = FakeClient(lists=[[[raw("a")]], *[[error]] * 100], watches=watches)
+    client = ScriptedClient(lists=[[[raw("a")]], *[[error]] * 100], watches=watches)
     with running(client, log) as (informer, changes):
         wait_for("failed lists", lambda: len(log.with_message("list failed, but the watch continues")) >= 5)
         assert not informer._list_retries.server_is_down, "then lists would be retried every two seconds"
@@ -204,7 +245,7 @@ def test_watch_continues_while_lists_fail_and_these_back_off(log: CapturedLog, e
 
 def test_slow_list_does_not_undo_what_the_watch_has_reported_meanwhile(log: CapturedLog) -> None:
     """The list is also of a restored etcd, which has passed the version of the watch."""
-    client, has_begun, is_watched = FakeClient(), threading.Event(), threading.Event()
+    client, has_begun, is_watched = ScriptedClient(), threading.Event(), threading.Event()
     first = [raw(name, "1") for name in ("deleted", "changed", "restored")]
 
     def slow_list() -> Iterator[Any]:
@@ -249,7 +290,7 @@ def test_watch_that_ends_at_once_causes_no_busy_loop(log: CapturedLog) -> None:
 
 @pytest.mark.parametrize(("requested", "waited"), [(40.0, 40), (86400.0, 60)])
 def test_retry_after_is_obeyed_up_to_a_minute(log: CapturedLog, requested: float, waited: int) -> None:
-    client = FakeClient(lists=[[ApiError(429, "TooManyRequests", "later", retry_after=requested)]], watches=[])
+    client = ScriptedClient(lists=[[ApiError(429, "TooManyRequests", "later", retry_after=requested)]], watches=[])
     with running(client, log) as (informer, _):
         [line] = wait_for("the refusal", lambda: log.with_message("informer interrupted"))
     assert (line["retry_in"], informer.synced) == (waited, False)
@@ -287,7 +328,7 @@ def test_resync_reports_every_object_without_a_list(log: CapturedLog) -> None:
         time.sleep(0.02)
         yield "BOOKMARK", raw("a")
 
-    client = FakeClient(lists=[[[raw("a"), raw("b")]]], watches=(slow_watch() for _ in range(12)))
+    client = ScriptedClient(lists=[[[raw("a"), raw("b")]]], watches=(slow_watch() for _ in range(12)))
     with running(client, log, resync=0.02) as (informer, changes):
         wait_for("two rounds", lambda: len(changes) >= 6)
     assert values(changes[2:6]) == ["-a= +a=", "-b= +b="] * 2
@@ -299,7 +340,7 @@ def test_store_can_be_read_while_it_changes(log: CapturedLog) -> None:
     numbers = range(3000)
     events = [("ADDED", raw(f"n{number}", version=number)) for number in numbers]
     events += [("DELETED", raw(f"n{number}", version=number)) for number in numbers]
-    client = FakeClient(lists=[[[]]], watches=[events])
+    client = ScriptedClient(lists=[[[]]], watches=[events])
     with running(client, log) as (informer, changes):
         while len(changes) < 2 * len(numbers):
             assert all(isinstance(seen, Projection) for seen in informer.store.values())
@@ -310,7 +351,7 @@ def test_store_can_be_read_while_it_changes(log: CapturedLog) -> None:
 
 
 def test_informer_can_be_stopped_without_a_start(log: CapturedLog) -> None:
-    Informer(FakeClient(lists=[], watches=[]), "/api/v1/pods", project, print, name="x", log=log).stop()
+    Informer(ScriptedClient(lists=[], watches=[]), "/api/v1/pods", project, print, name="x", log=log).stop()
 
 
 # With a real API server

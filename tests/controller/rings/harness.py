@@ -6,8 +6,8 @@ import time
 from typing import Any, NamedTuple
 
 from testbed.rings.model.pods import RING
+from testbed.servers.apiserver import Call, FakeApiServer
 from tests.common.kube.conftest import CapturedLog
-from tests.support.fake_client import FakeClient
 from webhook.common.kube.queue import WorkQueue
 from webhook.common.names.rings import Ring
 from webhook.controller.core.reconciliation import Reconciliation
@@ -21,8 +21,15 @@ from webhook.rings.core.pods import RingPod
 Object = dict[str, Any]
 
 
-class Api(FakeClient):
+class Api(FakeApiServer):
     """Adds shortcuts for the Services of rings."""
+
+    def serve(self, call: Call) -> Any:
+        """Accept patches of pods and workloads that are not stored, because tests describe them only as RingPods."""
+        if call.verb == "patch" and call.key not in self.objects[call.resource]:
+            return {} if call.resource == "pods" else {"metadata": {"uid": "1"}}
+        assert call.verb != "delete" or call.body["preconditions"]["uid"]
+        return super().serve(call)
 
     def add_service(self, ring: Ring, annotations: dict[str, str] | None = None) -> Object:
         created = self.objects["services"][f"{ring.namespace}/{ring.service}"] = service.desired_service(ring)
@@ -50,12 +57,13 @@ class Harness:
     """
 
     def __init__(self, api: Any = None, **settings: Any) -> None:
-        self.api, self.leading = api or Api(), True
+        self.api, self.leading = Api() if api is None else api, True
+        self.client = self.api.client() if isinstance(self.api, Api) else self.api
         self.events: list[Event] = []
         self.metrics, self.log = ControllerMetrics(), CapturedLog()
         controller_settings = ControllerSettings(shared_rings="shared.infra", **settings)
         context = ControllerContext(
-            self.api,
+            self.client,
             controller_settings,
             "habitat-webhook",
             lambda: self.leading,

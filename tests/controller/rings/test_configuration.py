@@ -161,12 +161,11 @@ def test_other_key_of_the_config_map_starts_no_rollout(clock):
     assert renewed in str(harness.api.patches)
 
 
-def test_event_says_that_a_workload_with_on_delete_replaces_no_pod(clock, monkeypatch):
+def test_event_says_that_a_workload_with_on_delete_replaces_no_pod(clock):
     harness = Harness(start_rollouts=True)
     first = copying_pod(2, write(harness, "a = 1"))
     write(harness, "a = 2")
-    response = {"metadata": {"uid": "1"}, "spec": {"updateStrategy": {"type": "OnDelete"}}}
-    monkeypatch.setattr(harness.api, "patch", lambda *_, **__: response)
+    harness.api["deployments/web"] = {"metadata": {"uid": "1"}, "spec": {"updateStrategy": {"type": "OnDelete"}}}
     settle(harness, clock, first)
     assert notes(harness, "ConfigurationChanged")[0].endswith("so delete the pods one at a time.")
 

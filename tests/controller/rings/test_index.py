@@ -65,8 +65,9 @@ def test_lower_version_counts_after_a_cluster_was_restored_from_a_backup(index: 
 
 def test_write_that_a_restore_has_undone_is_forgotten_after_the_next_list() -> None:
     """The watch never reported the write, so the informer finds no difference."""
-    raw = stored(injected_pod("web-1"), "10.0.0.1")
-    controller = Harness(Api(lists=[[[raw]], [[raw]]])).controller
+    api = Api()
+    api.objects["pods"]["shop/web-1"] = stored(injected_pod("web-1"), "10.0.0.1")
+    controller = Harness(api).controller
     informer, index = controller._informers[0], controller._index
     informer._list(informer._begin_list())
     [listed] = index.pods(RING)

@@ -8,7 +8,7 @@ import pytest
 
 from testbed.rings.model.pods import SHARED, keyed_pod
 from testbed.samples.ring_keys import read
-from tests.controller.rings.harness import Api, Harness
+from tests.controller.rings.harness import Api, Harness, Object
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
 from webhook.controller.core.services import WATCH_LAG_SECONDS
@@ -42,6 +42,11 @@ class KeyHarness(Harness):
         return [(event.reason, GUEST in event.note) for event in self.service_events() if event.kind == "Warning"]
 
 
+def as_written(secret: Object) -> Object:
+    """Return a Secret without the fields that the API server assigns."""
+    return secret | {"metadata": secret["metadata"] | {"uid": None, "resourceVersion": None}}
+
+
 def test_key_is_the_same_in_every_namespace_and_only_the_master_key_is_read() -> None:
     harness, with_its_own = KeyHarness(), keyed_pod(key_secret="")
     assert harness.material(keyed_pod()) is None
@@ -73,10 +78,10 @@ def test_standby_has_the_key_of_a_ring_with_leaders_or_binds_and_writes_nothing(
 def test_deleted_key_comes_back_identical(deleted: str, restart: bool) -> None:
     harness = KeyHarness()
     harness.reconcile(keyed_pod())
-    before = harness.secrets.pop(deleted)
+    before = as_written(harness.secrets.pop(deleted))
     harness = KeyHarness(harness.api) if restart else harness
     harness.reconcile(keyed_pod())
-    assert (harness.secrets[deleted], harness.metric("ring_keys_missing")) == (before, 0)
+    assert (as_written(harness.secrets[deleted]), harness.metric("ring_keys_missing")) == (before, 0)
 
 
 def test_key_checks_of_many_rings_are_as_frequent_as_those_of_a_hundred() -> None:

@@ -82,7 +82,8 @@ def label_writes(harness: Harness) -> list[tuple[str, str]]:
 
 
 def test_label_goes_to_the_first_leader_and_is_removed_before_the_next_gets_it(harness: Harness) -> None:
-    harness.api.objects["pods"]["shop/web-1"] = {"metadata": {"resourceVersion": "17"}}  # an update that rings ignore
+    metadata = {"uid": ONE.uid, "labels": {}, "annotations": {}, "resourceVersion": "17"}  # an update that rings ignore
+    harness.api.objects["pods"]["shop/web-1"] = {"metadata": metadata}
     assert (report(harness, ONE, TWO).requeue_after, label_writes(harness), harness.metric("leaderless_groups")) == (
         None,
         [],
@@ -90,6 +91,7 @@ def test_label_goes_to_the_first_leader_and_is_removed_before_the_next_gets_it(h
     )
     report(harness, ONE, TWO, leader=ONE)
     assert (label_writes(harness), harness.metric("leaderless_groups")) == ([("web-1", LEADS)], 0)
+    assert harness.api.objects["pods"]["shop/web-1"]["metadata"]["labels"] == {LEADER_LABEL: LEADS}
     report(harness, as_leader(ONE), TWO, leader=TWO, change=replaced(ONE, ChangeReason.SWITCHOVER))
     assert label_writes(harness) == [("web-1", ""), ("web-1", "false"), ("web-2", LEADS), ("web-1", "")]
     clause = ChangeReason.SWITCHOVER.clause
@@ -191,11 +193,12 @@ def test_label_that_cannot_be_removed_holds_up_only_its_own_group(harness: Harne
     """In a shared ring, the other group may belong to another tenant."""
     other = replace(THREE, service_group="db.default", owner=replace(THREE.owner, name="db-1"))
     pods = [as_leader(ONE, terminating_or_finished=True), TWO, other]
-    harness.api.refusals["web-1"] = error = ApiError(500, "", "no")
+    harness.api.refusals["web-1"] = ApiError(500, "", "no")
     harness.rings.leaders.labels.observe(
         RING, {GROUP: Leadership(TWO.uid), other.service_group: Leadership(other.uid)}, pods
     )
-    assert (harness.reconcile(*pods).error, label_writes(harness)) == (error, [("web-3", LEADS)])
+    assert str(harness.reconcile(*pods).error).endswith("/pods/web-1: 500 InternalServerError: no")
+    assert label_writes(harness) == [("web-3", LEADS)]
 
 
 DENIALS = {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from collections import Counter
 from datetime import UTC, datetime
 from types import SimpleNamespace
 from typing import Any
@@ -10,6 +11,7 @@ from typing import Any
 import pytest
 
 from testbed.rings.model.pods import SHARED, keyed_pod
+from testbed.servers.apiserver import Call
 from tests.controller.rings.harness import Api, Harness, Object
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
@@ -55,29 +57,23 @@ class AuthorizingApi(Api):
         }
         return stored
 
-    def get(self, path: str) -> Object:
-        _, name = self._call("authorize", path)
-        if name not in self.granted:
+    def serve(self, call: Call) -> Any:
+        if call.verb == "get" and call.key not in self.granted:
             self.calls.append("refused")
-            raise ApiError(403, "Forbidden", name)
-        return super().get(path)
-
-    def create(self, path: str, body: Object, **options: Any) -> Object:
-        if body["kind"] == "SelfSubjectReview":
+            return 403
+        if call.resource == "selfsubjectreviews":
             return {"status": {"userInfo": {"username": "system:serviceaccount:platform:rings"}}}
-        if body["kind"] == "SelfSubjectAccessReview":
-            self.calls.append("review")
-            return {
-                "status": {"allowed": "{namespace}/{name}".format(**body["spec"]["resourceAttributes"]) in self.granted}
-            }
-        return super().create(path, body, **options)
+        if call.resource == "selfsubjectaccessreviews":
+            name = "{namespace}/{name}".format(**call.body["spec"]["resourceAttributes"])
+            return {"status": {"allowed": name in self.granted}}
+        return super().serve(call)
 
 
 class KeyHarness(Harness):
     """A controller that may read the Secret infra/ours."""
 
     def __init__(self, api: AuthorizingApi | None = None, key_check: float = 0) -> None:
-        super().__init__(api or AuthorizingApi(), key_check=key_check)
+        super().__init__(AuthorizingApi() if api is None else api, key_check=key_check)
         self.own = self.rings.rounds.keys
         if api is None:
             self.api.store(OLD)
@@ -176,7 +172,7 @@ def test_checks_are_limited_and_a_namespace_with_many_does_not_delay_another(clo
     load_all()
     clock.now += 2
     assert load_all() == [198] * 999 + [8]
-    assert harness.api.calls == ["review"] * 1000
+    assert Counter(harness.api.calls) == {"create selfsubjectaccessreviews /": 1000, "create selfsubjectreviews /": 1}
 
 
 @pytest.mark.parametrize(

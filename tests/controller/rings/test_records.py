@@ -57,12 +57,12 @@ def test_notice_is_a_warning_on_the_service_and_the_workload(harness: Harness) -
 
 
 def test_claim_counts_as_deleted_only_if_the_api_server_says_so(harness: Harness) -> None:
-    api = harness.api
+    api, client = harness.api, harness.client
     api.objects["persistentvolumeclaims"]["shop/data-0"] = {"metadata": {"creationTimestamp": "1970-01-01T00:01:00Z"}}
     api.refusals["data-2"] = ApiError(403, "Forbidden", "no")
     times = dict.fromkeys(("creationTimestamp", "deletionTimestamp"), "1970-01-01T00:01:00Z")
     api.objects["persistentvolumeclaims"]["shop/data-3"] = {"metadata": times}
-    assert [read_claim(api, harness.log, "shop", f"data-{n}").created for n in range(4)] == [60, None, 0, None]
+    assert [read_claim(client, harness.log, "shop", f"data-{n}").created for n in range(4)] == [60, None, 0, None]
 
 
 def test_record_of_an_appointment_is_stored_at_once(harness: Harness) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-import orjson
 import pytest
 
 from testbed.rings.model.pods import SHARED, keyed_pod, numbered_pod
@@ -13,22 +12,16 @@ from testbed.supervisor.running.clock import Clock
 from tests.controller.rings.harness import Harness
 from tests.controller.rings.test_key_reconciler import OWN, QUOTA, KeyHarness
 from tests.controller.rings.test_tokens import closed_pod
-from webhook.common.kube.errors import ApiError, error_from_response
+from webhook.common.kube.errors import ApiError
 from webhook.controller.refusals import RETRY_SECONDS
 from webhook.rings.core.pods import RingPod
 
 REFUSALS = {
-    "quota": (403, "exceeded quota: a reason", []),
-    "policy": (422, "ValidatingAdmissionPolicy 'p' denied request: a reason", [{"message": "a reason"}]),
-    "webhook": (400, 'admission webhook "w" denied the request: a reason', []),
-    "webhook that is down": (500, 'Internal error occurred: failed calling webhook "w": a reason', []),
+    "quota": ApiError(403, "", "exceeded quota: a reason"),
+    "policy": ApiError(422, "", "ValidatingAdmissionPolicy 'p' denied request: a reason", causes=("",)),
+    "webhook": ApiError(400, "", 'admission webhook "w" denied the request: a reason'),
+    "webhook that is down": ApiError(500, "", 'Internal error occurred: failed calling webhook "w": a reason'),
 }
-
-
-def refusal(name: str, resource: str) -> ApiError:
-    code, message, causes = REFUSALS[name]
-    body = orjson.dumps({"kind": "Status", "code": code, "message": message, "details": {"causes": causes}})
-    return error_from_response(code, {}, body, call="", resource=resource)
 
 
 def on_owners(harness: Harness, action: str) -> list[tuple[str, str]]:
@@ -52,7 +45,7 @@ def test_refused_write_is_quoted_until_it_succeeds(
     clock: Clock, by: str, call: str, action: str, reason: str, pods: list[RingPod]
 ) -> None:
     harness = Harness()
-    harness.api.refusals[call] = refusal(by, call.split()[1])
+    harness.api.refusals[call] = REFUSALS[by]
     for _ in range(20):  # The backoff would reach its maximum.
         requeue_after = harness.reconcile(*pods).requeue_after
         assert requeue_after <= RETRY_SECONDS
@@ -68,7 +61,7 @@ def test_refused_write_is_quoted_until_it_succeeds(
 @pytest.mark.parametrize("by", REFUSALS)
 def test_ring_gets_its_key_while_its_service_is_refused(by: str) -> None:
     harness = KeyHarness()
-    harness.api.refusals["create services"] = refusal(by, "services")
+    harness.api.refusals["create services"] = REFUSALS[by]
     harness.reconcile(keyed_pod())
     assert OWN in harness.secrets
 
@@ -101,7 +94,7 @@ def test_refusal_without_harm_causes_no_warning(clock: Clock) -> None:
     empty = Harness(ring_linger=0)
     empty.api.add_service(SHARED)
     empty.api.refusals["delete services"] = QUOTA
-    assert empty.reconcile(ring=SHARED).error is QUOTA
+    assert str(empty.reconcile(ring=SHARED).error).endswith(f"/services/{SHARED.service}: {QUOTA}")
     assert terminating.events == empty.events == []
 
 

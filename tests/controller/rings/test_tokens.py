@@ -10,7 +10,7 @@ import pytest
 
 from testbed.rings.model.pods import RING, SHARED, keyed_pod
 from testbed.samples.ring_keys import read
-from tests.controller.rings.test_key_reconciler import MASTER, NO_KEY, OWN, QUOTA, KeyHarness
+from tests.controller.rings.test_key_reconciler import MASTER, NO_KEY, OWN, QUOTA, KeyHarness, as_written
 from webhook.common.kube.client import ApiError
 from webhook.common.names.rings import Ring
 from webhook.rings.core import keys, tokens
@@ -44,7 +44,7 @@ def test_deleted_token_comes_back_identical_and_is_never_read(key: dict[str, Any
     for controller in (harness, KeyHarness(harness.api)):
         before = harness.secrets.pop(SECRET)
         controller.reconcile(pod)
-        assert harness.secrets[SECRET] == before
+        assert as_written(harness.secrets[SECRET]) == as_written(before)
         assert controller.reconciler.tokens.of(pod)[0] == stored_token(harness, pod)
     assert {call for call in harness.api.calls if call.startswith("get")} == {f"get secrets {MASTER}"}
 
@@ -86,7 +86,7 @@ def test_token_survives_the_loss_of_the_master_key_if_the_ring_key_is_adopted() 
     before = harness.secrets.pop(SECRET)
     harness.secrets[MASTER] = keys.master_secret("n", "n", MasterKey("20990101000000", bytes(32)))
     KeyHarness(harness.api, adopt_keys="default").reconcile(pod)
-    assert harness.secrets[SECRET] == before
+    assert as_written(harness.secrets[SECRET]) == as_written(before)
 
 
 def test_token_stays_known_when_its_ring_gets_a_key() -> None:
